@@ -8,6 +8,8 @@
 mod history;
 mod log_stream;
 mod snapshot_body;
+#[cfg(test)]
+mod tests;
 
 use super::listen::{self, ListenError, listen_patiently};
 use crate::config_file::{ServerLine, ZooCfg};
@@ -18,15 +20,15 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{
-    AtomicU64, AtomicUsize,
+    AtomicBool, AtomicU64, AtomicUsize,
     Ordering::{Acquire, Relaxed, Release},
 };
 use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Notify;
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, channel, unbounded_channel};
+use tokio::sync::{Notify, Semaphore};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 use zebu_core::disk::txn_log::MAX_ENTRY;
@@ -46,7 +48,7 @@ const WRITE_BYTES: usize = 256 << 10;
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
 
-/// How long a closed connection may take to send the queued messages.
+/// How long a closed connection may take to deliver its last messages.
 const LINGER: Duration = Duration::from_secs(5);
 
 /// How often the core is informed about the progress of a long transfer.
@@ -106,6 +108,8 @@ struct Queue {
     limit: Limit,
     /// Signals that the core has closed the connection.
     dropped: Arc<Notify>,
+    /// Whether the socket stays open after the last message, until the peer has closed its side.
+    awaits_peer: Arc<AtomicBool>,
 }
 
 /// How many bytes may wait for a peer.
@@ -260,6 +264,7 @@ impl<Q: Send + 'static> Quorum<Q> {
     pub fn drop_conn(&self, conn: ConnId, why: &DropReason) {
         if let Some(mut queue) = self.shared.open.lock().remove(&conn) {
             queue.hand_over_turn();
+            queue.awaits_peer.store(matches!(why, DropReason::RoleChanged), Release);
             queue.dropped.notify_one();
             match why {
                 DropReason::RoleChanged | DropReason::Replaced => {
@@ -295,16 +300,18 @@ fn weight(msg: &PeerMsg) -> usize {
 }
 
 async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>) {
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let (stream, remote) = listen::accept(&listener, "quorum port").await;
-        if shared.open.lock().len() >= MAX_CONNECTIONS {
+        let Ok(slot) = slots.clone().try_acquire_owned() else {
             warn!("quorum port: refused connection from {remote}: {MAX_CONNECTIONS} connections are open");
             continue;
-        }
+        };
         debug!("quorum port: accepted connection from {remote}");
         let shared = shared.clone();
         tokio::spawn(async move {
             shared.serve(stream, Sender::Learner, |conn| Input::Accepted { conn }).await;
+            drop(slot);
         });
     }
 }
@@ -318,6 +325,7 @@ impl<Q: Send> Shared<Q> {
         let (messages, queue) = unbounded_channel();
         let bytes = Arc::new(AtomicUsize::new(0));
         let dropped = Arc::new(Notify::new());
+        let awaits_peer = Arc::new(AtomicBool::new(false));
         let limit = Limit::Bytes(QUEUE_BYTES);
         let (read, write) = stream.into_split();
         let stream = Arc::new(write);
@@ -328,18 +336,28 @@ impl<Q: Send> Shared<Q> {
             bytes: bytes.clone(),
             limit,
             dropped: dropped.clone(),
+            awaits_peer: awaits_peer.clone(),
         };
         self.open.lock().insert(conn, opening);
         self.mailbox.push(opened(conn));
         let progress = || self.mailbox.push(Input::Progress { conn });
+        // The last packet of a leader can be the commit that names its successor, so neither side may lose it.
+        let sending = async {
+            match send(queue, stream, &bytes, &progress).await {
+                // A packet that reaches a closed socket resets the connection, which discards what is not sent yet.
+                Ok(()) if awaits_peer.load(Acquire) => {}
+                Ok(()) => return,
+                // What the peer sent before it closed the connection can still be read.
+                Err(why) => debug!("quorum connection {conn} with {remote}: {why}"),
+            }
+            sleep(LINGER).await;
+        };
         tokio::select! {
             ended = self.receive(conn, read, PacketDecoder::new(other, self.limits_for(other))) => match ended {
                 Ok(()) => debug!("quorum connection {conn} with {remote} ended"),
                 Err(why) => warn!("quorum connection {conn} with {remote}: closing it: {why}"),
             },
-            ended = send(queue, stream, &bytes, &progress) => if let Err(why) = ended {
-                debug!("quorum connection {conn} with {remote}: {why}");
-            },
+            () = sending => {}
             () = async { dropped.notified().await; sleep(LINGER).await } => {}
         }
         self.open.lock().remove(&conn);
@@ -457,29 +475,4 @@ async fn write(
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use bytes::Bytes;
-    use zebu_core::id::{Epoch, Zxid};
-
-    #[test]
-    fn a_syncing_learner_has_no_limit() {
-        let zxid = Zxid::ZERO;
-        let commit = || PeerMsg::Commit { zxid };
-        for head in
-            [PeerMsg::Snap { zxid, body: Bytes::new() }, PeerMsg::Diff { target: zxid }, PeerMsg::Trunc { to: zxid }]
-        {
-            let mut limit = Limit::Bytes(QUEUE_BYTES);
-            assert!(limit.admits(QUEUE_BYTES, &commit()) && !limit.admits(QUEUE_BYTES + 1, &commit()));
-            assert!(limit.admits(0, &head));
-            let history = 5 * QUEUE_BYTES;
-            assert!(limit.admits(history, &commit()));
-            assert!(limit.admits(history, &PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }));
-            assert!(limit.admits(history + QUEUE_BYTES, &commit()));
-            assert!(!limit.admits(history + QUEUE_BYTES + 1, &commit()));
-        }
-    }
 }

@@ -1,0 +1,93 @@
+
+use super::*;
+use tokio::io::AsyncWriteExt as _;
+use zebu_core::id::{Epoch, Zxid};
+
+#[test]
+fn a_syncing_learner_has_no_limit() {
+    let zxid = Zxid::ZERO;
+    let commit = || PeerMsg::Commit { zxid };
+    for head in
+        [PeerMsg::Snap { zxid, body: Bytes::new() }, PeerMsg::Diff { target: zxid }, PeerMsg::Trunc { to: zxid }]
+    {
+        let mut limit = Limit::Bytes(QUEUE_BYTES);
+        assert!(limit.admits(QUEUE_BYTES, &commit()) && !limit.admits(QUEUE_BYTES + 1, &commit()));
+        assert!(limit.admits(0, &head));
+        let history = 5 * QUEUE_BYTES;
+        assert!(limit.admits(history, &commit()));
+        assert!(limit.admits(history, &PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }));
+        assert!(limit.admits(history + QUEUE_BYTES, &commit()));
+        assert!(!limit.admits(history + QUEUE_BYTES + 1, &commit()));
+    }
+}
+
+/// A transport without a port, and both ends of a connection.
+async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let theirs = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let (ours, _) = listener.accept().await.unwrap();
+    let shared = Arc::new(Shared {
+        mailbox: Arc::new(Mailbox::new()),
+        open: Mutex::default(),
+        next: AtomicU64::new(0),
+        limits: Limits { field: 1 << 20, snapshot: 1 << 20 },
+        silence: Duration::from_secs(60),
+    });
+    let files = HistoryFiles { snapshots: "unused".into(), logs: "unused".into(), size_factor: 0.0 };
+    let runtime = tokio::runtime::Handle::current();
+    (Quorum { shared, runtime, peers: Mutex::default(), connect_timeout: LINGER, files }, ours, theirs)
+}
+
+fn encoded(msg: &PeerMsg) -> BytesMut {
+    let mut bytes = BytesMut::new();
+    msg.encode(&mut bytes);
+    bytes
+}
+
+fn last_commit() -> PeerMsg {
+    PeerMsg::CommitAndActivate { zxid: Zxid(7), designated: ServerId(2) }
+}
+
+#[tokio::test]
+async fn a_learner_reads_the_last_commit_after_its_write_has_failed() {
+    // Reading and writing are polled in random order.
+    for _ in 0..30 {
+        let (quorum, mut ours, mut leader) = connected().await;
+        leader.write_all(&encoded(&last_commit())).await.unwrap();
+        drop(leader);
+        while ours.write_all(b"late").await.is_ok() {}
+        let opened = |conn| {
+            quorum.send(conn, PeerMsg::Ack { zxid: Zxid(7) });
+            quorum.flush();
+            Input::Connected { to: ServerId(1), conn }
+        };
+        quorum.shared.serve(ours, Sender::Leader, opened).await;
+        let mut inputs = Vec::new();
+        quorum.shared.mailbox.take(None, 10, &mut inputs);
+        assert!(
+            matches!(&inputs[1], crate::mailbox::OwnerMessage::Input(Input::Packet { msg, .. }) if *msg == last_commit()),
+            "{inputs:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_slow_learner_gets_the_last_commit_of_a_leader_that_stands_down() {
+    let (quorum, ours, mut learner) = connected().await;
+    let opened = |conn| {
+        quorum.send(conn, PeerMsg::Proposal { zxid: Zxid(7), txn: vec![0; 1 << 20].into() });
+        quorum.send(conn, last_commit());
+        quorum.drop_conn(conn, &DropReason::RoleChanged);
+        Input::Accepted { conn }
+    };
+    let learning = async move {
+        let mut received = Vec::new();
+        while (&mut learner).take(16 << 10).read_to_end(&mut received).await.unwrap() > 0 {
+            learner.write_all(&encoded(&PeerMsg::Ack { zxid: Zxid(6) })).await.unwrap();
+            tokio::task::yield_now().await;
+        }
+        received
+    };
+    let ((), received) = tokio::join!(quorum.shared.serve(ours, Sender::Learner, opened), learning);
+    assert!(received.ends_with(&encoded(&last_commit())));
+}
