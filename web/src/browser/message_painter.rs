@@ -1,7 +1,7 @@
 //! The painter of messages: a pool of SVG groups whose transforms alone are set in a frame. Yew never touches them.
 
 use crate::history::messages::Side;
-use crate::scene::message_path::pill;
+use crate::scene::packets::message_path::pill;
 use crate::scene::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
 use crate::scene::stage::Stage;
 use web_sys::{Document, Element};

@@ -5,15 +5,12 @@ pub mod embed;
 pub mod film;
 pub mod frame_loop;
 pub mod keyboard;
-mod line_break;
 pub mod message_painter;
 pub mod picture;
 pub mod presenter;
 pub mod progress;
 mod svg_painter;
 pub mod timers;
-mod video_encoder;
-pub mod webm;
 
 use gloo_events::EventListener;
 use wasm_bindgen::JsCast;

@@ -1,11 +1,11 @@
 //! A copy of a run that goes ahead of it. Runs are deterministic, so it shows what will happen.
 
 use crate::history::driver::{Driver, Moved};
-use crate::history::timeline::listen;
+use crate::history::messages::is_heartbeat;
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::trace::TraceRecord;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 
 /// The copy.
 pub struct Ahead {
@@ -55,5 +55,20 @@ impl Ahead {
         let records = self.driver.trace();
         listen(&mut self.visible_messages, &records);
         Some((moved, records))
+    }
+}
+
+/// Updates the messages in transit that a viewer sees.
+pub(super) fn listen(visible_messages: &mut BTreeSet<u64>, records: &[TraceRecord]) {
+    for record in records {
+        match &record.event {
+            TraceEvent::Sent { id, kind, .. } if !is_heartbeat(kind) => {
+                visible_messages.insert(*id);
+            }
+            TraceEvent::Delivered { id, .. } | TraceEvent::Lost { id, .. } => {
+                visible_messages.remove(id);
+            }
+            _ => {}
+        }
     }
 }

@@ -4,18 +4,17 @@
 //! Moments are counted in moves of the [`Driver`]: events, and steps of a scenario between events. A command in the past
 //! begins a new [`Branch`]; the old one can be taken up again.
 
-use crate::history::ahead::Ahead;
+use crate::history::ahead::{Ahead, listen};
 use crate::history::branch_diff::{self, Comparison};
 use crate::history::branches::{Branch, BranchLog, BranchView, Checkpoint};
 use crate::history::driver::{Driver, Moved};
 use crate::history::event_index::History;
-use crate::history::messages::is_heartbeat;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
 use zebu_core::compare::AnyWorld;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::trace::TraceRecord;
 
 /// Moves between two checkpoints.
 const CHECKPOINT_EVERY: u64 = 64;
@@ -356,21 +355,6 @@ impl Timeline {
 
     fn listen(&mut self, records: &[TraceRecord]) {
         listen(&mut self.visible_messages, records);
-    }
-}
-
-/// Updates the messages in transit that a viewer sees.
-pub(super) fn listen(visible_messages: &mut BTreeSet<u64>, records: &[TraceRecord]) {
-    for record in records {
-        match &record.event {
-            TraceEvent::Sent { id, kind, .. } if !is_heartbeat(kind) => {
-                visible_messages.insert(*id);
-            }
-            TraceEvent::Delivered { id, .. } | TraceEvent::Lost { id, .. } => {
-                visible_messages.remove(id);
-            }
-            _ => {}
-        }
     }
 }
 

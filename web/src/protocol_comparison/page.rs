@@ -309,7 +309,7 @@ impl ComparePage {
         let t = &self.texts;
         let send = &self.send;
         let playing = self.side.is_playing();
-        let speed = crate::history::player::speed_text(self.side.speed());
+        let speed = crate::history::playback::player::speed_text(self.side.speed());
         let time = t.fill("time.s", &[("n", &format!("{:.3}", self.side.now() / 1e6))]);
         let value = (self.side.place() * PLACES).round();
         let oninput = ctx.link().batch_callback(|e: InputEvent| {

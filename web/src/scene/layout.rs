@@ -2,34 +2,11 @@
 //!
 //! Messages travel inside the ring; words and clients stand outside of it, where nothing flies over them.
 
-use crate::scene::space::Area;
+use crate::scene::space::{Area, Point};
 use std::rc::Rc;
 use std::sync::LazyLock;
 use zebu_core::collections::{BTreeMap, order};
 use zebu_core::id::ServerId;
-
-/// A place on the stage.
-#[derive(Clone, Copy, Debug, PartialEq, Default)]
-pub struct Point {
-    /// From the left edge.
-    pub x: f64,
-    /// From the upper edge.
-    pub y: f64,
-}
-
-impl Point {
-    /// The point `share` of the way from `self` to `to`.
-    pub fn towards(self, to: Point, share: f64) -> Point {
-        Point { x: self.x + (to.x - self.x) * share, y: self.y + (to.y - self.y) * share }
-    }
-
-    /// The distance to `other`.
-    pub fn distance(self, other: Point) -> f64 {
-        // Asked for every message in every frame: no stage is so large that the squares would not fit.
-        let (x, y) = (self.x - other.x, self.y - other.y);
-        (x * x + y * y).sqrt()
-    }
-}
 
 /// The layout of the servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]

@@ -2,11 +2,9 @@
 //! components only write it as markup.
 
 pub mod data;
-pub mod disc;
 pub mod layout;
 pub mod ledger;
 pub mod legend;
-pub mod message_path;
 pub mod packets;
 pub mod space;
 pub mod spacetime;

@@ -1,12 +1,33 @@
 //! Which parts of the stage are taken, so that no text covers another one or a server, and none leaves the picture.
 
-use crate::scene::layout::Point;
-
 /// Height of a line of text, in sizes of its letters: a browser's box of a text is that high.
 pub const LINE: f64 = 1.22;
 
 /// From the top of that box to the line on which the letters stand.
 pub const ASCENT: f64 = 0.97;
+
+/// A place on the stage.
+#[derive(Clone, Copy, Debug, PartialEq, Default)]
+pub struct Point {
+    /// From the left edge.
+    pub x: f64,
+    /// From the upper edge.
+    pub y: f64,
+}
+
+impl Point {
+    /// The point `share` of the way from `self` to `to`.
+    pub fn towards(self, to: Point, share: f64) -> Point {
+        Point { x: self.x + (to.x - self.x) * share, y: self.y + (to.y - self.y) * share }
+    }
+
+    /// The distance to `other`.
+    pub fn distance(self, other: Point) -> f64 {
+        // Asked for every message in every frame: no stage is so large that the squares would not fit.
+        let (x, y) = (self.x - other.x, self.y - other.y);
+        (x * x + y * y).sqrt()
+    }
+}
 
 /// A box on the stage.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -2,8 +2,8 @@
 //! stands what it has shown, and the answer.
 
 use crate::history::event_index::Entry;
-use crate::history::pace::reading;
-use crate::history::player::Told;
+use crate::history::playback::pace::reading;
+use crate::history::playback::player::Told;
 use crate::history::run_until::Goal;
 use crate::scenarios::{self, FIRST};
 use crate::state::{Action, Filming, State, TimeAction};
@@ -238,7 +238,7 @@ impl State {
 mod tests {
     use super::*;
     use crate::history::importance::{Importance, importance};
-    use crate::history::pace::{LESSON, reading_of_lesson};
+    use crate::history::playback::pace::{LESSON, reading_of_lesson};
     use crate::scene::view_options::ViewAction;
     use crate::texts::glossary::Field;
     use zebu_core::collections::BTreeMap;

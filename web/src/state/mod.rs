@@ -1,11 +1,10 @@
 //! The state of the page and every way to change it. No browser in here: the page's behaviour is tested natively.
 
 mod action;
-mod command_input;
+pub mod command_input;
 mod error_texts;
 pub mod exercise;
 mod filming;
-pub mod groups;
 mod lesson;
 mod memory_limit;
 mod notice;
@@ -22,7 +21,7 @@ pub use notice::Notice;
 use crate::history::branch_diff::Comparison;
 use crate::history::driver::{Driver, Outcome};
 use crate::history::milestones::Milestone;
-use crate::history::player::Player;
+use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
 use crate::history::timeline::Timeline;

@@ -1,6 +1,6 @@
 //! Messages to the viewer.
 
-use crate::history::pace::reading;
+use crate::history::playback::pace::reading;
 use crate::state::State;
 use crate::texts::Texts;
 

@@ -2,7 +2,7 @@
 
 use crate::history::driver::Driver;
 use crate::history::milestones::Milestone;
-use crate::history::player::Player;
+use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunResult, RunUntil};
 use crate::history::timeline::Timeline;
 use crate::scenarios;

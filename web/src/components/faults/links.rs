@@ -2,7 +2,7 @@
 
 use crate::components::{Button, Dispatch};
 use crate::state::Action;
-use crate::state::groups;
+use crate::state::command_input::groups;
 use crate::texts::Texts;
 use std::rc::Rc;
 use web_sys::HtmlInputElement;

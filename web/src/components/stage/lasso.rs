@@ -1,7 +1,7 @@
 //! The lasso: a loop drawn around servers cuts them off from all others, in one command.
 
 use crate::components::Dispatch;
-use crate::scene::layout::Point;
+use crate::scene::space::Point;
 use crate::state::Action;
 use crate::texts::Texts;
 use std::rc::Rc;

@@ -2,7 +2,7 @@
 
 use crate::components::faults::{LinkForm, message_menu, message_name};
 use crate::components::{Button, Dispatch, power};
-use crate::scene::layout::Point;
+use crate::scene::space::Point;
 use crate::state::{Action, Target};
 use crate::texts::Texts;
 use std::rc::Rc;

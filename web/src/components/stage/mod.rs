@@ -9,8 +9,8 @@ pub mod views;
 
 use crate::components::stage::server_node::{ServerDisc, label};
 use crate::components::{Dispatch, opens};
-use crate::scene::layout::{Layout, Point};
-use crate::scene::space::{ASCENT, LINE, shortened};
+use crate::scene::layout::Layout;
+use crate::scene::space::{ASCENT, LINE, Point, shortened};
 use crate::scene::stage::{Client, Link, NOTE, Stage as Model, Way};
 use crate::scene::view_options::ViewAction;
 use crate::state::{Action, Target};

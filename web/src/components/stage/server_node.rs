@@ -1,11 +1,11 @@
 //! One server on the stage: role by shape and word, epoch by colour and number.
 
 use crate::components::{Dispatch, opens};
-use crate::scene::disc::DiscText;
 use crate::scene::layout::{BLOCK, CLASS_TEXT, Layout, Side};
 use crate::scene::ledger::Stamp;
 use crate::scene::space::{ASCENT, LINE, shortened, width};
 use crate::scene::stage::Server;
+use crate::scene::stage::disc::DiscText;
 use crate::state::Target;
 use crate::texts::Texts;
 use crate::texts::captions::phase_key;

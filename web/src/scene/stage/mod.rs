@@ -1,10 +1,12 @@
 //! The still part of the stage: servers, links, clients. Messages are in [`crate::scene::packets`].
 
+pub mod disc;
+
 use crate::history::messages::{Light, Message, Side};
 use crate::scene::epoch_class;
-use crate::scene::layout::{Layout, Point};
+use crate::scene::layout::Layout;
 use crate::scene::ledger::{Ledger, Meter, Stamp, meters};
-use crate::scene::space::{Area, LINE, Taken};
+use crate::scene::space::{Area, LINE, Point, Taken};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::config::MemberKind;

@@ -1,7 +1,7 @@
 //! The path of a message: it starts and ends beside the discs, so that it covers them as little as possible. The text
 //! on a message is no longer than the space between the discs.
 
-use crate::scene::layout::Point;
+use crate::scene::space::Point;
 use crate::scene::stage::{Server, Stage};
 use zebu_core::sim::view::{Flight, Place};
 

@@ -1,7 +1,9 @@
 //! Typed commands: operations and recipes of clients, reconfigurations, partitions. A new client is connected first.
 
+pub mod groups;
+
 use crate::state::State;
-use crate::state::groups::{self, GroupsError};
+use crate::state::command_input::groups::GroupsError;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;

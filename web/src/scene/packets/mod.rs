@@ -1,11 +1,11 @@
 //! Messages in transit. A position depends only on the simulated time, so seeking, pausing and reduced motion need no
 //! extra code. Only the short entry into the receiver, after the event, runs in playback time.
 
+pub mod message_path;
+
 use crate::history::messages::{Side, last_name, short_kind};
 use crate::scene::epoch_class;
-use crate::scene::layout::Point;
-use crate::scene::message_path;
-use crate::scene::space::{Area, Taken};
+use crate::scene::space::{Area, Point, Taken};
 use crate::scene::stage::Stage;
 use std::fmt::Write;
 use std::rc::Rc;

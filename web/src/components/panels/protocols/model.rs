@@ -1,6 +1,6 @@
 //! The servers of a compared protocol in its own words, in the place where ZooKeeper has its znodes.
 
-use crate::components::panels::raft_timeouts::RaftTimeouts;
+use crate::components::panels::protocols::raft_timeouts::RaftTimeouts;
 use crate::texts::Texts;
 use crate::texts::protocols;
 use std::rc::Rc;

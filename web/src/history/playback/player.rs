@@ -1,9 +1,9 @@
 //! Plays a run. Between two moves the playhead travels from one simulated instant to the next, so that messages glide.
 //! How long that takes depends on what there is to see, not on the simulated time: important events stay longer on the
-//! screen, and quiet time is skipped. In lessons, [`pace`](crate::history::pace) knows more about it.
+//! screen, and quiet time is skipped. In lessons, [`pace`](crate::history::playback::pace) knows more about it.
 
 use crate::history::importance::{Importance, importance};
-use crate::history::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET};
+use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET};
 use crate::history::timeline::{StepResult, Timeline};
 use zebu_core::time::Instant;
 
