@@ -1,5 +1,8 @@
 //! The `zebu` binary. Each subcommand has its own file in `cmd/`.
 
+// Without TLS, its settings are still parsed, so that they can be refused.
+#![cfg_attr(not(feature = "tls"), allow(dead_code, unused_imports))]
+
 mod admin;
 mod client;
 mod client_port;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use crate::progress::ProgressLine;
-use crate::workspace::{cargo, root, target};
+use crate::workspace::{cargo, quick_build, root, target};
 use crate::{lab, run};
 
 const LIMIT: Duration = Duration::from_secs(3600);
@@ -16,17 +16,17 @@ const LIMIT: Duration = Duration::from_secs(3600);
 /// Builds what is out of date and runs the demo with these options. Returns only if the demo can't be started.
 ///
 /// The builds are not optimised, since people wait for them before they see anything. They have the same profile as this
-/// program, so they share its dependencies.
+/// program, so they share its dependencies. The servers of the demo use no TLS, so it is left out.
 ///
 /// # Errors
 /// A build fails, or the server can't be started.
 pub fn run(options: &[String]) -> Result<ExitCode> {
-    let progress = ProgressLine::start("lab");
+    let progress = ProgressLine::start_logged("lab");
     let lab = lab::build_quickly(&progress)?;
     progress.finish(&format!("built; to look at it before the servers run, open {}", lab.single_file.display()));
-    let progress = ProgressLine::start("server");
-    let mut build = cargo();
-    build.args(["build", "--package", "zebu"]);
+    let progress = ProgressLine::start_logged("server");
+    let mut build = quick_build();
+    build.args(["--package", "zebu", "--no-default-features"]);
     run::require_success(run::with_progress_bar(&mut build), &progress, LIMIT)?;
     progress.finish("built");
     let zebu = target().join("debug/zebu");

@@ -11,8 +11,8 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::progress::ProgressLine;
-use crate::workspace::{read_text, root};
-use crate::{lab, run, setup};
+use crate::workspace::{read_text, root, walk};
+use crate::{run, setup};
 
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -60,7 +60,7 @@ pub fn build() -> Result<Vec<PathBuf>> {
 fn used_characters() -> Result<BTreeMap<char, String>> {
     let mut used = BTreeMap::new();
     for folder in ["static", "web/src"] {
-        for name in lab::walk(&root().join(folder))? {
+        for name in walk(&root().join(folder))? {
             if ["css", "html", "js", "json", "rs"].iter().any(|extension| name.rsplit('.').next() == Some(extension)) {
                 let file = format!("{folder}/{name}");
                 let text = read_text(&root().join(&file))?;
@@ -94,7 +94,7 @@ mod tests {
 
     #[test]
     fn english_texts_need_only_the_small_font() {
-        for name in lab::walk(&root().join("static/texts/en")).unwrap() {
+        for name in walk(&root().join("static/texts/en")).unwrap() {
             let text = read_text(&root().join("static/texts/en").join(&name)).unwrap();
             let others: String = text.chars().filter(|c| is_chinese(*c) && !BUTTON.contains(*c)).collect();
             assert_eq!(

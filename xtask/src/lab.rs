@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
-use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,10 +14,11 @@ use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
-use crate::page::{Asset, Page, base_name};
+use crate::compressor::{Compressor, Method};
+use crate::page::{Asset, Files, Page, base_name};
 use crate::progress::ProgressLine;
 use crate::single_file::{self, Code};
-use crate::workspace::{cargo, read_text, root, target};
+use crate::workspace::{quick_build, read_text, root, target, walk};
 use crate::{fingerprint, font, run, setup};
 
 const TARGET: &str = "wasm32-unknown-unknown";
@@ -31,9 +31,6 @@ const COMPRESSED: [&str; 5] = ["woff2", "png", "jpg", "webp", "gz"];
 
 /// The lab as one HTML file, beside the folder.
 const SINGLE_FILE: &str = "zebu-lab.html";
-
-/// The content of each file, by its name in `dist/`.
-pub type Files = BTreeMap<String, Vec<u8>>;
 
 /// A built lab.
 pub struct Lab {
@@ -132,9 +129,11 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = read_text(&root().join("static/index.html"))?;
     let wasm = compile(PROFILE, progress)?;
-    let parts = Parts::read(&wasm, &page)?;
+    let mut parts = Parts::read(&wasm, &page)?;
+    let compressor = Compressor::build(progress)?;
     progress.show("compressing");
-    let (files, sizes) = compress(parts.folder()?, dir)?;
+    parts.code = compressor.run(Method::Reorder, &parts.code)?;
+    let (files, sizes) = compress(parts.folder()?, dir, |method, bytes| compressor.run(method, bytes))?;
     let code = files.get(&format!("{}.gz", parts.code_name())).context("the lab has no compressed program")?;
     let single_file = dir.parent().unwrap_or(dir).join(SINGLE_FILE);
     let html = parts.single_file(&Code::Gzip(code))?;
@@ -146,8 +145,8 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
 /// Compiles the program and returns the path of the file.
 fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     setup::rust_target(TARGET, progress)?;
-    let mut build = cargo();
-    build.args(["build", "--package", "zebu-web", "--profile", profile, "--target", TARGET]);
+    let mut build = quick_build();
+    build.args(["--package", "zebu-web", "--profile", profile, "--target", TARGET]);
     build.env("ZEBU_LESSONS", "separate");
     run::require_success(run::with_progress_bar(&mut build), progress, LIMIT)?;
     progress.show("combining program and page");
@@ -310,28 +309,12 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::write(path, bytes).with_context(|| format!("can't write {}", path.display()))
 }
 
-/// The paths of all files in a folder and its subfolders, relative to it and separated by `/`.
-///
-/// # Errors
-/// A folder can't be read.
-pub fn walk(dir: &Path) -> Result<Vec<String>> {
-    let unreadable = || format!("can't read the folder {}", dir.display());
-    let mut names = Vec::new();
-    for entry in fs::read_dir(dir).with_context(unreadable)? {
-        let path = entry.with_context(unreadable)?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        if path.is_dir() {
-            names.extend(walk(&path)?.into_iter().map(|inner| format!("{name}/{inner}")));
-        } else {
-            names.push(name);
-        }
-    }
-    names.sort();
-    Ok(names)
-}
-
 /// Adds the compressed version of each file. Compression is slow, so unchanged files are taken from `dist/`.
-fn compress(plain: Files, dist: &Path) -> Result<(Files, Vec<FileSize>)> {
+fn compress(
+    plain: Files,
+    dist: &Path,
+    run: impl Fn(Method, &[u8]) -> Result<Vec<u8>>,
+) -> Result<(Files, Vec<FileSize>)> {
     let mut files = BTreeMap::new();
     let mut sizes = Vec::new();
     for (name, bytes) in plain {
@@ -340,8 +323,8 @@ fn compress(plain: Files, dist: &Path) -> Result<(Files, Vec<FileSize>)> {
             let unchanged = fs::read(dist.join(&name)).is_ok_and(|old| old == bytes);
             let existing =
                 |extension| if unchanged { fs::read(dist.join(format!("{name}.{extension}"))).ok() } else { None };
-            let gzip = existing("gz").map_or_else(|| gzip(&bytes), Ok)?;
-            let brotli = existing("br").map_or_else(|| brotli(&bytes), Ok)?;
+            let gzip = existing("gz").map_or_else(|| run(Method::Gzip, &bytes), Ok)?;
+            let brotli = existing("br").map_or_else(|| run(Method::Brotli, &bytes), Ok)?;
             (size.gzip, size.brotli) = (gzip.len(), brotli.len());
             files.insert(format!("{name}.gz"), gzip);
             files.insert(format!("{name}.br"), brotli);
@@ -350,23 +333,6 @@ fn compress(plain: Files, dist: &Path) -> Result<(Files, Vec<FileSize>)> {
         sizes.push(size);
     }
     Ok((files, sizes))
-}
-
-/// Zopfli's output is 5 % smaller than that of gzip at its highest level. More blocks than the default of 15 save another
-/// 1 %, because the program consists of very different parts.
-fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
-    const ITERATIONS: NonZeroU64 = NonZeroU64::new(5).unwrap();
-    let options = zopfli::Options { iteration_count: ITERATIONS, maximum_block_splits: 90, ..Default::default() };
-    let mut out = Vec::new();
-    zopfli::compress(options, zopfli::Format::Gzip, bytes, &mut out).context("gzip")?;
-    Ok(out)
-}
-
-fn brotli(bytes: &[u8]) -> Result<Vec<u8>> {
-    let mut out = Vec::new();
-    let parameters = brotli::enc::BrotliEncoderParams { quality: 11, lgwin: 22, ..Default::default() };
-    brotli::BrotliCompress(&mut std::io::Cursor::new(bytes), &mut out, &parameters).context("brotli")?;
-    Ok(out)
 }
 
 /// Writes the files and removes those of earlier builds, which have other hashes in their names. All other files in the
@@ -437,8 +403,8 @@ mod tests {
     fn only_uncompressed_files_are_compressed() {
         let text = vec![b'a'; 10_000];
         let plain = BTreeMap::from([("a.txt".to_owned(), text.clone()), ("a.woff2".to_owned(), text)]);
-        let (files, sizes) = compress(plain, Path::new("nowhere")).unwrap();
+        let (files, sizes) = compress(plain, Path::new("nowhere"), |_, _| Ok(vec![0; 9])).unwrap();
         assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.br", "a.txt.gz", "a.woff2"]);
-        assert!(sizes[0].gzip < 100 && sizes[0].brotli < 100 && sizes[1].gzip == 10_000);
+        assert_eq!((sizes[0].gzip, sizes[0].brotli, sizes[1].gzip), (9, 9, 10_000));
     }
 }

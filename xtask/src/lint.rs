@@ -97,7 +97,12 @@ fn has_advisory_database() -> bool {
 pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     command.args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
-    Ok(Outcome::check(run::capture(&mut command, progress, LIMIT)?))
+    let mut outcome = Outcome::check(run::capture(&mut command, progress, LIMIT)?);
+    // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
+    let mut command = cargo();
+    command.args(["clippy", "--workspace", "--no-default-features", "--", "-D", "warnings"]);
+    outcome.add(Outcome::check(run::capture(&mut command, progress, LIMIT)?));
+    Ok(outcome)
 }
 
 /// Runs Clippy for the crates of the lab, compiled for the browser.

@@ -2,6 +2,7 @@
 
 mod bench;
 mod compat;
+mod compressor;
 mod count;
 mod demo;
 mod fingerprint;

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, bail};
 use base64ct::{Base64, Encoding};
 
-use crate::lab::Files;
-use crate::page::Page;
+use crate::page::{Files, Page};
 
 /// The compiled program, as the page contains it.
 pub enum Code<'a> {

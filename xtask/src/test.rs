@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use crate::count::{self, Count};
 use crate::progress::ProgressLine;
 use crate::stage::{Outcome, Stage};
-use crate::workspace::{cargo, root, target};
+use crate::workspace::{cargo, root, target, walk};
 use crate::{compat, demo, lab, lint, package, run, setup};
 
 /// The time limit of a command. Only a command that hangs takes so long.
@@ -130,7 +130,7 @@ fn browser(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = Command::new("node");
     // The files run one after the other, because they measure response times.
     command.current_dir(root()).args(["--test", "--test-concurrency=1"]);
-    let tests = lab::walk(&root().join("web/tests"))?;
+    let tests = walk(&root().join("web/tests"))?;
     command.args(tests.iter().filter(|name| name.ends_with(".test.mjs")).map(|name| format!("web/tests/{name}")));
     command.env("ZEBU_CHROMIUM", chromium).env("ZEBU_NODE_TOOLS", tools).env("ZEBU", zebu);
     in_test_dir("browser", command, progress, count::node_test)

@@ -26,6 +26,13 @@ pub fn cargo() -> Command {
     command
 }
 
+/// `cargo build` for a result as soon as possible. Incremental compilation makes the first build of a crate much slower.
+pub fn quick_build() -> Command {
+    let mut command = cargo();
+    command.arg("build").env("CARGO_INCREMENTAL", "0");
+    command
+}
+
 /// Reads a text file. An error names the file.
 pub fn read_text(path: &Path) -> Result<String> {
     std::fs::read_to_string(path).with_context(|| format!("can't read {}", path.display()))
@@ -42,4 +49,24 @@ pub fn files() -> Result<Vec<String>> {
     let names = String::from_utf8(listed.stdout).context("a file name is not UTF-8")?;
     // A file that was deleted but not committed is still listed.
     Ok(names.split_terminator('\0').filter(|name| root().join(name).is_file()).map(str::to_owned).collect())
+}
+
+/// The paths of all files in a folder and its subfolders, relative to it and separated by `/`.
+///
+/// # Errors
+/// A folder can't be read.
+pub fn walk(dir: &Path) -> Result<Vec<String>> {
+    let unreadable = || format!("can't read the folder {}", dir.display());
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(dir).with_context(unreadable)? {
+        let path = entry.with_context(unreadable)?.path();
+        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if path.is_dir() {
+            names.extend(walk(&path)?.into_iter().map(|inner| format!("{name}/{inner}")));
+        } else {
+            names.push(name);
+        }
+    }
+    names.sort();
+    Ok(names)
 }

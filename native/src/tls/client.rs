@@ -1,9 +1,9 @@
 //! TLS for clients.
 
+use super::client_cfg::ClientTlsCfg;
 use super::error::TlsError;
 use super::provider::provider;
 use super::store;
-use crate::config_file::Store;
 use std::io;
 use std::sync::Arc;
 use tokio::net::TcpStream;
@@ -13,17 +13,6 @@ use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
-
-/// The TLS settings of a client.
-#[derive(Clone, Debug)]
-pub struct ClientTlsCfg {
-    /// The trusted certificate authorities.
-    pub ca: Store,
-    /// The file with the client's certificate and its chain, and the file with its private key.
-    pub identity: Option<(Store, Store)>,
-    /// Whether a server's certificate must match its host name or address.
-    pub check_names: bool,
-}
 
 /// Opens TLS connections.
 #[derive(Clone)]

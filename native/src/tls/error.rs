@@ -15,4 +15,8 @@ pub enum TlsError {
     /// A key of `zoo.cfg` has a wrong value.
     #[error("{key} in zoo.cfg: {what}")]
     Setting { key: &'static str, what: String },
+    /// The program was built without TLS.
+    #[cfg(not(feature = "tls"))]
+    #[error("this build of zebu has no TLS; install the complete program with `cargo install --locked --path native`")]
+    Disabled,
 }

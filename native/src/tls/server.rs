@@ -67,8 +67,3 @@ impl Tls {
         Ok((stream, subject))
     }
 }
-
-/// Whether a connection that starts with this byte uses TLS. No ZooKeeper frame or four-letter word starts with it.
-pub fn is_handshake(first: u8) -> bool {
-    first == 0x16
-}

@@ -1,4 +1,3 @@
-
 use super::*;
 use tokio::io::AsyncWriteExt as _;
 use zebu_core::id::{Epoch, Zxid};

@@ -1,0 +1,35 @@
+//! Replaces TLS in a build without the feature `tls`. Settings that need TLS are refused, so these types have no values.
+
+use super::client_cfg::ClientTlsCfg;
+use super::error::TlsError;
+use crate::config_file::SecureCfg;
+use std::io;
+use tokio::net::TcpStream;
+
+/// Would accept TLS connections.
+#[derive(Clone)]
+pub enum Tls {}
+
+impl Tls {
+    pub fn new(_: &SecureCfg) -> Result<Tls, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub async fn accept(&self, _: TcpStream) -> io::Result<(TcpStream, Option<String>)> {
+        match *self {}
+    }
+}
+
+/// Would open TLS connections.
+#[derive(Clone, Debug)]
+pub enum ClientTls {}
+
+impl ClientTls {
+    pub fn new(_: &ClientTlsCfg) -> Result<ClientTls, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub async fn connect(&self, _: &str, _: TcpStream) -> io::Result<TcpStream> {
+        match *self {}
+    }
+}
