@@ -26,7 +26,7 @@ pub fn add(lines: &str) {
 }
 
 fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let loaded = LOADED.get().into_iter().flatten();
+    let loaded = LOADED.get().into_iter().flatten().filter(|(name, _)| FILES.iter().all(|(own, _)| own != name));
     FILES.iter().copied().chain(loaded.map(|(name, text)| (name.as_str(), text.as_str())))
 }
 
@@ -44,6 +44,11 @@ pub fn find(name: &str) -> Option<Scenario> {
 /// All scenarios that can be read.
 pub fn all() -> Vec<Scenario> {
     names().filter_map(find).collect()
+}
+
+/// The scenario after `name` in teaching order.
+pub fn after(name: &str) -> Option<&'static str> {
+    GROUPS.iter().flat_map(|(_, names)| names.iter().copied()).skip_while(|other| *other != name).nth(1)
 }
 
 /// The group of the exercises.

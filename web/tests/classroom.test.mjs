@@ -47,3 +47,21 @@ test('a lesson shows the picture and the next step, and all tools on request', a
   await lab.page.getByText('Break something').waitFor();
   assert.ok((await visible()) > few);
 });
+
+test('the classroom mode never makes the servers smaller', async () => {
+  for (const viewport of SIZES) {
+    const lab = await fresh(on, { viewport, hash: '#/s/leader-crash?paused' });
+    const radius = async () => {
+      await lab.page.waitForFunction(() => {
+        const svg = document.querySelector('.stage-svg');
+        return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2;
+      });
+      return Number(await lab.page.locator('.server .ring').first().getAttribute('r'));
+    };
+    const before = await radius();
+    await lab.page.keyboard.press('s');
+    await lab.page.locator('[data-mode="stage"]').waitFor();
+    const after = await radius();
+    assert.ok(after >= before, `${viewport.width}: from ${before} to ${after} px`);
+  }
+});

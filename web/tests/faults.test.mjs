@@ -114,7 +114,7 @@ test('latency, jitter, loss and duplication of a link are set, and its numbers s
     await lab.page.locator('.menu').getByLabel(name, { exact: true }).fill(value);
   }
   await lab.press('Set');
-  assert.match(await lab.page.locator('.link-notes').textContent(), /± 15 ms · 30 % lost · 10 % twice/);
+  assert.deepEqual(await lab.page.locator('.link-notes text').allTextContents(), ['20 ms slower', '± 15 ms', '30 % lost', '10 % twice']);
   assert.match(await state(lab), /1 → 2: ± 15 ms, 30 % lost/);
   assert.match(await state(lab), /2 → 1: ± 15 ms, 30 % lost/);
   await lab.press('Heal all');

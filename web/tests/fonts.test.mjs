@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { folder } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
@@ -45,23 +46,28 @@ function downloads(lab) {
   });
 }
 
+// Playwright's own waitForFunction takes any promise for success, whatever its value.
+async function eventually(what, holds) {
+  for (const deadline = Date.now() + 30_000; !(await holds()); await setTimeout(50)) assert.ok(Date.now() < deadline, `not within 30 s: ${what}`);
+}
+
 test('the English version shows the button 中文 and loads only the small font for it', async () => {
-  const lab = await fresh(on);
+  const lab = await fresh(on, { hash: '#/?paused' });
   await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
-  assert.equal(await chineseGlyphs(lab, 'button[lang="zh-CN"]'), 2);
+  await eventually('the button has its font', async () => (await chineseGlyphs(lab, 'button[lang="zh-CN"]')) === 2);
   assert.deepEqual(await downloads(lab), ['noto-sans-sc-button.woff2']);
 });
 
 test('the Chinese version is readable, also without a network after the first visit', async () => {
-  const lab = await fresh(on, { before: () => localStorage.setItem('zebu-language', 'zh-CN') });
+  const lab = await fresh(on, { hash: '#/?paused', before: () => localStorage.setItem('zebu-language', 'zh-CN') });
   const readable = async () => {
-    await lab.page.waitForFunction(() => document.fonts.check('16px "Noto Sans CJK SC"', '服务器'));
-    assert.ok((await chineseGlyphs(lab, 'button, h2')) > 50);
+    await eventually('the texts have their font', async () => (await chineseGlyphs(lab, '.head button, .left button, h2')) > 50);
   };
   await readable();
-  assert.deepEqual(await downloads(lab), ['noto-sans-sc-button.woff2', 'noto-sans-sc.woff2']);
   await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
-  await lab.page.waitForFunction(() => caches.match('./fonts/noto-sans-sc.woff2').then(Boolean));
+  for (const font of ['noto-sans-sc-button.woff2', 'noto-sans-sc.woff2']) {
+    await eventually(`${font} is kept`, () => lab.page.evaluate((name) => caches.match(`./fonts/${name}`).then(Boolean), font));
+  }
   await lab.context.setOffline(true);
   await lab.page.reload();
   await lab.page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });

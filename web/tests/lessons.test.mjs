@@ -80,6 +80,8 @@ for (const name of ['leader-crash', '2pc-blocks', '3pc-does-not-block', 'paxos-f
     }
     assert.ok(await lab.button('Next').first().isDisabled());
     assert.match((await said(lab)).chapter, new RegExp(`^${steps.length} / ${steps.length}`));
+    await lab.press('Next lesson');
+    await until(lab, 'the next lesson', ({ note }) => lessons.some((other) => other !== lesson && other.about.en === note));
   });
 }
 
@@ -105,7 +107,7 @@ test('a lesson from the list starts by itself, also while the page gets no frame
   });
   const open = async () => {
     await lab.press('Scenarios');
-    await lab.page.locator('[data-scenario="leader-crash"]').first().dispatchEvent('click');
+    await lab.page.locator('[data-scenario="quorum-lost"]').first().dispatchEvent('click');
     await until(lab, 'its first page', ({ hint }) => /by itself/.test(hint));
   };
   await open();

@@ -1,6 +1,7 @@
 // What is written in the picture can be read: no text covers another one or a server, none leaves the picture, and in
 // front of a class none is too small. Each step of each lesson is looked at as it begins and further on, each time at one
-// of the sizes, by turns; outside of the classroom mode every third lesson.
+// of the sizes, by turns; outside of the classroom mode every third lesson. With SIZES=all, each step is looked at in
+// all sizes; with LAB_LANGUAGE=zh-CN, in Chinese.
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
@@ -28,6 +29,7 @@ function faults(least) {
     if (!text.textContent.trim() || !text.checkVisibility({ checkVisibilityCSS: true })) continue;
     const box = text.getBoundingClientRect();
     if (!box.width) continue;
+    if (least >= 18 && text.closest('.label, .server') && /.…$/.test(text.textContent)) found.push(`"${text.textContent}" is shortened`);
     // A line's box is higher than its letters.
     const spare = box.height * 0.14;
     const said = text.textContent.trim();
@@ -48,6 +50,9 @@ function faults(least) {
       const y = Math.max(a.top - disc.y, disc.y - a.bottom, 0);
       if (disc.id !== a.of && Math.hypot(x, y) < disc.r - 1) found.push(`"${a.said}" covers server ${disc.id}`);
     }
+  }
+  for (const part of document.querySelectorAll('[data-mode="stage"] :is(.right, .predict, .challenge)')) {
+    if (part.scrollHeight > part.clientHeight + 3) found.push(`"${part.textContent}" is cut off`);
   }
   return { found, count: texts.length };
 }
@@ -72,7 +77,7 @@ const share = Number(process.env.LESSONS ?? 1);
 for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
   const chosen = lessons.filter((_, index) => index % (part * share) === 0);
   test(`in the ${mode}, the texts of ${chosen.length} lessons can be read`, async () => {
-    const lab = await fresh(on, { hash: '#/?paused' });
+    const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${process.env.LAB_LANGUAGE ?? 'en'}')` });
     // The other lessons are loaded after the page.
     await lab.page.waitForFunction(() => window.zebuScenarios);
     if (mode === 'classroom') await lab.page.keyboard.press('s');
@@ -82,20 +87,19 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
     for (const name of chosen) {
       await lab.page.evaluate((hash) => { location.hash = hash; }, `#/s/${name}?paused`);
       await frames(lab);
-      // Until nothing changes at the last step.
-      for (let [last, same] = ['', 0]; same < 1; ) {
-        await lab.press('Next');
-        const size = SIZES[turn % SIZES.length];
-        turn += 1;
-        for (const found of await look(lab, size, least)) {
-          const kind = found.replaceAll(/\d+/g, 'N');
-          if (!wrong.has(kind)) wrong.set(kind, `${name}, ${await lab.text('chapter')}, ${size.width}×${size.height}: ${found}`);
+      const next = lab.page.locator('.next-row .primary');
+      for (let over = false; !over; ) {
+        over = await next.isDisabled();
+        for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[turn % SIZES.length]]) {
+          for (const found of await look(lab, size, least)) {
+            const kind = found.replaceAll(/\d+/g, 'N');
+            if (!wrong.has(kind)) wrong.set(kind, `${name}, ${await lab.text('chapter')}, ${size.width}×${size.height}: ${found}`);
+          }
         }
+        turn += 1;
         const chapter = await lab.text('chapter');
-        const now = `${chapter} ${await lab.text('events')}`;
-        same = now === last && /^(\d+) \/ \1\b/.test(chapter) ? same + 1 : 0;
-        last = now;
         steps.add(`${name} ${chapter.split(' ·')[0]}`);
+        if (!over) await next.dispatchEvent('click');
       }
     }
     assert.ok(steps.size > chosen.length * 2, `${steps.size} steps in ${turn} pictures`);

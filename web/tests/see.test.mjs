@@ -213,12 +213,11 @@ test('meters, stamps, watches, disks and what only a leader knows', async () => 
 
 test('nothing lies on what is written on a message', async () => {
   for (const viewport of [{ width: 1920, height: 1080 }, { width: 390, height: 844 }]) {
-    const lab = await open({ hash: '#/?paused', viewport });
-    await lab.play();
-    await midWrite(lab);
-    for (let i = 0; i < 60 && !(await lab.page.locator('.packet[data-shown="whole"]:is(.request, .reply):not([display="none"])').count()); i += 1) await lab.press('Step');
-    await settle(lab);
-    const { seen, covered } = await lab.page.evaluate(() => {
+    // A fixed moment after the election, so that each run sees the same pictures.
+    const lab = await open({ hash: '#/?step=300&paused', viewport });
+    await lab.send('create /a 1', (await lab.leader()).id);
+    await lab.page.evaluate(() => document.querySelector('.stage-svg').scrollIntoView({ block: 'center' }));
+    const look = () => lab.page.evaluate(() => {
       const [covered, stage] = [[], document.querySelector('.stage-svg').getBoundingClientRect()];
       let seen = 0;
       for (const packet of document.querySelectorAll('.packet:is(.request, .reply)[data-shown="whole"]:not([display="none"])')) {
@@ -233,8 +232,15 @@ test('nothing lies on what is written on a message', async () => {
       }
       return { seen, covered };
     });
-    assert.ok(seen > 0, 'something is under way');
-    assert.deepEqual(covered, [], `${viewport.width}`);
+    let messages = 0;
+    for (let step = 0; step < 30; step += 1) {
+      await lab.press('Step');
+      await settle(lab);
+      const { seen, covered } = await look();
+      assert.deepEqual(covered, [], `${viewport.width}, step ${step}`);
+      messages += seen;
+    }
+    assert.ok(messages > 0, 'something is under way');
   }
 });
 
@@ -351,7 +357,7 @@ test('the challenge, its broken rule, and a search that finds a short run', asyn
   for (const name of ['Leadership1', 'Leadership2', 'PrefixConsistency', 'Integrity', 'Agreement', 'TotalOrder', 'LocalPrimaryOrder', 'GlobalPrimaryOrder', 'PrimaryIntegrity']) {
     assert.ok(chips.some((chip) => chip.startsWith(name)), name);
   }
-  await lab.press('Give up: why?');
+  await lab.press('Show the solution');
   await lab.page.locator('.proof').waitFor();
   await lab.press('Try again');
   assert.match(await state.textContent(), /attempt 2/);

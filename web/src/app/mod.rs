@@ -302,7 +302,7 @@ impl Component for App {
                 { self.parts.show(Part::Left, || self.left()) }
                 <main class="centre">
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
-                        <Stage texts={t.clone()} stage={self.stage.clone()} selected={s.selected} active_faults={s.time.active_faults.clone()} send={self.send.clone()}
+                        <Stage texts={t.clone()} stage={self.stage.clone()} selected={s.selected} send={self.send.clone()}
                             packets={self.painter.root()}/>
                         { self.spacetime() }
                         { views::view(t, &s.view_options, s.stage_mode, s.searching(), &self.send) }
@@ -369,7 +369,7 @@ fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
     let ids: Vec<ServerId> = view.servers.iter().map(|s| s.id).collect();
     let leader = view.servers.iter().filter(|s| s.state == DisplayState::Leading).max_by_key(|s| s.epoch).map(|s| s.id);
     // Of a lesson, too, the picture is most of the page, and the table of logs may be hidden.
-    let lesson = state.scenario().is_some() && !state.tools && state.size.0 >= 700.0 && state.size.1 >= 400.0;
+    let lesson = state.scenario().is_some() && !state.tools && state.size.0 >= 680.0 && state.size.1 >= 400.0;
     let layout = layout_cache.placed(
         &ids,
         state.size,
@@ -378,9 +378,11 @@ fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
         leader,
         &state.view_options.moved,
     );
-    let unsteady = state.time.active_faults.links.iter().map(|l| (l.from, l.to));
     let said = state.caption_entry().and_then(|e| captions::subject(&e.what));
-    let stage = StageModel::on(view, layout).noted(unsteady).spoken(said);
+    let stage = StageModel::with_unsteady_links(view, layout, &state.time.active_faults.links);
+    // The selected server is only marked where the tools that show it are.
+    let selected = (!state.stage_mode && !lesson).then_some(state.selected);
+    let stage = stage.spoken(said).with_halos(said.into_iter().chain(selected));
     match state.view_options.pick {
         Some(pick) => {
             let flow = state.timeline().history().flow();

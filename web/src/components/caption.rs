@@ -7,6 +7,7 @@ use crate::components::question::{
 use crate::components::term::TextWithTerms;
 use crate::components::{Button, Dispatch};
 use crate::history::driver::Outcome;
+use crate::scenarios;
 use crate::state::{Action, State};
 use crate::texts::Caption as Words;
 use crate::texts::Texts;
@@ -29,6 +30,8 @@ pub struct ScenarioText {
     pub outcome: Option<(String, bool)>,
     /// It can go on.
     pub more: bool,
+    /// The lesson to continue with, once this one is over.
+    pub next_lesson: Option<&'static str>,
     /// The next question.
     pub question: Option<Question>,
     /// The answer to the last one.
@@ -84,7 +87,9 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         note,
         place: (passage.number, passage.count),
         more: outcome.is_none(),
-        outcome,
+        next_lesson: scenarios::after(&scenario.name).filter(|_| outcome.is_some() && scenarios::are_complete()),
+        // A challenge only begins where its steps end.
+        outcome: outcome.filter(|(_, well)| !well || scenario.challenge.is_none()),
         question,
         answer: current_answer(state),
         hint: hint.map(|key| t.t(key)),
@@ -106,7 +111,11 @@ pub fn view(props: &Props) -> Html {
                             disabled={!scenario.more} title={format!("{} (PgDn)", t.t("scenario.next"))}/>
                         <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} send={send.clone()}
                             title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
-                        <Button label={t.t("scenario.end")} action={Action::RunToEnd} send={send.clone()} disabled={!scenario.more}/>
+                        if let Some(name) = scenario.next_lesson {
+                            <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())} send={send.clone()}/>
+                        } else {
+                            <Button label={t.t("scenario.end")} action={Action::RunToEnd} send={send.clone()} disabled={!scenario.more}/>
+                        }
                         <span class="of" data-testid="chapter">{ of(t, scenario) }</span>
                     </div>
                     if scenario.begins { <p class="lesson-title">{ &scenario.title }</p> }

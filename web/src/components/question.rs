@@ -169,14 +169,20 @@ pub fn current_challenge(state: &State) -> Option<Challenge> {
 pub fn challenge_card(t: &Rc<Texts>, challenge: &Challenge, send: &Dispatch) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
     let switch = if challenge.broken { t.t("see.challenge.mend") } else { t.t("see.challenge.break") };
+    let status = match (&challenge.exercise, challenge.reached) {
+        (Some(_), true) => t.t("exercise.reached"),
+        (Some(_), false) => t.t("exercise.open"),
+        (None, true) => t.t("see.challenge.reached"),
+        (None, false) => t.t("see.challenge.not"),
+    };
     html! {
-        <section class={classes!("challenge", challenge.reached.then_some("reached"))} data-testid="challenge">
+        <section class={classes!("challenge", challenge.exercise.is_some().then_some("exercise"), challenge.reached.then_some("reached"))} data-testid="challenge">
             <h2>{ t.t("see.challenge") }</h2>
             <p>{ &challenge.goal }</p>
             if let Some(props) = &challenge.exercise { <Exercise ..props.clone()/> }
             <p class="state" data-reached={challenge.reached.to_string()}>
                 { t.fill("see.challenge.attempt", &[("n", &challenge.attempts)]) }{ " · " }
-                { if challenge.reached { t.t("see.challenge.reached") } else { t.t("see.challenge.not") } }
+                { status }
             </p>
             if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms texts={t.clone()} text={proof.clone()}/></p> }
             <div class="choices">

@@ -70,7 +70,7 @@ mod tests {
             let leads = |s: &&zebu_core::sim::view::ServerView| s.state == DisplayState::Leading;
             moment.view.servers.iter().find(leads).map(|s| s.id)
         };
-        assert_eq!(leader(&moments[0]), Some(ServerId(5)));
+        assert_eq!(moments[0].view.servers[4].state, DisplayState::Down);
         assert_eq!(moments.last().and_then(leader), Some(ServerId(4)));
     }
 

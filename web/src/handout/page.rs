@@ -16,7 +16,6 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Question, Scenario};
-use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::view::Flight;
 
 /// The size of a picture in its own units, as on the page that compares protocols. On paper it is 11 cm wide.
@@ -174,7 +173,7 @@ impl Handout {
             <li>
                 <div class="picture" inert=true>
                     <Stage texts={self.texts.clone()} stage={stage.clone()} selected={ServerId(0)} send={Callback::noop()}
-                        packets={painter.root()} active_faults={Rc::new(ActiveFaults::default())}/>
+                        packets={painter.root()}/>
                 </div>
                 <p>{ own(&self.texts, &moment.note) }{ " " }<small>{ self.texts.fill("time.s", &[("n", &time)]) }</small></p>
             </li>

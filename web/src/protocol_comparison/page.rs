@@ -18,11 +18,13 @@ use std::time::Duration;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::time::Instant;
 
 /// A pane's stage, in its own units: about so large it is on a screen, so that every letter has its own size there.
 const SIZE: (f64, f64) = (590.0, 340.0);
+
+/// Its height in classroom mode, which has only one row of panes.
+const CLASS_HEIGHT: f64 = 440.0;
 
 /// The slider's places.
 const PLACES: f64 = 1000.0;
@@ -184,7 +186,7 @@ impl Component for ComparePage {
 fn stage(pane: &Pane, large: bool) -> StageModel {
     let view = pane.timeline().world().view();
     let ids: Vec<ServerId> = view.servers.iter().map(|s| s.id).collect();
-    let layout = if large { Layout::bare(&ids, SIZE.0, SIZE.1) } else { Layout::small(&ids, SIZE.0, SIZE.1) };
+    let layout = if large { Layout::bare(&ids, SIZE.0, CLASS_HEIGHT) } else { Layout::small(&ids, SIZE.0, SIZE.1) };
     StageModel::on(&view, Rc::new(layout))
 }
 
@@ -235,6 +237,8 @@ impl ComparePage {
         let words = pane.timeline().history().caption_at(pane.timeline().moment());
         let need = pane.timeline().world().spec().servers as usize / 2 + 1;
         let words = words.and_then(|e| captions::caption(t, &e.what, need)).map(|c| c.text).unwrap_or_default();
+        let result = self.standings.get(index).filter(|_| self.side.place() >= 1.0).map(result_name);
+        let words = result.map_or(words, |name| t.t(&format!("side.summary.{name}")));
         let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
         html! {
             <section key={name} class={classes!("side-pane", broken.then_some("ill"))} data-pane={name}
@@ -244,8 +248,7 @@ impl ComparePage {
                     <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t("side.alone") }</button>
                 </div>
                 <div class="side-stage">
-                    <Stage texts={t.clone()} stage={stage.clone()} selected={ServerId(0)} send={open} packets={painter.root()}
-                        active_faults={Rc::new(ActiveFaults::default())}/>
+                    <Stage texts={t.clone()} stage={stage.clone()} selected={ServerId(0)} send={open} packets={painter.root()}/>
                 </div>
                 <p class="side-words">{ words }</p>
             </section>
@@ -340,6 +343,16 @@ impl ComparePage {
     }
 }
 
+/// How a run has ended so far, as a part of text keys and as an attribute.
+fn result_name(RunStatus { outcome, .. }: &RunStatus) -> &'static str {
+    match (&outcome.answer, outcome.broken.is_some()) {
+        (_, true) => "inconsistent",
+        (Some((_, false)), _) => "answered",
+        (Some((_, true)), _) => "refused",
+        (None, _) => "waiting",
+    }
+}
+
 /// The results of one protocol.
 fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let RunStatus { outcome, crashed, answered } = status;
@@ -368,12 +381,7 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
         Some((rule, why)) => (format!("✗ {}", t.t(&format!("check.{rule}"))), why.clone()),
         None => (format!("✓ {}", t.t("side.agree.yes")), String::new()),
     };
-    let state = match (&outcome.answer, outcome.broken.is_some()) {
-        (_, true) => "inconsistent",
-        (Some((_, false)), _) => "answered",
-        (Some((_, true)), _) => "refused",
-        (None, _) => "waiting",
-    };
+    let state = result_name(status);
     html! {
         <tr key={pane.name} data-outcome={pane.name} data-state={state}>
             <th scope="row">{ protocols::protocol(t, pane.protocol) }</th>

@@ -126,7 +126,8 @@ const SMALLEST_RADIUS: f64 = 15.0;
 /// The largest disc that a stage of this size may have.
 fn largest_radius(width: f64, height: f64, words: Words) -> f64 {
     match words {
-        Words::Class { .. } => (height * 0.16).min(width * 0.085).clamp(24.0, 130.0),
+        // Larger discs leave the links too short for the texts of messages.
+        Words::Class { .. } => (height * 0.16).min((width * 0.064).max(CLASS_TEXT * 3.0)).clamp(24.0, 130.0),
         _ => (height * 0.125).min(width * 0.1).clamp(19.0, 80.0),
     }
 }
@@ -207,7 +208,7 @@ impl Layout {
 
     /// A ring of discs whose words are large and on the discs alone: for a small stage in front of a class.
     pub fn bare(ids: &[ServerId], width: f64, height: f64) -> Layout {
-        let (radius, text) = (height * 0.135, 24.0);
+        let (radius, text) = (height * 0.115, 24.0);
         let (top, bottom) = (radius * 1.6 + 4.0, radius + text);
         let ry = (height - top - bottom) / 2.0;
         let places = around(ids.len(), width * 0.35, ry, Point { x: width / 2.0, y: top + ry }, 1.0);

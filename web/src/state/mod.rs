@@ -286,6 +286,10 @@ impl State {
             }
             Action::Faster(by) => self.player.set_speed(self.player.speed().saturating_add(by)),
             Action::Command(command) => {
+                // In an exercise, the menu would cover the next link or server to click.
+                if self.scenario.as_ref().is_some_and(|scenario| scenario.challenge.is_some()) {
+                    self.menu = None;
+                }
                 self.command(command);
             }
             Action::Partition(text) => self.partition(&text),

@@ -27,14 +27,23 @@ fn own(text: &Text, lang: Lang) -> &str {
     }
 }
 
+/// Words of a question that say nothing about its topic.
+const FILLERS: [&str; 12] = ["a", "an", "can", "can't", "cannot", "does", "how", "is", "not", "the", "what", "why"];
+
+/// A text in lower case, with both of the terms that lessons use for a quorum.
+fn normalised(text: &str) -> String {
+    let text = text.to_lowercase();
+    if text.contains("quorum") || text.contains("majority") { text + " quorum majority" } else { text }
+}
+
 impl Entry {
     /// Prepares a lesson.
     pub fn new(scenario: Scenario) -> Entry {
         let both = |texts: &[&Text]| {
             let all = texts.iter().flat_map(|text| [text.en.as_str(), text.zh.as_str()]);
-            all.collect::<Vec<_>>().join(" ").to_lowercase()
+            normalised(&all.collect::<Vec<_>>().join(" "))
         };
-        let mut texts = vec![both(&[&scenario.title, &scenario.about])];
+        let mut texts = vec![format!("{} {}", normalised(&scenario.name), both(&[&scenario.title, &scenario.about]))];
         texts.extend(scenario.steps.iter().map(|step| {
             let question = step.predict.as_ref().map(|p| [&p.question, &p.because]);
             both(&step.note.iter().chain(question.into_iter().flatten()).collect::<Vec<_>>())
@@ -44,7 +53,12 @@ impl Entry {
 
     /// Where all words of `wanted` occur; `None` if one is missing.
     pub fn find(&self, wanted: &str, lang: Lang) -> Option<Found> {
-        let words: Vec<String> = wanted.split_whitespace().map(str::to_lowercase).collect();
+        let words: Vec<String> = wanted
+            .trim_end_matches('?')
+            .split_whitespace()
+            .map(str::to_lowercase)
+            .filter(|word| !FILLERS.contains(&word.as_str()))
+            .collect();
         let has_all = |text: &String| words.iter().all(|word| text.contains(word.as_str()));
         match self.texts.iter().position(has_all) {
             Some(0) => Some(Found::Lesson),
@@ -74,5 +88,17 @@ mod tests {
         }
         assert_eq!(lesson.find(&note.en, Lang::Zh), Some(Found::Note(note.zh)));
         assert_eq!(lesson.find("leader zebra", Lang::En), None);
+    }
+
+    #[test]
+    fn questions_and_synonyms_find_their_lesson() {
+        for (words, name) in [
+            ("minority cannot commit", "leader-in-minority"),
+            ("quorum", "leader-in-minority"),
+            ("quor", "quorum-lost"),
+            ("What is ZooKeeper?", scenarios::FIRST),
+        ] {
+            assert!(Entry::new(scenarios::find(name).unwrap()).find(words, Lang::En).is_some(), "{words}");
+        }
     }
 }

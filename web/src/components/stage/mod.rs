@@ -10,8 +10,8 @@ pub mod views;
 use crate::components::stage::server_node::{ServerDisc, label};
 use crate::components::{Dispatch, opens};
 use crate::scene::layout::Layout;
-use crate::scene::space::{ASCENT, LINE, Point, shortened};
-use crate::scene::stage::{Client, Link, NOTE, Stage as Model, Way};
+use crate::scene::space::{ASCENT, LINE, Point};
+use crate::scene::stage::{Client, Link, LinkNote, Stage as Model, Way};
 use crate::scene::view_options::ViewAction;
 use crate::state::{Action, Target};
 use crate::texts::Texts;
@@ -19,7 +19,6 @@ use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::sim::fault::{ActiveFaults, UnsteadyLink};
 
 /// Properties of [`Stage`].
 #[derive(Properties, PartialEq)]
@@ -30,8 +29,6 @@ pub struct Props {
     pub stage: Rc<Model>,
     /// The selected server.
     pub selected: ServerId,
-    /// What was done to links.
-    pub active_faults: Rc<ActiveFaults>,
     /// Where actions go.
     pub send: Dispatch,
     /// The group the painter fills.
@@ -41,7 +38,7 @@ pub struct Props {
 /// The stage.
 #[component]
 pub fn Stage(props: &Props) -> Html {
-    let Props { texts: t, stage, selected, active_faults, send, packets } = props;
+    let Props { texts: t, stage, selected, send, packets } = props;
     let svg = use_node_ref();
     let layout = &stage.layout;
     let close = send.reform(|_: MouseEvent| Action::Menu(None));
@@ -69,7 +66,7 @@ pub fn Stage(props: &Props) -> Html {
                 { for stage.links.iter().map(|l| link_line(t, l, layout.radius, send)) }
             </g>
             <g class="link-notes" aria-hidden="true">
-                { for stage.links.iter().filter_map(|l| link_note(t, l, active_faults, layout)) }
+                { for stage.links.iter().filter_map(|l| link_note(t, l, layout)) }
             </g>
             <g class="clients">
                 // First: no client's tether runs through another client.
@@ -90,29 +87,20 @@ pub fn Stage(props: &Props) -> Html {
     }
 }
 
-/// What is said about a slow or unsteady link, if there is room; the larger numbers where its two directions differ.
-fn link_note(t: &Texts, l: &Link, active_faults: &ActiveFaults, layout: &Layout) -> Option<Html> {
-    let (at, size) = (l.note?, layout.note_text());
-    let both = |n: &&UnsteadyLink| (n.from, n.to) == (l.a, l.b) || (n.from, n.to) == (l.b, l.a);
-    let ways: Vec<&UnsteadyLink> = active_faults.links.iter().filter(both).collect();
-    let most = |f: fn(&UnsteadyLink) -> u32| ways.iter().map(|n| f(n)).max().unwrap_or(0);
-    let notes = [
-        ("fl.note.jitter", most(|n| n.jitter_ms)),
-        ("fl.note.loss", most(|n| n.loss_percent)),
-        ("fl.note.copies", most(|n| n.copy_percent)),
-    ];
-    let slow = match (l.forth, l.back) {
-        (Way::Slow(ms), _) | (_, Way::Slow(ms)) => Some(t.fill("stage.link.slow", &[("ms", &ms)])),
-        _ => None,
-    };
-    let notes = notes.iter().filter(|(_, n)| *n > 0).map(|(key, n)| t.fill(key, &[("n", n)]));
-    let words: Vec<String> = slow.into_iter().chain(notes).collect();
-    let text = words.join(" · ");
-    // In front of a class, as much as there is room for.
-    let text = if layout.is_for_class() { shortened(&text, size * 0.95, NOTE * size * 0.56) } else { text };
-    let y = at.y + size * (ASCENT - LINE / 2.0);
+/// The note on a slow or unsteady link, with a line to the link.
+fn link_note(t: &Texts, l: &Link, layout: &Layout) -> Option<Html> {
+    let (LinkNote { at, lines }, size) = (l.note.as_ref()?, layout.note_text());
+    let half = size * LINE * lines.len() as f64 / 2.0;
+    let edge = l.mark.y.clamp(at.y - half, at.y + half);
+    let side = if edge == l.mark.y { l.mark.x.clamp(at.x - size * 4.0, at.x + size * 4.0) } else { at.x };
     Some(html! {
-        <text class="slow-text" text-anchor="middle" x={format!("{:.1}", at.x)} y={format!("{y:.1}")} style={format!("font-size:{size:.1}px")}>{ text }</text>
+        <g>
+            <path class="tether" d={format!("M{:.1} {:.1}L{side:.1} {edge:.1}", l.mark.x, l.mark.y)}/>
+            { for (0..).zip(lines).map(|(line, (key, n))| html! {
+                <text class="slow-text" text-anchor="middle" x={format!("{:.1}", at.x)} style={format!("font-size:{size:.1}px")}
+                    y={format!("{:.1}", at.y - half + size * (ASCENT + LINE * f64::from(line)))}>{ t.fill(key, &[("n", n)]) }</text>
+            }) }
+        </g>
     })
 }
 
@@ -157,7 +145,7 @@ fn link_line(t: &Texts, l: &Link, radius: f64, send: &Dispatch) -> Html {
         (Way::Cut, Way::Cut) => t.t("stage.link.cut"),
         (Way::Cut, _) => t.fill("stage.link.oneway", &[("from", &l.a), ("to", &l.b)]),
         (_, Way::Cut) => t.fill("stage.link.oneway", &[("from", &l.b), ("to", &l.a)]),
-        (Way::Slow(ms), _) | (_, Way::Slow(ms)) => t.fill("stage.link.slow", &[("ms", &ms)]),
+        (Way::Slow(ms), _) | (_, Way::Slow(ms)) => t.fill("stage.link.slow", &[("n", &ms)]),
         _ => t.t("stage.link.open"),
     };
     let name = t.fill("stage.link.label", &[("a", &l.a), ("b", &l.b), ("state", &state)]);

@@ -3,9 +3,9 @@
 use crate::components::{Dispatch, opens};
 use crate::scene::layout::{BLOCK, CLASS_TEXT, Layout, Side};
 use crate::scene::ledger::Stamp;
-use crate::scene::space::{ASCENT, LINE, shortened, width};
-use crate::scene::stage::Server;
+use crate::scene::space::{ASCENT, LINE, mono_width, shortened, width};
 use crate::scene::stage::disc::DiscText;
+use crate::scene::stage::{Server, halo_radius};
 use crate::state::Target;
 use crate::texts::Texts;
 use crate::texts::captions::phase_key;
@@ -14,6 +14,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::view::DisplayState;
+use zebu_core::sim::view::protocol::Stage;
 use zebu_core::status::TimerKind;
 
 /// A server and what is needed to draw it.
@@ -68,7 +69,12 @@ pub fn label(t: &Texts, s: &Server, layout: &Layout) -> Html {
         (t.fill(logged, &[("z", &s.logged)]), t.fill(committed, &[("z", &s.committed)]))
     };
     let (first, second) = match s.protocol.as_ref().filter(|m| m.badge.is_some()) {
-        Some(model) => protocols::beside(t, model, s.acks, *compact),
+        // A stopped coordinator collects no votes.
+        Some(model) if s.state == DisplayState::Down && model.stage == Stage::Collecting => {
+            (t.t("cmp.undecided"), model.about.clone())
+        }
+        Some(model) if s.state == DisplayState::Down && model.stage == Stage::Idle => Default::default(),
+        Some(model) => protocols::beside(t, model, s.acks, |line| mono_width(line, *text) <= layout.label_width),
         None => (first, second),
     };
     if layout.blocks > 0 && s.protocol.as_ref().is_none_or(|m| m.badge.is_none()) {
@@ -184,6 +190,7 @@ pub fn ServerDisc(props: &Props) -> Html {
     let crowned = leads && s.protocol.as_ref().is_none_or(|m| m.crown);
     let down = s.state == DisplayState::Down;
     let second = if s.paused { Some(t.t("state.paused")) } else { s.phase.map(|p| t.t(phase_on_a_disc(p))) };
+    let blocked = !down && s.protocol.as_ref().is_some_and(|m| m.stage == Stage::Blocked);
     // The name says what is written on the disc, in that order.
     let written = DiscText::new(r, *smallest, text * 0.84, &word, second.as_deref());
     let state = match &second {
@@ -222,12 +229,12 @@ pub fn ServerDisc(props: &Props) -> Html {
     let crown = r / 64.0;
     let number = written.number;
     html! {
-        <g class={classes!("server", s.colour, shape, leads.then_some("leads"), down.then_some("down"),
+        <g class={classes!("server", s.colour, shape, leads.then_some("leads"), down.then_some("down"), blocked.then_some("blocked"),
                 s.paused.then_some("paused"), selected.then_some("selected"), s.spoken.then_some("spoken"))}
             transform={format!("translate({:.1} {:.1})", s.at.x, s.at.y)}
             role="button" tabindex="0" aria-label={name} aria-haspopup="true" data-id={id.to_string()}
             {onclick} {onkeydown}>
-            <circle class="halo" r={(r * 1.24).min(r + 15.0).to_string()}/>
+            <circle class="halo" r={halo_radius(r).to_string()}/>
             if leads {
                 <circle class="second-ring" r={(r * 1.14).to_string()}/>
                 if crowned {

@@ -424,7 +424,10 @@ impl Layer {
             let area = Area::around(pose.at, sprite.pill.0, sprite.pill.1);
             let with_margin = area.grown(if sprite.shown == Shown::Whole { 0.0 } else { MARGIN });
             let told = sprite.look != Look::Tick && !sprite.text.is_empty() && sprite.entering.is_none();
-            let free = told && !written.iter().any(|w| w.meets(&with_margin)) && self.taken.is_free(&with_margin);
+            // Votes and greetings pile up at a cut link, and would hide what happens elsewhere.
+            let is_stale = pose.stopped && pose.ink < 0.5 && sprite.rank >= VOTE_RANK;
+            let free =
+                told && !is_stale && !written.iter().any(|w| w.meets(&with_margin)) && self.taken.is_free(&with_margin);
             sprite.shown = if free { Shown::Whole } else { Shown::Dot };
             if free {
                 written.push(area);
@@ -453,14 +456,16 @@ impl Layer {
 /// Radius of a message without its text.
 pub const DOT: f64 = 6.0;
 
+const VOTE_RANK: u8 = 3;
+
 /// Whose text comes first: what is picked, then what clients ask for, then writes; votes and greetings are many and alike.
 fn rank(flight: &Flight, lit: Option<Side>) -> u8 {
     let client = matches!(flight.from, Place::Client(_)) || matches!(flight.to, Place::Client(_));
     match flight.kind.as_str() {
         _ if lit.is_some() => 0,
         _ if client => 1,
-        "VOTE" => 3,
-        "CONNECT" | "HELLO" => 4,
+        "VOTE" => VOTE_RANK,
+        "CONNECT" | "HELLO" => VOTE_RANK + 1,
         _ => 2,
     }
 }

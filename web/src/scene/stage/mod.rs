@@ -14,6 +14,7 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::recipe::State;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::fault::UnsteadyLink;
 use zebu_core::sim::view::{ClientView, DisplayState, Flight, Place, ProtocolView, ServerView, WorldView};
 use zebu_core::status::{Timer, TimerKind};
 use zebu_core::time::Instant;
@@ -149,14 +150,23 @@ pub struct Link {
     pub to: Point,
     /// Where it is marked as cut or slow: near its middle, beside no other server.
     pub mark: Point,
-    /// Where words about it have room.
-    pub note: Option<Point>,
+    /// What is written beside it, if there is room.
+    pub note: Option<LinkNote>,
     /// From `a` to `b`.
     pub forth: Way,
     /// From `b` to `a`.
     pub back: Way,
     /// One follows the other in this epoch's colour.
     pub reign: Option<&'static str>,
+}
+
+/// The delay, jitter, loss and duplication of a link.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LinkNote {
+    /// The middle of its lines.
+    pub at: Point,
+    /// The key of each line's text, and its number.
+    pub lines: Vec<(&'static str, u32)>,
 }
 
 /// One client's square.
@@ -187,6 +197,11 @@ impl Stage {
 
     /// The stage for a view with its servers at these places.
     pub fn on(view: &WorldView, layout: Rc<Layout>) -> Stage {
+        Stage::with_unsteady_links(view, layout, &[])
+    }
+
+    /// As [`Stage::on`], with notes on these links.
+    pub fn with_unsteady_links(view: &WorldView, layout: Rc<Layout>, unsteady: &[UnsteadyLink]) -> Stage {
         // There can be several coordinators, each for its own transaction.
         let apart = view.servers.iter().any(|s| s.protocol.as_ref().is_some_and(|m| m.badge.is_some()));
         let newest = view.servers.iter().filter(|s| is_established(s)).map(|s| s.epoch).max();
@@ -206,22 +221,11 @@ impl Stage {
         let mut taken = taken(&servers, &layout, false);
         let square = layout.client_radius() * 2.0 + 4.0;
         clients.iter().for_each(|c| taken.area(Area::around(c.at, square, square)));
+        for link in &mut links {
+            link.note = place_note(link, unsteady, &layout, &mut taken);
+        }
         place_clocks(&mut servers, &layout, &mut taken);
-        for link in links.iter_mut().filter(|l| matches!(l.forth, Way::Slow(_)) || matches!(l.back, Way::Slow(_))) {
-            link.note = place_note(link, &layout, &mut taken);
-        }
         Stage { layout, servers, links, clients, lit: BTreeMap::new(), taken: Rc::new(taken) }
-    }
-
-    /// The same with room for words about these links, too.
-    pub fn noted(mut self, unsteady: impl Iterator<Item = (ServerId, ServerId)>) -> Stage {
-        for (a, b) in unsteady {
-            let of = |l: &&mut Link| l.note.is_none() && ((l.a, l.b) == (a, b) || (l.a, l.b) == (b, a));
-            if let Some(link) = self.links.iter_mut().find(of) {
-                link.note = place_note(link, &self.layout, Rc::make_mut(&mut self.taken));
-            }
-        }
-        self
     }
 
     /// The same with causes and effects lit.
@@ -238,6 +242,14 @@ impl Stage {
     pub fn spoken(mut self, of: Option<ServerId>) -> Stage {
         for server in &mut self.servers {
             server.spoken = of == Some(server.id);
+        }
+        self
+    }
+
+    /// The same, but the texts of messages keep clear of the rings around these servers.
+    pub fn with_halos(mut self, servers: impl IntoIterator<Item = ServerId>) -> Stage {
+        for at in servers.into_iter().filter_map(|id| self.layout.server(id)) {
+            Rc::make_mut(&mut self.taken).disc(at, halo_radius(self.layout.radius) + 2.0);
         }
         self
     }
@@ -263,6 +275,11 @@ impl Stage {
     }
 }
 
+/// The radius of the ring that marks a server as selected, or as the subject of the caption.
+pub fn halo_radius(radius: f64) -> f64 {
+    (radius * 1.24).min(radius + 15.0)
+}
+
 fn is_established(s: &ServerView) -> bool {
     let works = s.phase == Some(PhaseName::Broadcast) || s.protocol.as_ref().is_some_and(|m| m.badge.is_some());
     s.state == DisplayState::Leading && works
@@ -283,7 +300,10 @@ fn server(s: &ServerView, at: Point, reigns: bool, now: Instant) -> Server {
         epoch: s.epoch.0,
         colour: if looking || s.state == DisplayState::Down { "e0" } else { epoch_class(s.epoch) },
         follows: s.leader.filter(|l| *l != s.id && !looking),
-        votes_for: s.vote.filter(|v| looking && v.leader != ServerId::NONE).map(|v| (v.leader, v.zxid)),
+        votes_for: s
+            .vote
+            .filter(|v| looking && s.kind != MemberKind::Observer && v.leader != ServerId::NONE)
+            .map(|v| (v.leader, v.zxid)),
         logged: s.logged,
         committed: s.committed,
         snapshot: Some(s.snapshot).filter(|z| *z > Zxid::ZERO && s.log.first().is_none_or(|c| c.zxid > *z)),
@@ -346,8 +366,11 @@ fn taken(servers: &[Server], layout: &Layout, ever: bool) -> Taken {
     taken
 }
 
-/// Letters that the words about a clock or a link need at most.
-pub const NOTE: f64 = 18.0;
+/// Letters that the words about a clock need at most.
+const NOTE: f64 = 18.0;
+
+/// The same for a line about a link.
+const LINK_NOTE: f64 = 15.0;
 
 /// Finds room for what is said about clocks: the server's other signs show the same, so it may be missing.
 fn place_clocks(servers: &mut [Server], layout: &Layout, taken: &mut Taken) {
@@ -362,17 +385,30 @@ fn place_clocks(servers: &mut [Server], layout: &Layout, taken: &mut Taken) {
     }
 }
 
-/// Finds room for what is said about a link, near its mark.
-fn place_note(link: &Link, layout: &Layout, taken: &mut Taken) -> Option<Point> {
+/// The note on a slow or unsteady link, as near to its mark as possible. Where the two directions differ, it has the
+/// larger numbers.
+fn place_note(link: &Link, unsteady: &[UnsteadyLink], layout: &Layout, taken: &mut Taken) -> Option<LinkNote> {
+    let ways = unsteady.iter().filter(|l| (l.from.min(l.to), l.from.max(l.to)) == (link.a, link.b));
+    let most = |number: fn(&UnsteadyLink) -> u32| ways.clone().map(number).max().unwrap_or(0);
+    let delay = |way| if let Way::Slow(ms) = way { ms } else { 0 };
+    let lines = [
+        ("stage.link.slow", delay(link.forth).max(delay(link.back))),
+        ("fl.note.jitter", most(|l| l.jitter_ms)),
+        ("fl.note.loss", most(|l| l.loss_percent)),
+        ("fl.note.copies", most(|l| l.copy_percent)),
+    ];
+    let lines: Vec<_> = lines.into_iter().filter(|(_, number)| *number > 0).collect();
+    if lines.is_empty() {
+        return None;
+    }
     let size = layout.note_text();
-    let (w, h) = (NOTE * size * 0.56, size * LINE);
-    let places = (0..7).flat_map(|n| [0.5 - 0.05 * f64::from(n), 0.5 + 0.05 * f64::from(n)]);
-    let lines = std::iter::once(link.mark).chain(places.map(|share| link.from.towards(link.to, share)));
-    let areas = lines
-        .flat_map(|p| [-1.0, 1.0].map(|side| Area::around(Point { x: p.x, y: p.y + side * (h / 2.0 + 9.0) }, w, h)));
-    let room = taken.take(areas.clone()).map(|area| area.middle());
-    // In free mode, people set these numbers and have to see them, even if they cover something.
-    room.or_else(|| areas.clone().next().filter(|_| !layout.is_for_class()).map(|area| area.middle()))
+    let (w, h) = (LINK_NOTE * size * 0.56, size * LINE * lines.len() as f64);
+    let shares = (0..7).flat_map(|n| [0.5 - 0.05 * f64::from(n), 0.5 + 0.05 * f64::from(n)]);
+    let along = std::iter::once(link.mark).chain(shares.map(|share| link.from.towards(link.to, share)));
+    let beside = along.flat_map(|p| [-1.0, 1.0].map(|side| Point { x: p.x, y: p.y + side * (h / 2.0 + 9.0) }));
+    let places = beside.chain(around(link.mark, layout, size / 2.0));
+    let at = taken.take(places.map(|at| Area::around(at, w, h)))?.middle();
+    Some(LinkNote { at, lines })
 }
 
 fn links(view: &WorldView, layout: &Layout, servers: &[Server]) -> Vec<Link> {

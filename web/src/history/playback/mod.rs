@@ -1,0 +1,4 @@
+//! Plays a run in real time, at the pace of a viewer.
+
+pub mod pace;
+pub mod player;
