@@ -9,7 +9,6 @@ pub use crate::renamed::effect::*;
 use crate::wire::client::{ConnectResponse, Outcome, WatcherEvent};
 use crate::wire::notification::{Notification, ServerState};
 use crate::wire::peer::PeerMsg;
-use crate::zab::sync::HistoryRequest;
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -182,7 +181,7 @@ impl fmt::Display for CloseReason {
             CloseReason::ClientIsAhead(zxid) => {
                 write!(f, "the client has seen {zxid}, which is not yet on this server")
             }
-            CloseReason::SessionMoved => f.write_str("its session continues on another connection"),
+            CloseReason::SessionMoved => f.write_str("the client's session has moved to another connection"),
             CloseReason::SessionEnded(session) => write!(f, "session {session} has expired or was closed"),
             CloseReason::BadRequest(what) => f.write_str(what),
         }
@@ -292,4 +291,28 @@ impl Effects {
     pub fn as_slice(&self) -> &[Effect] {
         &self.list
     }
+}
+
+/// A request for committed history from the disk, to be sent to a learner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum HistoryRequest {
+    /// The head (DIFF, TRUNC or SNAP) and the transactions after it. If both ways are possible, the driver chooses the
+    /// cheaper one.
+    Begin {
+        /// The end of the learner's log, if the log files may contain what follows it: see
+        /// [`crate::zab::sync::joins_log`].
+        last: Option<Zxid>,
+        /// The newest snapshot, if it may be sent to the learner.
+        snapshot: Option<Zxid>,
+        /// Where to end. If the snapshot is newer, the driver ends there. Everything up to here is committed and
+        /// durable.
+        upto: Zxid,
+    },
+    /// Transactions only: the learner has everything up to `after`.
+    Continue {
+        /// The last transaction that was sent.
+        after: Zxid,
+        /// Where to end.
+        upto: Zxid,
+    },
 }

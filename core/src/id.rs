@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zxid_halves_and_succession() {
+    fn a_zxid_splits_into_epoch_and_counter_and_has_a_successor() {
         let z = Zxid::new(Epoch(2), 7);
         assert_eq!((z.epoch(), z.counter()), (Epoch(2), 7));
         assert_eq!(alloc::format!("{z}"), "2:7");

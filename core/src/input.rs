@@ -8,7 +8,6 @@ use crate::wire::notification::Notification;
 use crate::wire::op::OpCode;
 use crate::wire::peer::PeerMsg;
 use crate::wire::record::Id;
-use crate::zab::sync::HistoryFault;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -152,4 +151,15 @@ pub enum Submission {
     },
     /// The connection ended, and can't be sent anything. The session continues.
     Gone,
+}
+
+/// Why history could not be sent from the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HistoryFault {
+    /// The log doesn't contain the end of the learner's history, and there is no usable snapshot. Nothing was sent.
+    NotThere,
+    /// The files can't be read. Nothing was sent.
+    Unreadable,
+    /// The files became unreadable after a part was sent, so the connection can't be used any more.
+    Interrupted,
 }

@@ -15,6 +15,7 @@ pub mod collections;
 pub mod compare;
 pub mod config;
 pub mod disk;
+pub mod disk_integrity;
 pub mod effect;
 pub mod error;
 pub mod id;

@@ -1,9 +1,9 @@
 //! Events of the protocol that are worth reporting to people: in logs, in the lab's captions and in recorded runs.
 
+use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::tree::quota::Excess;
 use crate::wire::notification::{ServerState, Vote};
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;

@@ -213,11 +213,11 @@ pub(crate) mod tree {
 }
 
 pub(crate) mod zab {
-    /// The old name of [`crate::zab::disk_integrity`].
+    /// The old name of [`crate::disk_integrity`].
     #[deprecated(note = "renamed to `disk_integrity`")]
     pub mod memory {
         #[deprecated(note = "renamed to `disk_integrity::DiskIntegrity`")]
-        pub type Memory = crate::zab::disk_integrity::DiskIntegrity;
+        pub type Memory = crate::disk_integrity::DiskIntegrity;
     }
 
     pub use crate::zab::StateMachine as Host;

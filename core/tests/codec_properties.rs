@@ -366,7 +366,7 @@ fn decode_as_everything(bytes: &Bytes) {
 
 proptest! {
     #[test]
-    fn transactions(txn in txn()) {
+    fn transactions_round_trip(txn in txn()) {
         let entry = txn.encode();
         let digest = if txn.digest.is_some() { 12 } else { 0 };
         prop_assert_eq!(entry.len(), TxnHeader::SIZE + txn.body.encoded_len() + digest);
@@ -375,14 +375,14 @@ proptest! {
     }
 
     #[test]
-    fn requests(xid: i32, request in request()) {
+    fn requests_round_trip(xid: i32, request in request()) {
         let (header, body) = RequestHeader::decode(payload(request_frame(xid, &request))).unwrap();
         prop_assert_eq!(header, RequestHeader { xid, op: request.op().code() });
         prop_assert_eq!(Request::decode(request.op(), body), Ok(request));
     }
 
     #[test]
-    fn replies_and_events(xid: i32, zxid in zxid(), (op, response) in response(), kind in 1..5, path in text()) {
+    fn replies_and_events_round_trip(xid: i32, zxid in zxid(), (op, response) in response(), kind in 1..5, path in text()) {
         let (header, body) = ReplyHeader::decode(payload(reply_frame(xid, zxid, &Ok(response.clone())))).unwrap();
         prop_assert_eq!(header, ReplyHeader { xid, zxid, err: 0 });
         prop_assert_eq!(Response::decode(op, body), Ok(response));
@@ -393,7 +393,7 @@ proptest! {
     }
 
     #[test]
-    fn handshakes(zxid in zxid(), timeout_ms: i32, session: i64, passwd in blob(), read_only: Option<bool>) {
+    fn handshakes_round_trip(zxid in zxid(), timeout_ms: i32, session: i64, passwd in blob(), read_only: Option<bool>) {
         let session = SessionId(session);
         let request = ConnectRequest {
             protocol: 0, last_zxid_seen: zxid, timeout_ms, session, passwd: passwd.clone(), read_only,
@@ -404,20 +404,20 @@ proptest! {
     }
 
     #[test]
-    fn packets(leader in vec(from_leader(), 1..6), learner in vec(from_learner(), 1..6), piece in 1usize..40) {
+    fn packets_round_trip(leader in vec(from_leader(), 1..6), learner in vec(from_learner(), 1..6), piece in 1usize..40) {
         prop_assert_eq!(through_the_wire(Sender::Leader, &leader, piece), leader);
         prop_assert_eq!(through_the_wire(Sender::Learner, &learner, piece), learner);
     }
 
     #[test]
-    fn snapshots(body in body(), zxid in zxid(), tree: i64, with_digest: bool) {
+    fn snapshots_round_trip(body in body(), zxid in zxid(), tree: i64, with_digest: bool) {
         let digest = Some(SnapshotDigest { zxid, version: 2, tree }).filter(|_| with_digest);
         let snapshot = Snapshot::open(SnapshotWriter::around(&body, digest)).unwrap();
         prop_assert_eq!((snapshot.body, snapshot.digest, snapshot.last_zxid), (body, digest, None));
     }
 
     #[test]
-    fn logs(txns in vec(txn(), 0..6), padding in 0usize..2000) {
+    fn logs_round_trip(txns in vec(txn(), 0..6), padding in 0usize..2000) {
         let mut file = BytesMut::new();
         put_header(&mut file);
         let entries: Vec<_> = txns.iter().map(Txn::encode).collect();

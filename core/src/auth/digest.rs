@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_acl_ids() {
+    fn acl_ids_are_validated() {
         for (id, valid) in [
             ("u:h", true),
             (":h", true),

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges() {
+    fn a_range_matches_only_its_addresses() {
         for (range, inside, outside) in [
             ("10.1.2.3", &["10.1.2.3"][..], &["10.1.2.4", "::1", "::ffff:10.1.2.3"][..]),
             ("10.1.2.3/8", &["10.9.9.9"], &["11.1.2.3"]),

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn valid_acl_ids() {
+    fn acl_ids_are_validated() {
         for (id, valid) in [
             ("bob", true),
             ("", true),

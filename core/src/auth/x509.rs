@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn valid_acl_ids() {
+    fn acl_ids_are_validated() {
         for (id, valid) in [
             ("CN=bob,OU=dev,O=Zebu,C=DE", true),
             ("cn = bob , o = \"a,b\"", true),

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_there_and_back() {
+    fn the_chroot_is_added_to_paths_and_removed_again() {
         for (client, server, back) in [
             ("/", "/app", "/"),
             ("", "/app", "/"),
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_and_events() {
+    fn responses_and_events_omit_the_chroot() {
         let stat = Stat::default();
         let read = Request::GetChildren { path: "/app".into(), watch: false };
         for (server, client) in [

@@ -116,7 +116,7 @@ impl fmt::Display for CommandLineError {
             CommandLineError::SchemeMissing => {
                 f.write_str("addauth needs a scheme, like: addauth digest user:password")
             }
-            CommandLineError::ListMissing => f.write_str("setAcl needs a list, like: setAcl /a world:anyone:r"),
+            CommandLineError::ListMissing => f.write_str("setAcl needs an access list, like: setAcl /a world:anyone:r"),
             CommandLineError::NotAList(e) => e.fmt(f),
             CommandLineError::TooMuch { op, word } => {
                 write!(f, "{op}: unexpected argument \"{word}\"; put data with spaces in \"quotation marks\"")

@@ -55,7 +55,7 @@ impl fmt::Display for RequestError {
         match self {
             RequestError::Refused(error) => error.fmt(f),
             RequestError::Lost => {
-                f.write_str("the connection was lost before the answer; the request may have been executed or not")
+                f.write_str("the connection was lost before the answer; the request may or may not have been executed")
             }
             RequestError::NotServed => f.write_str("no server could be reached; nothing was sent"),
             RequestError::Over(ending) => ClientError::Over(*ending).fmt(f),

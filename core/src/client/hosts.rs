@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn connection_strings() {
+    fn valid_connection_strings_are_parsed() {
         for (text, hosts, chroot) in [
             ("localhost:2181", "localhost:2181", ""),
             ("localhost", "localhost:2181", ""),
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_connection_strings() {
+    fn invalid_connection_strings_are_rejected() {
         for (text, want) in [
             ("", HostError::NoHost),
             (" , ", HostError::NoHost),

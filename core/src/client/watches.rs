@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_removed() {
+    fn only_watches_of_the_requested_type_are_removed() {
         use WatchKind::{Child, Data, Exist, Persistent, Recursive};
         for (kind, left) in [
             (WatchType::Children, vec![Data, Exist, Persistent, Recursive]),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn set_again_in_batches() {
+    fn watches_are_set_again_in_batches() {
         let mut watches = Watches::default();
         assert_eq!(watches.set_again(Zxid(3)), []);
         let long = |n: usize| format!("/{n:0>999}");

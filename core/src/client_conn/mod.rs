@@ -189,7 +189,7 @@ impl ClientConn {
             },
             State::Connecting { early } => {
                 if early.len() >= EARLY_MAX {
-                    let why = format!("more than {EARLY_MAX} requests before the session is open");
+                    let why = format!("the client sent more than {EARLY_MAX} requests before its session was open");
                     self.close(CloseReason::BadRequest(why), out);
                 } else {
                     early.push(frame);

@@ -107,7 +107,7 @@ impl AnyWorld {
         either!(self, w => w.leader())
     }
 
-    /// Executes exactly one event. `None` when there is none.
+    /// Executes exactly one event. `None` if no event is scheduled.
     pub fn step(&mut self) -> Option<Stepped> {
         self.step_within(None)
     }

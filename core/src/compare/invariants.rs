@@ -48,15 +48,15 @@ const EPOCHS_GROW: &str = "epochs-only-grow";
 /// The invariant in words.
 pub(super) fn text(rule: &str) -> &'static str {
     match rule {
-        ATOMICITY => "either all commit a transaction or none does",
+        ATOMICITY => "either all participants commit a transaction or none does",
         DECISIONS_STAY => "a decision is never changed",
-        ALL_VOTED => "only what every participant has voted YES for is committed",
+        ALL_VOTED => "a transaction is committed only if every participant voted YES",
         ONE_VALUE => "at most one value is chosen",
-        WAS_PROPOSED => "only a value that a client wanted is chosen",
-        PROMISES_HOLD => "an acceptor keeps its promises: its number never goes back",
-        AGREEMENT => "no two servers deliver different transactions at one place",
-        INTEGRITY => "only what a client wanted is delivered",
-        EPOCHS_GROW => "the epochs that a server has promised never go back",
+        WAS_PROPOSED => "a value is chosen only if a client requested it",
+        PROMISES_HOLD => "an acceptor keeps its promises: its promised number never decreases",
+        AGREEMENT => "no two servers deliver different transactions at the same position",
+        INTEGRITY => "a write is delivered only if a client requested it",
+        EPOCHS_GROW => "a server's promised epoch never decreases",
         _ => raft_invariants::text(rule).unwrap_or("a rule of the protocol"),
     }
 }
@@ -133,7 +133,8 @@ impl Invariants {
         match all.insert(server, commit) {
             Some(before) if before == commit => return,
             Some(before) => {
-                let why = format!("server {server} turns {id} from {} to {}", word(before), word(commit));
+                let why =
+                    format!("server {server} changes its decision on {id} from {} to {}", word(before), word(commit));
                 return self.violate(DECISIONS_STAY, why);
             }
             None => {}
@@ -161,7 +162,9 @@ impl Invariants {
     fn paxos(&mut self, server: ServerId, promised: u64, accepted: Option<&(u64, String)>, chosen: Option<&String>) {
         let before = self.promised.insert(server, promised).unwrap_or(0);
         if promised < before || accepted.is_some_and(|(n, _)| *n > promised) {
-            let why = format!("server {server} had promised {before} and now holds {promised} and {accepted:?}");
+            let accepted = accepted.map_or_else(|| "nothing".into(), |(n, value)| format!("{value} with number {n}"));
+            let why =
+                format!("server {server} had promised {before}, now promises {promised} and has accepted {accepted}");
             self.violate(PROMISES_HOLD, why);
         }
         if let Some((n, value)) = accepted {
@@ -173,7 +176,7 @@ impl Invariants {
             }
         }
         if let Some(value) = chosen {
-            self.choice(value.clone(), format!("server {server} takes it for chosen"));
+            self.choice(value.clone(), format!("server {server} considers it chosen"));
         }
     }
 
@@ -184,7 +187,7 @@ impl Invariants {
         match &self.chosen {
             Some((first, _)) if *first == value => {}
             Some((first, before)) => {
-                let why = format!("{first} is chosen ({before}) and so is {value} ({how})");
+                let why = format!("two values are chosen: {first} ({before}) and {value} ({how})");
                 self.violate(ONE_VALUE, why);
             }
             None => self.chosen = Some((value, how)),
@@ -204,7 +207,7 @@ impl Invariants {
             Some((z, w, _)) if *z == zxid && w == write => {}
             Some((z, w, first)) => {
                 let why = format!(
-                    "place {}: server {first} delivered {z} {w}, server {server} delivers {zxid} {write}",
+                    "position {}: server {first} delivered {z} {w}, server {server} delivers {zxid} {write}",
                     place + 1
                 );
                 self.violate(AGREEMENT, why);

@@ -2,7 +2,7 @@
 
 use crate::collections::BTreeMap;
 use crate::compare::messages::{Message, RequestId, Write};
-use crate::compare::raft::Entry;
+use crate::compare::raft_messages::Entry;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::protocol_event::PhaseName;
 use crate::rng::Rng;

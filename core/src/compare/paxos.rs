@@ -111,7 +111,7 @@ impl Paxos {
     }
 
     /// After a majority of promises, the proposer must propose the accepted value with the highest number. Only if
-    /// there is none, it may propose its own.
+    /// no value was accepted may it propose its own.
     fn promised(&mut self, from: ServerId, accepted: Option<(u64, String)>, out: &mut Output<'_>) {
         let majority = self.majority();
         let n = self.disk.number;

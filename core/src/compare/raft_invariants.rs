@@ -1,7 +1,7 @@
 //! The five safety properties of Raft's paper, checked after every event.
 
 use crate::collections::BTreeMap;
-use crate::compare::raft::Entry;
+use crate::compare::raft_messages::Entry;
 use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
 use alloc::string::String;
@@ -22,9 +22,9 @@ pub(super) fn text(rule: &str) -> Option<&'static str> {
     Some(match rule {
         ELECTION_SAFETY => "at most one leader is elected in a term",
         APPEND_ONLY => "a leader only appends to its log",
-        LOG_MATCHING => "logs with the same entry are equal up to it",
+        LOG_MATCHING => "two logs that contain the same entry are identical up to that entry",
         COMPLETENESS => "a committed entry is in the logs of all later leaders",
-        MACHINE_SAFETY => "no two servers apply different entries with one index",
+        MACHINE_SAFETY => "no two servers apply different entries at the same index",
         _ => return None,
     })
 }
@@ -94,7 +94,12 @@ impl RaftHistory {
             let first = self.entries.entry(entry.at).or_insert_with(|| now.clone());
             if *first != now {
                 let show = |(entry, before): &(Entry, Zxid)| format!("{} after {before}", entry.write);
-                let why = format!("entry {} is {}, but at server {server} {}", entry.at, show(first), show(&now));
+                let why = format!(
+                    "entry {} was first logged as {}, but server {server} has {}",
+                    entry.at,
+                    show(first),
+                    show(&now)
+                );
                 return Some((LOG_MATCHING, why));
             }
         }

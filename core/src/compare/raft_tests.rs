@@ -2,8 +2,8 @@
 
 use crate::compare::World;
 use crate::compare::messages::{RequestId, Write};
-use crate::compare::raft::Entry;
 use crate::compare::raft_invariants::{self, RaftHistory};
+use crate::compare::raft_messages::Entry;
 use crate::compare::tests::{answer, ask, connect, run};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::rng::Rng;

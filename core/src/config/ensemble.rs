@@ -64,7 +64,7 @@ impl fmt::Display for TextError {
 impl core::error::Error for TextError {}
 
 const SPEC: TextError = TextError(
-    "a server is host:quorumPort:electionPort, optionally :participant or :observer, optionally ;clientPort or \
+    "expected host:quorumPort:electionPort, optionally :participant or :observer, optionally ;clientPort or \
      ;clientHost:clientPort (an IPv6 host in brackets, ports 1 to 65535)",
 );
 
@@ -247,7 +247,7 @@ impl Ensemble {
             }
         }
         if ensemble.voters().next().is_none() {
-            return Err(TextError("there is no voter"));
+            return Err(TextError("the configuration has no voter"));
         }
         if !groups.is_empty() || !weights.is_empty() {
             ensemble.hierarchy = Some(ensemble.hierarchy_of(&groups, &weights)?);
@@ -279,7 +279,7 @@ impl Ensemble {
         hierarchy.weight = self.voters().map(|server| (server, 1)).collect();
         for (server, weight) in weights {
             if !self.members.contains_key(server) {
-                return Err(TextError("a weight belongs to an unknown server"));
+                return Err(TextError("a weight is given for an unknown server"));
             }
             if self.is_voter(*server) {
                 hierarchy.weight.insert(*server, *weight);

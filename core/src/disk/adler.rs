@@ -1,21 +1,12 @@
-//! Adler-32, the checksum of log records and snapshots, as in zlib.
-
-/// The largest prime below 2¹⁶.
-const MODULUS: u32 = 65521;
-
-/// The number of bytes that can be summed in 32 bits before the sums have to be reduced.
-const RUN: usize = 5552;
+//! Adler-32, the checksum of log records and snapshots, as in zlib. The `adler2` crate computes it.
 
 /// An Adler-32 that is being computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Adler32 {
-    a: u32,
-    b: u32,
-}
+pub struct Adler32(u32);
 
 impl Default for Adler32 {
     fn default() -> Adler32 {
-        Adler32 { a: 1, b: 0 }
+        Adler32(1)
     }
 }
 
@@ -27,31 +18,14 @@ impl Adler32 {
 
     /// Adds bytes.
     pub fn update(&mut self, bytes: &[u8]) {
-        for run in bytes.chunks(RUN) {
-            // Sixteen bytes at a time: `b` grows by 16 times the old `a`, and by each byte multiplied by its distance
-            // from the end.
-            let mut blocks = run.chunks_exact(16);
-            for block in &mut blocks {
-                let (mut sum, mut weighted) = (0, 0);
-                for (i, byte) in (0u32..).zip(block) {
-                    sum += u32::from(*byte);
-                    weighted += (16 - i) * u32::from(*byte);
-                }
-                self.b += 16 * self.a + weighted;
-                self.a += sum;
-            }
-            for byte in blocks.remainder() {
-                self.a += u32::from(*byte);
-                self.b += self.a;
-            }
-            self.a %= MODULUS;
-            self.b %= MODULUS;
-        }
+        let mut sum = adler2::Adler32::from_checksum(self.0);
+        sum.write_slice(bytes);
+        self.0 = sum.checksum();
     }
 
     /// The checksum of all bytes so far.
     pub const fn value(self) -> u32 {
-        (self.b << 16) | self.a
+        self.0
     }
 }
 
@@ -67,6 +41,9 @@ mod tests {
     use super::*;
     use alloc::vec;
 
+    /// The largest prime below 2¹⁶.
+    const MODULUS: u32 = 65521;
+
     /// The definition, one byte at a time.
     fn slow(bytes: &[u8]) -> u32 {
         let (mut a, mut b) = (1u32, 0u32);
@@ -78,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn known_sums() {
+    fn sums_match_known_values() {
         assert_eq!(adler32(b""), 1);
         assert_eq!(adler32(b"Wikipedia"), 0x11e6_0398);
     }

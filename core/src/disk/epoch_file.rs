@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn contents() {
+    fn only_a_non_negative_decimal_number_is_accepted() {
         for (content, want) in [
             (&b"1"[..], Some(1)),
             (b"0", Some(0)),

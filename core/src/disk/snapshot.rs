@@ -12,10 +12,10 @@ mod reader;
 pub use reader::{SnapshotPart, SnapshotReader};
 
 use crate::disk::adler::Adler32;
-use crate::disk::body::{BodyScanner, BodyWriter, NodeSink, StatPersisted, put_node};
 use crate::id::Zxid;
 use crate::wire::jute::{DecodeError, Fault, Put, Reader};
 use crate::wire::record::{Acl, SessionEntry};
+use crate::wire::snapshot_body::{BodyScanner, BodyWriter, NodeSink, StatPersisted, put_node};
 use bytes::{BufMut, Bytes, BytesMut};
 
 /// "ZKSN".
@@ -71,9 +71,9 @@ impl SnapshotWriter {
 
     /// A whole file for an existing body, such as that of a SNAP.
     pub fn around(body: &[u8], digest: Option<SnapshotDigest>) -> Bytes {
-        let (before, behind) = SnapshotWriter::frame(body, digest);
-        let mut out = BytesMut::with_capacity(before.len() + body.len() + behind.len());
-        [&before[..], body, &behind[..]].into_iter().for_each(|part| out.put_slice(part));
+        let (before, after) = SnapshotWriter::frame(body, digest);
+        let mut out = BytesMut::with_capacity(before.len() + body.len() + after.len());
+        [&before[..], body, &after[..]].into_iter().for_each(|part| out.put_slice(part));
         out.freeze()
     }
 
@@ -139,7 +139,7 @@ fn header() -> BytesMut {
 /// A complete and valid snapshot file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
-    /// For [`crate::disk::body::BodyReader`], or to send by SNAP.
+    /// For [`crate::wire::snapshot_body::BodyReader`], or to send by SNAP.
     pub body: Bytes,
     /// The digest of the tree, if the file contains a supported version. Apache's server writes zeros in `snapshot.0`
     /// and after a SNAP.

@@ -19,6 +19,7 @@ pub use synced::{LogEncoder, seal};
 
 use crate::disk::adler::adler32;
 use crate::id::Zxid;
+pub use crate::wire::jute::MAX_ENTRY;
 use crate::wire::txn::TxnHeader;
 use bytes::{BufMut, Bytes, BytesMut};
 use core::fmt;
@@ -38,10 +39,6 @@ const HEAD_SIZE: usize = 12;
 
 /// The size of a record without its entry in bytes.
 pub const RECORD_OVERHEAD: usize = HEAD_SIZE + 1;
-
-/// The largest valid entry. Apache's limit is 2 MiB by default, but a closeSession with very many ephemeral znodes may
-/// be larger.
-pub const MAX_ENTRY: usize = 16 << 20;
 
 /// The smallest unit that a disk writes completely or not at all.
 const SECTOR: usize = 512;
@@ -173,7 +170,7 @@ pub enum LogEnd {
         at: usize,
         /// What is there instead of a record.
         why: LogFault,
-        /// The first valid record after the damage. `None` if there is none.
+        /// The first valid record after the damage. `None` if no valid record follows.
         next: Option<Zxid>,
     },
 }

@@ -5,9 +5,9 @@
 
 use super::Prep;
 use crate::config::ContainerRules;
-use crate::disk::body::StatPersisted;
 use crate::time::{Instant, Now};
 use crate::tree::{NodeKind, Tree};
+use crate::wire::snapshot_body::StatPersisted;
 use alloc::sync::Arc;
 use core::time::Duration;
 

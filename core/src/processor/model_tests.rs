@@ -3,7 +3,6 @@
 
 use super::*;
 use crate::collections::{BTreeMap, BTreeSet};
-use crate::disk::body::{BodyReader, BodyWriter, NodeSink};
 use crate::disk::snapshot::Snapshot;
 use crate::error::ZkError;
 use crate::id::{SessionId, Zxid};
@@ -12,6 +11,7 @@ use crate::tree::{NodeKind, Touched, Tree, TreeLoader};
 use crate::wire::client::{OpResult, Outcome, Request, Response};
 use crate::wire::op::OpCode;
 use crate::wire::record::{Acl, SessionEntry, Stat};
+use crate::wire::snapshot_body::{BodyReader, BodyWriter, NodeSink};
 use crate::wire::txn::{Txn, TxnBody, TxnHeader};
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};

@@ -2,11 +2,11 @@
 //! client may send its next request before the last one is committed.
 
 use crate::collections::{BTreeMap, BTreeSet};
-use crate::disk::body::StatPersisted;
 use crate::id::{SessionId, Zxid};
 use crate::tree::node::{self, NodeKind};
 use crate::tree::{Node, Tree, digest};
 use crate::wire::record::Acl;
+use crate::wire::snapshot_body::StatPersisted;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -226,7 +226,7 @@ fn ttl_nodes_must_be_enabled() {
 }
 
 #[test]
-fn what_each_opcode_creates() {
+fn each_opcode_creates_its_kind_of_znode() {
     let mut leader = Leader::new();
     for (request, container, time, ephemeral, v2) in [
         (create("/p/a", 0), false, None, false, false),
@@ -253,7 +253,7 @@ fn what_each_opcode_creates() {
 
 /// The number is the parent's count of creations, also of those in flight; deletions and failures do not use one up.
 #[test]
-fn sequential_names() {
+fn sequential_names_end_in_the_parents_counter() {
     let mut leader = Leader::new();
     let mut name = |request: Request, commit: bool| -> Option<String> {
         let body = leader.ask(LIVE, request);
@@ -330,7 +330,7 @@ fn closing_a_session_deletes_ephemerals_in_flight() {
 }
 
 #[test]
-fn due_containers() {
+fn only_empty_containers_are_deleted() {
     let mut leader = Leader::new();
     leader.ask(LIVE, create_as(OpCode::CreateContainer, "/k", 4));
     leader.ask(LIVE, create("/k/c", 0));
@@ -391,7 +391,7 @@ fn quota(path: &str, limits: &'static str) -> Vec<Request> {
 
 /// `/p` holds two znodes and two bytes ("x" each).
 #[test]
-fn quotas() {
+fn only_enforced_hard_quotas_reject_writes() {
     use crate::tree::quota::{Counted, Excess};
     let set_to = |path: &str, data: &'static str, version| Request::SetData {
         path: path.into(),
@@ -475,9 +475,9 @@ fn a_session_with_many_ephemerals_closes_in_one_transaction() {
     let mut out = bytes::BytesMut::new();
     let sessions =
         before.sessions().iter().map(|(id, ms)| crate::wire::record::SessionEntry { id: *id, timeout_ms: *ms });
-    let mut writer = crate::disk::body::BodyWriter::begin(&mut out, sessions, before.acls().iter());
+    let mut writer = crate::wire::snapshot_body::BodyWriter::begin(&mut out, sessions, before.acls().iter());
     for (path, node) in before.walk().filter(|(path, _)| !path.contains("ephemeral-") && *path != "/e") {
-        use crate::disk::body::NodeSink as _;
+        use crate::wire::snapshot_body::NodeSink as _;
         writer.node(if path == "/" { "" } else { path }, node.data(), node.acl_key(), node.persisted());
     }
     writer.finish();

@@ -286,14 +286,14 @@ mod tests {
     fn a_client_waits_for_the_nearest_znode_that_excludes_it() {
         let names = ["read-c-0000000003", "write-a-0000000001", "ready", "write-d-0000000005", "read-b-0000000002"]
             .map(String::from);
-        for (own, behind, before_it) in [
+        for (own, waits_for, before_it) in [
             ("write-d-0000000005", WaitsFor::All, Some("read-c-0000000003")),
             ("read-c-0000000003", WaitsFor::All, Some("read-b-0000000002")),
             ("read-c-0000000003", WaitsFor::Writers, Some("write-a-0000000001")),
             ("read-e-0000000009", WaitsFor::Writers, Some("write-d-0000000005")),
             ("write-a-0000000001", WaitsFor::All, None),
         ] {
-            assert_eq!(before(&names, own, behind).as_deref(), before_it, "{own} {behind:?}");
+            assert_eq!(before(&names, own, waits_for).as_deref(), before_it, "{own} {waits_for:?}");
         }
     }
 }

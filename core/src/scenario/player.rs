@@ -218,7 +218,7 @@ impl Player {
                     self.events += 1;
                     Some(Progress::Event(stepped))
                 }
-                None => return Err(self.error("the world has no more events".into())),
+                None => return Err(self.error("the simulation has no more events".into())),
             },
             StepAction::Events(_) => None,
             StepAction::ExactCommand(command) => {
@@ -251,7 +251,7 @@ impl Player {
         Ok(())
     }
 
-    /// Executes an event that is due up to `end`; `None` if there is none.
+    /// Executes an event that is due up to `end`; `None` if no event is due.
     fn event_until(&mut self, end: Instant) -> Option<Progress> {
         let stepped = self.world.step_within(Some(end));
         if stepped.is_none() {

@@ -12,8 +12,8 @@
 //! Apache's servers only count digest mismatches. Here, a mismatch is tolerated only if this bug explains it exactly.
 
 use crate::collections::BTreeMap;
-use crate::disk::body::StatPersisted;
 use crate::tree::{Tree, digest};
+use crate::wire::snapshot_body::StatPersisted;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -217,7 +217,7 @@ mod tests {
             assert!(leader.tolerates_as_is(create("/before")));
             assert!(leader.tolerates(is.clone(), predicted_as), "{is:?}");
             // Later digests contain the same error, or the changed error of that znode.
-            for next in [create("/behind"), set("/before", 1), set("/c", 1), set("/c", 2)] {
+            for next in [create("/after"), set("/before", 1), set("/c", 1), set("/c", 2)] {
                 assert!(leader.tolerates_as_is(next.clone()), "{is:?}, then {next:?}");
             }
             assert!(leader.tolerates(create("/another"), container("/another")), "{is:?}");
@@ -282,7 +282,7 @@ mod tests {
         leader.predicted.apply(&txn(1, create("/lost"), None));
         leader.zxid = 1;
         assert!(!leader.tolerates_as_is(many()));
-        assert!(!leader.tolerates_as_is(create("/behind")));
+        assert!(!leader.tolerates_as_is(create("/after")));
     }
 
     #[test]

@@ -25,6 +25,7 @@ mod tests;
 mod trigger;
 
 use crate::config::{BrokenRule, Config};
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{Effect, Effects};
 use crate::id::{Epoch, Zxid};
 use crate::input::Input;
@@ -33,7 +34,6 @@ use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
 use crate::tree::Tree;
 use crate::tree::replay::Volume;
-use crate::zab::disk_integrity::DiskIntegrity;
 use crate::zab::history::{Entry, History};
 use crate::zab::{Peer, Role};
 use alloc::vec::Vec;

@@ -50,7 +50,7 @@ pub(super) struct OwnSync {
     pub path: String,
 }
 
-/// Who sent a sync.
+/// The sender of a sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SyncFor {
     /// One of this server's own clients.

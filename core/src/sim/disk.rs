@@ -69,7 +69,7 @@ impl Media {
         self.entries.get(at).map(|(_, txn)| txn)
     }
 
-    /// Replaces the newest snapshot by the one before it and its log. Returns false if there is none.
+    /// Replaces the newest snapshot by the one before it and its log. Returns false if there is no older snapshot.
     pub fn fall_back(&mut self) -> bool {
         let Some(Older { snapshot, mut entries }) = self.older.pop_back() else { return false };
         self.snapshot = snapshot;

@@ -1,6 +1,7 @@
 //! Drives a server: passes inputs to it and carries out its effects, exactly like the native driver.
 
 use crate::disk::txn_log::{self, LogEnd, LogScanner};
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{Effect, Record};
 use crate::id::{ServerId, Zxid};
 use crate::input::Input;
@@ -17,7 +18,6 @@ use crate::sim::view::{Place, ReadView};
 use crate::tree::Tree;
 use crate::wire::peer::PeerMsg;
 use crate::wire::txn::Txn;
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -298,7 +298,7 @@ impl World {
             return Ok(());
         }
         if media.entry(upto).is_none() {
-            return Err(format!("the disk only has {} to {}", media.base(), media.last()));
+            return Err(format!("its log on disk only covers {} to {}", media.base(), media.last()));
         }
         let mut tree = self.recover(index, None)?.tree;
         for (_, txn) in media.entries.iter().take_while(|(zxid, _)| *zxid <= upto) {
@@ -347,14 +347,16 @@ fn scan_log(media: &Media, loss: &Loss, rng: &mut Rng) -> Result<(), String> {
     for record in scanner.by_ref() {
         match wanted.next() {
             Some((zxid, txn)) if *zxid == record.zxid && *txn == record.entry => {}
-            other => return Err(format!("{} was read, {:?} was written", record.zxid, other.map(|(z, _)| z))),
+            Some((zxid, _)) => return Err(format!("record {} differs from the record written as {zxid}", record.zxid)),
+            None => return Err(format!("record {} was read, but never written", record.zxid)),
         }
     }
     if let Some((zxid, _)) = wanted.next() {
-        return Err(format!("{zxid} was written, but not read"));
+        return Err(format!("record {zxid} was written, but not read back"));
     }
     match scanner.end() {
         Some(LogEnd::Clean { at } | LogEnd::Torn { at, .. }) if *at == whole => Ok(()),
-        end => Err(format!("the log must end at byte {whole}, but was read as {end:?}")),
+        Some(end) => Err(format!("expected the log to end at byte {whole}, but the scan reports: {end}")),
+        None => Err(format!("expected the log to end at byte {whole}, but the scan found no end")),
     }
 }

@@ -18,7 +18,10 @@ impl World {
             let mut out = BytesMut::new();
             note.encode(&mut out);
             if Notification::decode(out.freeze()).as_ref() != Ok(&note) {
-                self.checks.violate(Rule::CodecRoundTrip, format!("a notification of server {server}: {note:?}"));
+                self.checks.violate(
+                    Rule::CodecRoundTrip,
+                    format!("a notification of server {server} changed when encoded and decoded: {note:?}"),
+                );
             }
         }
         let election_conn = self.processes[index].election_conns.entry(to).or_default();

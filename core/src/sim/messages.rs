@@ -90,7 +90,12 @@ impl World {
         let mut decoder = PacketDecoder::new(sender, Limits::default());
         let read = decoder.next(&mut bytes);
         if read.as_ref() != Ok(&Some(msg.clone())) || !bytes.is_empty() {
-            self.checks.violate(Rule::CodecRoundTrip, format!("on connection {conn}: {msg:?} was read as {read:?}"));
+            let result = match read {
+                Ok(Some(read)) => format!("was decoded as {read:?}, leaving {} bytes", bytes.len()),
+                Ok(None) => "is incomplete after encoding".into(),
+                Err(e) => format!("can't be decoded: {e}"),
+            };
+            self.checks.violate(Rule::CodecRoundTrip, format!("packet {msg:?} on connection {conn} {result}"));
         }
     }
 }

@@ -213,7 +213,7 @@ impl World {
         d
     }
 
-    /// Executes exactly one event. `None` when there is none.
+    /// Executes exactly one event. `None` if no event is scheduled.
     pub fn step(&mut self) -> Option<Stepped> {
         self.step_within(None)
     }

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 /// The key of the open ACL. Only built-in nodes use it, and it is never stored.
-pub use crate::disk::body::OPEN_ACL_KEY as OPEN;
+pub use crate::wire::snapshot_body::OPEN_ACL_KEY as OPEN;
 
 #[derive(Clone, Debug)]
 struct Entry {

@@ -8,7 +8,7 @@
 #[cfg(target_arch = "wasm32")]
 use super::crc32::Hasher;
 use super::path;
-use crate::disk::body::StatPersisted;
+use crate::wire::snapshot_body::StatPersisted;
 #[cfg(not(target_arch = "wasm32"))]
 use crc32fast::Hasher;
 

@@ -1,9 +1,9 @@
 //! Builds a tree from the znodes of a snapshot, either all or only the necessary ones.
 
 use super::{Node, SnapshotError, Tree, digest, len_of, path};
-use crate::disk::body::SnapshotNode;
 use crate::id::Zxid;
 use crate::wire::record::{Acl, SessionEntry};
+use crate::wire::snapshot_body::SnapshotNode;
 use alloc::sync::Arc;
 use bytes::Bytes;
 

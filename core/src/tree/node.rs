@@ -6,10 +6,10 @@
 use super::digest;
 use crate::collections::Names;
 pub use crate::config::OwnerKinds;
-use crate::disk::body::StatPersisted;
 use crate::id::{SessionId, Zxid};
 pub use crate::renamed::tree::*;
 use crate::wire::record::Stat;
+use crate::wire::snapshot_body::StatPersisted;
 use alloc::sync::Arc;
 use bytes::Bytes;
 

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn validation() {
+    fn only_valid_paths_are_accepted() {
         let good = ["/", "/a", "/a/b", "/uni\u{e9}", "/...", "/a.b", "/\u{f900}", "/\u{ffef}", "/a b"];
         let bad = [
             "",
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn parts() {
+    fn a_path_splits_into_parent_and_name() {
         for (path, expected) in [
             ("/a/b", Some(("/a", "b"))),
             ("/a", Some(("/", "a"))),

@@ -1,13 +1,13 @@
 //! Writes a tree as a snapshot, and reads a tree from a snapshot.
 
 use super::{Node, Tree, TreeLoader, path};
-use crate::disk::body::{BodyReader, BodyWriter, NodeSink, SnapshotNode};
 use crate::disk::snapshot::{SnapshotDigest, SnapshotWriter};
 use crate::error::Violation;
 use crate::id::{SessionId, Zxid};
 use crate::tree::digest;
 use crate::wire::jute::DecodeError;
 use crate::wire::record::SessionEntry;
+use crate::wire::snapshot_body::{BodyReader, BodyWriter, NodeSink, SnapshotNode};
 use alloc::string::{String, ToString};
 use bytes::{Bytes, BytesMut};
 use core::convert::Infallible;
@@ -36,7 +36,7 @@ impl fmt::Display for SnapshotError {
         match self {
             SnapshotError::Bytes(error) => write!(f, "the snapshot can't be read: {error}"),
             SnapshotError::Path(path) => write!(f, "invalid path {path:?} in the snapshot"),
-            SnapshotError::Orphan(path) => write!(f, "znode {path:?} has no parent before it in the snapshot"),
+            SnapshotError::Orphan(path) => write!(f, "znode {path:?} is not preceded by its parent in the snapshot"),
             SnapshotError::Twice(path) => write!(f, "znode {path:?} is in the snapshot twice"),
             SnapshotError::NoRoot => f.write_str("the snapshot has no root"),
         }
@@ -136,8 +136,8 @@ fn put(sink: &mut impl NodeSink, path: &str, node: &Node) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::body::StatPersisted;
     use crate::wire::record::Acl;
+    use crate::wire::snapshot_body::StatPersisted;
     use alloc::vec::Vec;
 
     fn body(paths: &[&str]) -> Bytes {

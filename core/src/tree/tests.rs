@@ -91,7 +91,7 @@ fn the_digest_after_a_create_matches_apaches() {
 }
 
 #[test]
-fn every_kind_of_transaction() {
+fn every_kind_of_transaction_is_applied() {
     use EventKind::{ChildrenChanged, Created, DataChanged, Deleted};
     let mut tree = Tree::new();
     let mut zxid = 0;

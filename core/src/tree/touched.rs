@@ -2,8 +2,8 @@
 //! in memory.
 
 use super::{digest, path};
-use crate::disk::body::SnapshotNode;
 use crate::id::SessionId;
+use crate::wire::snapshot_body::SnapshotNode;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::boxed::Box;
 use bytes::Bytes;

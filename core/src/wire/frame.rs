@@ -62,7 +62,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn limits() {
+    fn only_complete_frames_within_the_limit_are_returned() {
         for (bytes, want) in [
             (&[0, 0, 0][..], Ok(None)),
             (&[0, 0, 0, 3, 1, 2], Ok(None)),

@@ -18,6 +18,10 @@ pub const MAX_FRAME: usize = 0xf_ffff;
 /// equal by default.
 pub const MAX_FIELD: usize = 2 * MAX_FRAME;
 
+/// The largest log entry. Apache's limit is 2 MiB by default, but a closeSession with very many ephemeral znodes may
+/// be larger.
+pub const MAX_ENTRY: usize = 16 << 20;
+
 /// A decoding error: which field of which record, where it is, and what is wrong with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodeError {

@@ -7,4 +7,5 @@ pub mod notification;
 pub mod op;
 pub mod peer;
 pub mod record;
+pub mod snapshot_body;
 pub mod txn;

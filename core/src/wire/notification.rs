@@ -284,7 +284,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn round_trip(
+        fn notifications_round_trip(
             state in 0..4, leader: i64, zxid: i64, epoch: i64, round: i64, config: String, noise: Vec<u8>,
         ) {
             let n = Notification {

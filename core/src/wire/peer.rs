@@ -1,9 +1,9 @@
 //! The packets on the quorum port, which are those of Apache's server (`QuorumPacket`).
 
-use crate::disk::body::BodyScanner;
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::wire::jute::{DecodeError, Fault, MAX_FIELD, Put, Reader};
 use crate::wire::record::Id;
+use crate::wire::snapshot_body::BodyScanner;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::{Buf, BufMut, Bytes, BytesMut};

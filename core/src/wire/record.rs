@@ -21,7 +21,7 @@ pub struct Id {
 pub struct Acl {
     /// The permissions, as bits of [`perms`].
     pub perms: i32,
-    /// Who gets them.
+    /// The identity that has these permissions.
     pub id: Id,
 }
 

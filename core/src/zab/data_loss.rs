@@ -43,11 +43,11 @@
 //!   one of them is in the leader's quorum and reports that epoch. In both cases the leader's next epoch is a new one.
 
 use crate::config::{BrokenRule, MemberKind};
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{Effects, Record};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::protocol_event::ProtocolEvent;
 use crate::wire::notification::{Notification, ServerState, Vote};
-use crate::zab::disk_integrity::DiskIntegrity;
 use crate::zab::election::{Election, ReceivedNotification};
 use crate::zab::{Peer, PeerState, Role, StepContext};
 

@@ -2,7 +2,7 @@
 //! otherwise, while all unwritten transactions stay in memory.
 
 use crate::time::Instant;
-use crate::zab::state::PeerState;
+use core::time::Duration;
 
 /// A leader commits nothing while its disk has more than this many bytes to write. Clients then wait for their answers,
 /// and each may only have a limited number of requests open.
@@ -25,24 +25,18 @@ impl DiskLag {
         self.bytes = self.bytes.saturating_add(bytes + OVERHEAD);
         self.waiting_since.get_or_insert(now);
     }
-}
 
-impl PeerState {
-    /// The disk has completed writes.
-    pub(super) fn update_disk_lag(&mut self, now: Instant) {
-        let unwritten = self.history.entries().rev().take_while(|entry| entry.lsn > self.synced);
-        self.lag.bytes = unwritten.map(|entry| entry.txn.len() + OVERHEAD).sum();
-        self.lag.waiting_since = (self.lag.bytes > 0).then_some(now);
+    /// The disk has completed writes. `unwritten` gives the sizes of the transactions that remain.
+    pub(super) fn update(&mut self, unwritten: impl Iterator<Item = usize>, now: Instant) {
+        self.bytes = unwritten.map(|bytes| bytes + OVERHEAD).sum();
+        self.waiting_since = (self.bytes > 0).then_some(now);
     }
 
-    /// Whether the disk has to catch up before more is committed.
-    pub(super) fn is_disk_lagging(&self) -> bool {
-        self.lag.bytes > UNWRITTEN_MAX
+    pub(super) fn is_over_limit(&self) -> bool {
+        self.bytes > UNWRITTEN_MAX
     }
 
-    /// Whether transactions have waited for the disk, and it has written none, for the time after which a leader drops a
-    /// silent follower.
-    pub(super) fn is_disk_hung(&self, now: Instant) -> bool {
-        self.lag.waiting_since.is_some_and(|since| since + self.config.sync_time() < now)
+    pub(super) fn has_waited_longer_than(&self, timeout: Duration, now: Instant) -> bool {
+        self.waiting_since.is_some_and(|since| since + timeout < now)
     }
 }

@@ -329,17 +329,17 @@ impl Peer {
             voting.established_votes.remove(&from);
             voting.ballots.retain(|server, ballot| *server != from || ballot.state == ServerState::Looking);
         }
-        let (me, behind) =
+        let (me, in_older_round) =
             (self.state.config.id, notification.state == ServerState::Looking && notification.round < self.round);
         // With reconfiguration, this server may be a voter in the configuration of the others without knowing it.
         let votes = self.state.has_vote() || (!self.state.is_voter() && self.state.config.reconfig.is_enabled());
         let follows = voting.proposal.leader == ServerId::NONE && votes && notification.vote.leader != me;
-        if behind && follows && members.may_lead(notification.vote.leader) {
+        if in_older_round && follows && members.may_lead(notification.vote.leader) {
             // A server without a candidate joins the lower round of servers that have one. They would never join its
             // higher round, since its vote is empty.
             self.round = notification.round;
             voting.ballots.clear();
-        } else if behind {
+        } else if in_older_round {
             // Voters always answer an observer, so an observer must not answer back, or the two would never stop. An
             // observer's round doesn't matter to others.
             if self.state.is_voter() {

@@ -7,9 +7,9 @@
 //! ([`inquiry`](crate::wire::notification::Notification::inquiry)).
 
 use crate::collections::BTreeSet;
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::Effect;
 use crate::id::ServerId;
-use crate::zab::disk_integrity::DiskIntegrity;
 use crate::zab::election::Election;
 use crate::zab::{Peer, Role, StepContext};
 

@@ -14,8 +14,7 @@ use crate::status::{Deadline, Timer, TimerKind};
 use crate::time::Instant;
 use crate::wire::notification::Notification;
 use crate::wire::peer::{LearnerInfo, PROTOCOL_VERSION, PeerMsg};
-use crate::zab::reconfig;
-use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
+use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext, change_in};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -220,7 +219,7 @@ impl Leader {
                 learner.oldest_unacked.get_or_insert((zxid, cx.now.mono));
             }
         }
-        let change = reconfig::change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
+        let change = change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
         state.append(zxid, txn, change, cx);
         if state.breaks(BrokenRule::AckBeforeSync) {
             self.acknowledge(state, state.config.id, zxid, cx);

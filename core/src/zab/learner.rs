@@ -8,8 +8,7 @@ use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind};
 use crate::status::{Deadline, Timer, TimerKind};
 use crate::time::Instant;
 use crate::wire::peer::{LearnerInfo, PROTOCOL_VERSION, PeerMsg};
-use crate::zab::reconfig;
-use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
+use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext, change_in};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -657,7 +656,7 @@ fn append(
         return Err(Refusal::Violation(Violation::Gap { got: zxid, after: last }));
     }
     cx.state_machine.check(zxid, &txn).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
-    let change = reconfig::change_in(state, cx.state_machine, zxid, &txn);
+    let change = change_in(state, cx.state_machine, zxid, &txn);
     let change = change.map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
     state.append(zxid, txn, change, cx);
     Ok(())

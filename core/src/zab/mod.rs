@@ -13,7 +13,6 @@
 //! [`Record`]s and from waiting for `Synced`.
 
 mod data_loss;
-pub mod disk_integrity;
 mod disk_lag;
 pub mod election;
 mod freshness;
@@ -31,6 +30,7 @@ mod unreachable;
 
 use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership, Reconfig};
+pub use crate::disk_integrity;
 use crate::effect::{DropReason, Effect, Effects, HaltReason};
 use crate::error::ZkError;
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};

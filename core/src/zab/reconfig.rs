@@ -18,29 +18,9 @@ use crate::config::{Ensemble, Member, MemberKind};
 use crate::effect::{Effects, Record};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::protocol_event::ProtocolEvent;
-use crate::zab::state::{PeerState, StateMachine, StepContext};
+use crate::zab::state::{PeerState, StateMachine, StepContext, change_in};
 use alloc::boxed::Box;
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use bytes::Bytes;
-
-/// The configuration that a transaction sets, if it is a reconfiguration.
-///
-/// # Errors
-/// If the text is not a valid configuration.
-pub(super) fn change_in(
-    state: &PeerState,
-    state_machine: &dyn StateMachine,
-    zxid: Zxid,
-    txn: &Bytes,
-) -> Result<Option<Box<Ensemble>>, String> {
-    if !state.config.reconfig.is_enabled() {
-        return Ok(None);
-    }
-    let Some(text) = state_machine.membership_in(txn) else { return Ok(None) };
-    let next = Ensemble::parse(&text).map_err(|e| e.to_string())?;
-    Ok(Some(Box::new(next.with_version(zxid.0))))
-}
 
 impl PeerState {
     /// Sets the configuration at startup: the newer one of the configuration file and the history.
@@ -221,12 +201,12 @@ impl PeerState {
         self.members.proposed.as_ref().is_some_and(|e| !is_first(e) && e.version() == zxid.0)
     }
 
-    /// Who leads after the open reconfiguration is committed. This leader, if it remains a voter at the same address.
+    /// The leader after the open reconfiguration is committed. This leader, if it remains a voter at the same address.
     /// Otherwise one of `acked` that has acknowledged as much as possible of the transactions after it.
     pub(super) fn designated_leader<'a>(
         &self,
         acked: impl IntoIterator<Item = ServerId>,
-        behind: impl IntoIterator<Item = &'a crate::collections::BTreeSet<ServerId>>,
+        later_acks: impl IntoIterator<Item = &'a crate::collections::BTreeSet<ServerId>>,
     ) -> ServerId {
         let (me, next) = (self.config.id, self.members.last_seen());
         let place = |ensemble: &Ensemble| ensemble.member(me).map(|m: &Member| m.address.clone());
@@ -234,7 +214,7 @@ impl PeerState {
             return me;
         }
         let mut able: Vec<ServerId> = acked.into_iter().filter(|s| *s != me && next.may_lead(*s)).collect();
-        for acks in behind {
+        for acks in later_acks {
             let still: Vec<ServerId> = able.iter().copied().filter(|s| acks.contains(s)).collect();
             if still.is_empty() {
                 break;

@@ -2,18 +2,17 @@
 
 use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership};
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{DropReason, Effect, Effects, Record};
 use crate::id::{ConnId, Epoch, Lsn, SessionId, Zxid};
 use crate::protocol_event::{ProtocolEvent, StandDown};
-use crate::time::Now;
+use crate::time::{Instant, Now};
 use crate::wire::notification::Vote;
 use crate::wire::peer::{Forwarded, PeerMsg};
-use crate::zab::disk_integrity::DiskIntegrity;
 use crate::zab::disk_lag::DiskLag;
 use crate::zab::history::{Entry, History};
-use crate::zab::reconfig;
 use alloc::boxed::Box;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
@@ -204,12 +203,46 @@ impl PeerState {
             let Some(entry) = self.history.commit_next() else { break };
             cx.fx.report(|| ProtocolEvent::Committed { zxid: entry.zxid });
             cx.state_machine.apply(entry.zxid, &entry.txn, cx.fx);
-            if let Ok(Some(next)) = reconfig::change_in(self, cx.state_machine, entry.zxid, &entry.txn) {
+            if let Ok(Some(next)) = change_in(self, cx.state_machine, entry.zxid, &entry.txn) {
                 self.activate(*next, cx);
             }
         }
         self.history.trim(self.config.commit_log_count, self.synced);
     }
+
+    /// The disk has completed writes.
+    pub(super) fn update_disk_lag(&mut self, now: Instant) {
+        let unwritten = self.history.entries().rev().take_while(|entry| entry.lsn > self.synced);
+        self.lag.update(unwritten.map(|entry| entry.txn.len()), now);
+    }
+
+    /// Whether the disk has to catch up before more is committed.
+    pub(super) fn is_disk_lagging(&self) -> bool {
+        self.lag.is_over_limit()
+    }
+
+    /// Whether the disk has written none of the waiting transactions for as long as a leader waits for a silent follower.
+    pub(super) fn is_disk_hung(&self, now: Instant) -> bool {
+        self.lag.has_waited_longer_than(self.config.sync_time(), now)
+    }
+}
+
+/// The configuration that a transaction sets, if it is a reconfiguration.
+///
+/// # Errors
+/// If the text is not a valid configuration.
+pub(super) fn change_in(
+    state: &PeerState,
+    state_machine: &dyn StateMachine,
+    zxid: Zxid,
+    txn: &Bytes,
+) -> Result<Option<Box<Ensemble>>, String> {
+    if !state.config.reconfig.is_enabled() {
+        return Ok(None);
+    }
+    let Some(text) = state_machine.membership_in(txn) else { return Ok(None) };
+    let next = Ensemble::parse(&text).map_err(|e| e.to_string())?;
+    Ok(Some(Box::new(next.with_version(zxid.0))))
 }
 
 /// The result of a role's handler. An error ends the role.

@@ -8,10 +8,11 @@
 //! what is needed, as a [`HistoryRequest`]. The driver reads the files and sends them. After that the learner gets what
 //! was proposed meanwhile, and NEWLEADER.
 
+pub use crate::effect::HistoryRequest;
 use crate::id::Zxid;
+pub use crate::input::HistoryFault;
 use crate::protocol_event::SyncKind;
 use crate::zab::history::History;
-use serde::{Deserialize, Serialize};
 
 /// How to synchronise a learner: first the head (DIFF, TRUNC or SNAP), then every entry after `from`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,40 +65,6 @@ pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> Plan {
         previous = entry.zxid;
     }
     whole
-}
-
-/// A request for committed history from the disk, to be sent to a learner.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum HistoryRequest {
-    /// The head (DIFF, TRUNC or SNAP) and the transactions after it. If both ways are possible, the driver chooses the
-    /// cheaper one.
-    Begin {
-        /// The end of the learner's log, if the log files may contain what follows it: see [`joins_log`].
-        last: Option<Zxid>,
-        /// The newest snapshot, if it may be sent to the learner.
-        snapshot: Option<Zxid>,
-        /// Where to end. If the snapshot is newer, the driver ends there. Everything up to here is committed and
-        /// durable.
-        upto: Zxid,
-    },
-    /// Transactions only: the learner has everything up to `after`.
-    Continue {
-        /// The last transaction that was sent.
-        after: Zxid,
-        /// Where to end.
-        upto: Zxid,
-    },
-}
-
-/// Why history could not be sent from the disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum HistoryFault {
-    /// The log doesn't contain the end of the learner's history, and there is no usable snapshot. Nothing was sent.
-    NotThere,
-    /// The files can't be read. Nothing was sent.
-    Unreadable,
-    /// The files became unreadable after a part was sent, so the connection can't be used any more.
-    Interrupted,
 }
 
 /// What to request from the disk when [`plan`] finds too little in memory. `None` if the disk doesn't have it either.

@@ -40,8 +40,8 @@ impl Directives {
             }
             let end = rest.iter().position(|b| *b == b'=').ok_or(Failure::Malformed)?;
             let name = rest.get(..end).unwrap_or_default().trim_ascii();
-            let (value, behind) = value(skip(rest.get(end + 1..).unwrap_or_default(), is_blank))?;
-            rest = skip(behind, is_blank);
+            let (value, after) = value(skip(rest.get(end + 1..).unwrap_or_default(), is_blank))?;
+            rest = skip(after, is_blank);
             if !rest.is_empty() && rest.first() != Some(&b',') {
                 return Err(Failure::Malformed);
             }
@@ -89,8 +89,8 @@ fn skip(bytes: &[u8], what: impl Fn(u8) -> bool) -> &[u8] {
 fn value(bytes: &[u8]) -> Result<(Vec<u8>, &[u8]), Failure> {
     let Some(quoted) = bytes.strip_prefix(b"\"") else {
         let end = bytes.iter().position(|b| is_blank(*b) || *b == b',').unwrap_or(bytes.len());
-        let (value, behind) = bytes.split_at(end);
-        return if value.is_empty() { Err(Failure::Malformed) } else { Ok((value.to_vec(), behind)) };
+        let (value, after) = bytes.split_at(end);
+        return if value.is_empty() { Err(Failure::Malformed) } else { Ok((value.to_vec(), after)) };
     };
     let mut value = Vec::new();
     let mut at = 0;
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists() {
+    fn valid_lists_are_parsed() {
         for (token, expected) in [
             (r#"realm="a",nonce=b"#, &[("realm", "a"), ("nonce", "b")][..]),
             (r#" REALM = "a b, c" ,, qop=auth,"#, &[("realm", "a b, c"), ("qop", "auth")]),

@@ -71,7 +71,7 @@ impl fmt::Display for Failure {
             Failure::Wrong(name) => write!(f, "the directive {name} has an invalid value"),
             Failure::UnknownUser(user) => write!(f, "unknown user {user:?}"),
             Failure::WrongPassword(user) => write!(f, "the password of {user:?} is wrong"),
-            Failure::Impostor => f.write_str("the server does not know the password"),
+            Failure::Impostor => f.write_str("the server failed to prove that it knows the password"),
         }
     }
 }

@@ -362,7 +362,7 @@ fn a_read_only_client_looks_for_a_quorum() {
 fn errors_have_codes_and_words() {
     for (error, code, text) in [
         (RequestError::Refused(ZkError::NoAuth), ZkError::NoAuth, "access list"),
-        (RequestError::Lost, ZkError::ConnectionLoss, "may have been executed or not"),
+        (RequestError::Lost, ZkError::ConnectionLoss, "may or may not have been executed"),
         (RequestError::NotServed, ZkError::ConnectionLoss, "nothing was sent"),
         (RequestError::Over(Ending::Expired), ZkError::SessionExpired, "expired"),
         (RequestError::Over(Ending::Closed), ZkError::SessionExpired, "closed"),

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 
 proptest! {
     #[test]
-    fn maps_are_alike(steps in vec((0..9u8, 0..12u8, any::<u16>()), 0..80)) {
+    fn the_map_behaves_like_the_standard_one(steps in vec((0..9u8, 0..12u8, any::<u16>()), 0..80)) {
         let (mut ours, mut theirs) = (SortedMap::new(), BTreeMap::new());
         for (what, key, value) in steps {
             match what {
@@ -52,7 +52,7 @@ proptest! {
     }
 
     #[test]
-    fn sets_are_alike(steps in vec((0..5u8, 0..12u8), 0..80), others in vec(0..12u8, 0..12)) {
+    fn the_set_behaves_like_the_standard_one(steps in vec((0..5u8, 0..12u8), 0..80), others in vec(0..12u8, 0..12)) {
         let (mut ours, mut theirs) = (SortedSet::new(), BTreeSet::new());
         let (other, their_other): (SortedSet<u8>, BTreeSet<u8>) =
             (others.iter().copied().collect(), others.iter().copied().collect());

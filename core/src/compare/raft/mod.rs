@@ -3,18 +3,16 @@
 //!
 //! The paper's further parts (snapshots, changes of the members, empty entries at the beginning of a term) are left out.
 
-mod messages;
 mod replication;
 mod view;
 
-pub(super) use messages::{Entry, RaftMsg};
 pub(super) use view::compare_servers;
 
 use crate::collections::BTreeSet;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{Message, RequestId, Write};
-use crate::compare::raft::messages::last;
 use crate::compare::raft::replication::Leadership;
+use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::sim::spec::{ElectionTimeout, RaftRule};
 use crate::sim::view::protocol::RaftStep;

@@ -3,8 +3,8 @@
 use crate::collections::BTreeMap;
 use crate::compare::machine::{Output, Timer};
 use crate::compare::messages::{Message, RequestId, Write};
-use crate::compare::raft::messages::{Entry, RaftMsg, last};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
+use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::id::{ServerId, Zxid};
 use crate::sim::spec::RaftRule;
 use crate::sim::view::protocol::RaftStep;

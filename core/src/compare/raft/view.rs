@@ -2,8 +2,8 @@
 
 use crate::collections::BTreeMap;
 use crate::compare::machine::{MachineView, Timer};
-use crate::compare::raft::messages::last;
 use crate::compare::raft::{HEARTBEAT, Raft, State};
+use crate::compare::raft_messages::last;
 use crate::id::{ServerId, Zxid};
 use crate::protocol_event::PhaseName;
 use crate::sim::view::protocol::{Fact, Role, Stage};

@@ -2,9 +2,9 @@
 
 use super::{HEADER_SIZE, SnapshotEnd, TAIL, check_header, looks_whole, read_end};
 use crate::disk::adler::Adler32;
-use crate::disk::body::{BodyScanner, NextNode, SnapshotNode, decode_node, next_node, read_lists};
 use crate::wire::jute::{DecodeError, Fault, Reader};
 use crate::wire::record::{Acl, SessionEntry};
+use crate::wire::snapshot_body::{BodyScanner, NextNode, SnapshotNode, decode_node, next_node, read_lists};
 use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 
@@ -199,7 +199,7 @@ mod tests {
     fn pieces_of_any_size_give_the_same_result() {
         let file = file();
         let whole = Snapshot::open(file.clone().into()).expect("whole");
-        let mut body = crate::disk::body::BodyReader::new(whole.body).expect("a body");
+        let mut body = crate::wire::snapshot_body::BodyReader::new(whole.body).expect("a body");
         let (sessions, acls) = (body.sessions().to_vec(), body.acls().to_vec());
         let mut expected = alloc::vec![SnapshotPart::Lists { sessions, acls }];
         while let Some(node) = body.next_node().expect("a znode") {

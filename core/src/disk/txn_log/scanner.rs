@@ -28,7 +28,7 @@ pub struct LogScanner<S = Bytes> {
     last: Option<Zxid>,
     end: Option<LogEnd>,
     /// The start of the first valid record after the damage.
-    behind: Option<usize>,
+    next_valid: Option<usize>,
     /// Whether the damage at the end of the file is a single record.
     lost_one: bool,
 }
@@ -106,13 +106,14 @@ impl<S: LogSource> LogScanner<S> {
         let length = file.length();
         let first = file.slice(0, SECTOR)?;
         let (at, last, end, key) = (HEADER_SIZE, None, None, Key::of(&first));
-        let mut scanner = LogScanner { file, key, synced: 0, content, at, last, end, behind: None, lost_one: false };
+        let mut scanner =
+            LogScanner { file, key, synced: 0, content, at, last, end, next_valid: None, lost_one: false };
         scanner.take_seal()?;
         if !first.starts_with(&MAGIC.to_be_bytes()) || length < HEADER_SIZE {
             scanner.at = 0;
             let why = LogFault::Header;
             let found = scanner.whole_record_from(0)?;
-            scanner.behind = found.map(|record| record.at);
+            scanner.next_valid = found.map(|record| record.at);
             let next = found.map(|record| record.zxid);
             // An interrupted write: the file ends inside the header, or its first sector was never written.
             let cut = length < HEADER_SIZE && first.iter().zip(MAGIC.to_be_bytes()).all(|(byte, magic)| *byte == magic);
@@ -182,9 +183,9 @@ impl<S: LogSource> LogScanner<S> {
         self.end.as_ref()
     }
 
-    /// Skips damage and continues with the next valid record. Returns false if there is none.
+    /// Skips damage and continues with the next valid record. Returns false if no valid record follows.
     pub fn skip_damage(&mut self) -> bool {
-        let Some(at) = self.behind.take() else { return false };
+        let Some(at) = self.next_valid.take() else { return false };
         self.at = at;
         self.end = None;
         true
@@ -253,7 +254,7 @@ impl<S: LogSource> LogScanner<S> {
             _ => at + 1,
         };
         let found = self.whole_record_from(from)?;
-        self.behind = found.map(|record| record.at);
+        self.next_valid = found.map(|record| record.at);
         self.lost_one =
             matches!(why, LogFault::Checksum | LogFault::Entry) && end.is_some_and(|end| end >= self.content);
         let next = found.map(|record| record.zxid);

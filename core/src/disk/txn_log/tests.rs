@@ -122,7 +122,7 @@ fn other_endings_are_damage() {
 }
 
 #[test]
-fn headers() {
+fn a_torn_header_is_distinguished_from_a_damaged_one() {
     let (file, _) = log(&[5], 0);
     let mut other = file.clone();
     other[0] ^= 1;

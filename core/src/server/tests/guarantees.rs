@@ -323,17 +323,17 @@ fn uncommitted_writes_are_not_visible() {
 /// A read may return old data. After a sync, it returns everything that was acknowledged before the sync was sent.
 #[test]
 fn a_read_after_a_sync_is_up_to_date() {
-    for behind in [FOLLOWER, OBSERVER] {
+    for lagging in [FOLLOWER, OBSERVER] {
         let mut clients = Clients::open();
         clients.client(LEADER, 1);
-        clients.client(behind, 2);
+        clients.client(lagging, 2);
         clients.ask(1, 1, &[create("/a", 0), set("/a", "old")]);
-        clients.net.hold(behind);
+        clients.net.hold(lagging);
         assert_eq!(replies(&clients.ask(1, 3, &[set("/a", "new")])).len(), 1, "the others are a majority");
         let stale = clients.ask(2, 1, &[get("/a")]);
         assert_eq!(data(replies(&stale)[0].2), Ok("old"));
         assert_eq!(clients.ask(2, 2, &[sync(), get("/a")]), []);
-        clients.net.release(behind, usize::MAX);
+        clients.net.release(lagging, usize::MAX);
         clients.settle();
         let got = clients.take(2);
         let replies = replies(&got);

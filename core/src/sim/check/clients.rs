@@ -75,7 +75,7 @@ impl Checks {
             ClientEvent::Watch { event, armed, .. } => {
                 // After a setWatches, one deletion may be reported twice: for the data and for the children.
                 if !armed && !self.model_checks_watches {
-                    let why = format!("client {client} gets an event for {} without having a watch there", event.path);
+                    let why = format!("client {client} gets an event for {}, which it doesn't watch", event.path);
                     self.violate(Rule::WatchOnce, why);
                 }
                 if let Some(seen) = self.clients.seen.get_mut(&client) {
@@ -134,7 +134,10 @@ impl Checks {
             self.violate(Rule::SessionOrder, why);
         }
         if xid <= number {
-            self.violate(Rule::SessionOrder, format!("client {client}: answer {xid} comes after answer {number}"));
+            self.violate(
+                Rule::SessionOrder,
+                format!("client {client}: response {xid} arrives out of order, after response {number}"),
+            );
         }
         let writes = matches!(
             request,

@@ -109,10 +109,10 @@ impl History {
     /// A leader proposes a transaction.
     pub fn proposed(&mut self, zxid: Zxid, txn: &Bytes) -> Result<(), &'static str> {
         if let Some(at) = self.position(zxid) {
-            return if self.order[at].txn == *txn { Ok(()) } else { Err("and committed") };
+            return if self.order[at].txn == *txn { Ok(()) } else { Err("is already committed") };
         }
         match self.proposed.insert(zxid, txn.clone()) {
-            Some(other) if other != *txn => Err("by another leader of the epoch"),
+            Some(other) if other != *txn => Err("was proposed by another leader of the epoch"),
             _ => Ok(()),
         }
     }
@@ -143,7 +143,7 @@ impl History {
         let placed = &mut self.order[at];
         match placed.digest.replace(digest) {
             Some(other) if other != digest => {
-                Err(format!("at {zxid} the tree has digest {digest}, another server's has {other}"))
+                Err(format!("at {zxid} the tree has digest {digest}, but another server's tree has {other}"))
             }
             _ => Ok(()),
         }
@@ -193,7 +193,10 @@ impl History {
                         at += 1;
                     }
                     if self.last() != own.base() {
-                        let why = format!("server {id} has committed a state at {}, which no server has", own.base());
+                        let why = format!(
+                            "server {id} has a snapshot at {}, but no server has the transactions up to there",
+                            own.base()
+                        );
                         return mismatch(Rule::PrefixConsistency, why);
                     }
                 }
@@ -247,7 +250,7 @@ impl History {
         let last = self.last();
         if !zxid.follows(last) {
             let rule = if zxid <= last { Rule::Agreement } else { Rule::PrimaryOrder };
-            return mismatch(rule, format!("server {id} commits {zxid} after {last}, which is committed"));
+            return mismatch(rule, format!("server {id} commits {zxid} out of order: {last} is already committed"));
         }
         let (session, cxid) = match Txn::decode(txn.clone()) {
             Ok(decoded) => {
@@ -264,7 +267,7 @@ impl History {
             Some(_) => {
                 return mismatch(
                     Rule::Integrity,
-                    format!("server {id} commits {zxid} with other content than proposed"),
+                    format!("server {id} commits {zxid} with content that differs from the proposal"),
                 );
             }
             None => {
@@ -394,7 +397,9 @@ impl History {
             for path in paths {
                 match self.ephemerals.get(&**path) {
                     Some(owner) if owner == session && self.sessions.contains(session) => {}
-                    Some(owner) => return Err(format!("{path} belongs to session {session}, not {owner}")),
+                    Some(owner) => {
+                        return Err(format!("{path} belongs to session {session}, but should belong to {owner}"));
+                    }
                     None => return Err(format!("{path} of session {session} should not exist")),
                 }
             }

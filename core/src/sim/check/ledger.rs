@@ -103,7 +103,7 @@ impl Ledger {
         for (path, element) in &self.elements {
             let there = tree.get(path).is_some();
             if there && element.taken {
-                return Err(format!("{path} is there, but was taken"));
+                return Err(format!("{path} still exists, although a client took it"));
             }
             if !there && element.added && !element.taken && element.removals == 0 {
                 return Err(format!("{path} is gone, but no client took it"));

@@ -113,7 +113,7 @@ impl World {
                 ("transactions since its last snapshot", logged, snapshots, WRITTEN_MEANWHILE),
             ] {
                 if count > limit.saturating_add(more) {
-                    let why = format!("server {} keeps {count} {what}, its limit is {limit}", process.id);
+                    let why = format!("server {} keeps {count} {what}, more than the limit of {limit}", process.id);
                     self.checks.violate(Rule::SpaceIsBounded, why);
                 }
             }
@@ -132,7 +132,10 @@ impl World {
         }
         let longest = self.net.conns.values().flat_map(|conn| &conn.channels).map(|channel| channel.queue.len()).max();
         if let Some(length) = longest.filter(|length| *length > QUEUE_MAX) {
-            self.checks.violate(Rule::SpaceIsBounded, format!("{length} messages wait for one receiver"));
+            self.checks.violate(
+                Rule::SpaceIsBounded,
+                format!("{length} messages are queued for one receiver, more than the limit"),
+            );
             return;
         }
         let (id, resumed) = (process.id, process.resumed_at);

@@ -166,7 +166,10 @@ impl Checks {
         self.servers[index] =
             ServerRecord { committed, logged, promised: recovered.accepted, ..ServerRecord::default() };
         if known && let Err(why) = self.history.holds_at(recovered.snapshot, recovered.tree.digest()) {
-            self.violate(Rule::CommittedStays, format!("server {} starts from a snapshot: {why}", index + 1));
+            self.violate(
+                Rule::CommittedStays,
+                format!("server {} starts from an incorrect snapshot: {why}", index + 1),
+            );
         }
     }
 
@@ -194,11 +197,15 @@ impl Checks {
         match record {
             Record::Txn { zxid, txn } => {
                 if !zxid.follows(before) {
-                    self.violate(Rule::PrimaryOrder, format!("server {server} logs {zxid} after {before}"));
+                    self.violate(
+                        Rule::PrimaryOrder,
+                        format!("server {server} logs {zxid} out of order, after {before}"),
+                    );
                 }
                 self.servers[index].logged = *zxid;
                 if leading && let Err(other) = self.history.proposed(*zxid, txn) {
-                    let why = format!("server {server} proposes {zxid}, which was proposed with other content {other}");
+                    let why =
+                        format!("server {server} proposes {zxid}, but a different transaction with this zxid {other}");
                     self.violate(Rule::Integrity, why);
                 }
             }
@@ -225,7 +232,10 @@ impl Checks {
             Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) | Record::DiskIntact => {}
             Record::Truncate { to } => {
                 if *to < media.base() {
-                    let why = format!("server {server} cuts its log at {to}, below its snapshot of {}", media.base());
+                    let why = format!(
+                        "server {server} truncates its log to {to}, but its snapshot goes up to {}",
+                        media.base()
+                    );
                     self.violate(Rule::CommittedStays, why);
                 }
                 self.record_cut(index, media, *to);
@@ -246,7 +256,8 @@ impl Checks {
     pub(crate) fn after_writing(&mut self, processes: &[Process]) {
         for (index, zxid) in core::mem::take(&mut self.cuts) {
             if let Err(few) = self.history.still_durable(zxid, processes) {
-                let why = format!("server {} drops {zxid}, which is committed and now on {few}", index + 1);
+                let why =
+                    format!("server {} removes committed transaction {zxid}, leaving it on only {few}", index + 1);
                 self.violate(Rule::CommittedStays, why);
             }
         }
@@ -255,7 +266,7 @@ impl Checks {
     /// A server has made a new snapshot.
     pub(crate) fn on_snapshot(&mut self, index: usize, upto: Zxid, digest: i64) {
         if let Err(why) = self.history.holds_at(upto, digest) {
-            self.violate(Rule::CommittedStays, format!("server {} writes a snapshot: {why}", index + 1));
+            self.violate(Rule::CommittedStays, format!("server {} writes an incorrect snapshot: {why}", index + 1));
         }
     }
 
@@ -271,13 +282,13 @@ impl Checks {
         if zxid.counter() == 0 {
             let epoch = zxid.epoch();
             if media.accepted > epoch {
-                let why = format!("server {server} follows into epoch {epoch}, but has promised {}", media.accepted);
+                let why = format!("server {server} joins epoch {epoch}, but has promised epoch {}", media.accepted);
                 self.violate(Rule::EpochsOnlyGrow, why);
             }
             let initial = self.servers[index].initial;
             if media.current != epoch || media.last() < initial {
                 let why = format!(
-                    "server {server} acknowledges the history of epoch {epoch} up to {}, its disk has epoch {} up to {}",
+                    "server {server} acknowledges epoch {epoch} up to {}, but its disk has epoch {} and ends at {}",
                     initial,
                     media.current,
                     media.last()
@@ -285,7 +296,11 @@ impl Checks {
                 self.violate(Rule::DurableBeforeAck, why);
             }
         } else if *zxid > media.last() || (*zxid > media.base() && media.entry(*zxid).is_none()) {
-            let why = format!("server {server} acknowledges {zxid}, its disk has {} to {}", media.base(), media.last());
+            let why = format!(
+                "server {server} acknowledges {zxid}, but its log on disk only covers {} to {}",
+                media.base(),
+                media.last()
+            );
             self.violate(Rule::DurableBeforeAck, why);
         }
     }
@@ -303,7 +318,10 @@ impl Checks {
     fn on_epoch_promise(&mut self, index: usize, media: &Media, last: Zxid) {
         let (server, promised) = (index + 1, self.servers[index].promised);
         if media.accepted != promised {
-            let why = format!("server {server} promises epoch {promised}, its disk has {}", media.accepted);
+            let why = format!(
+                "server {server} promises epoch {promised}, but the accepted epoch on its disk is {}",
+                media.accepted
+            );
             self.violate(Rule::DurableBeforeAck, why);
         }
         self.check_durable_end(server, media, last, "its leader");
@@ -323,7 +341,7 @@ impl Checks {
     fn check_durable_end(&mut self, server: usize, media: &Media, last: Zxid, whom: &str) {
         if last != Zxid::ZERO && last != media.base() && media.entry(last).is_none() {
             let why = format!(
-                "server {server} reports a history up to {last} to {whom}, but its disk has {} to {}",
+                "server {server} tells {whom} that its history ends at {last}, but its log on disk covers {} to {}",
                 media.base(),
                 media.last()
             );
@@ -345,7 +363,7 @@ impl Checks {
         }
         match self.leaders.insert(serving.epoch, id) {
             Some(other) if other != id => {
-                let why = format!("servers {other} and {id} are both established in epoch {}", serving.epoch);
+                let why = format!("servers {other} and {id} are both established leaders of epoch {}", serving.epoch);
                 self.violate(Rule::OneLeaderPerEpoch, why);
             }
             _ => {}
@@ -353,7 +371,7 @@ impl Checks {
         let Some(server) = &process.server else { return };
         let own = &server.peer().state().history;
         if let Some(missing) = self.history.missing_in(own, &process.disk.media, serving.epoch) {
-            let why = format!("server {id} leads epoch {} without {missing}, which is committed", serving.epoch);
+            let why = format!("server {id} leads epoch {}, but lacks committed transaction {missing}", serving.epoch);
             self.violate(Rule::LeaderIsComplete, why);
         }
     }
@@ -374,7 +392,10 @@ impl Checks {
         self.servers[index].committed = now;
         let id = process.id;
         if now < before {
-            self.violate(Rule::CommittedStays, format!("server {id} goes back from {before} to {now}"));
+            self.violate(
+                Rule::CommittedStays,
+                format!("server {id}'s last committed zxid goes back from {before} to {now}"),
+            );
             return;
         }
         let mut last = before.max(own.base());
@@ -389,7 +410,7 @@ impl Checks {
             self.violate(rule, why);
         }
         if tree.applied() != now {
-            let why = format!("server {id} has committed {now} and applied {}", tree.applied());
+            let why = format!("server {id} has committed up to {now}, but applied up to {}", tree.applied());
             self.violate(Rule::PrefixConsistency, why);
         }
         if let Err(why) = self.history.holds_at(now, tree.digest()) {

@@ -67,14 +67,14 @@ impl RealTime {
         self.known = self.known.max(zxid);
         match since {
             Some(known) if is_write(request) && zxid <= known => Err(format!(
-                "client {client}'s write {xid} took effect at {zxid}, but {known} was known before it was sent"
+                "client {client}'s write {xid} took effect at {zxid}, but a client saw {known} before it was sent"
             )),
             Some(known) if !is_write(request) => {
                 asking.synced = asking.synced.max(known);
                 Ok(())
             }
             None if zxid < asking.synced => Err(format!(
-                "client {client} reads as of {zxid} after a sync, but {} was known before that sync was sent",
+                "client {client} reads as of {zxid} after a sync, but a client saw {} before that sync was sent",
                 asking.synced
             )),
             _ => Ok(()),

@@ -140,7 +140,7 @@ impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             CommandError::NoSuchServer { server, servers } => {
-                write!(f, "there is no server {server}: this world has servers 1 to {servers}")
+                write!(f, "there is no server {server}: this simulation has servers 1 to {servers}")
             }
             CommandError::Running(id) => write!(f, "server {id} is already running"),
             CommandError::Down(id) => write!(f, "server {id} is down: restart it first"),
@@ -166,9 +166,7 @@ impl fmt::Display for CommandError {
                 "{ahead} earlier messages are on the same connection, and TCP keeps their order: deliver those first"
             ),
             CommandError::NoRule(act) => write!(f, "\"{act}\" can't be applied to a future message"),
-            CommandError::TooManyRules => {
-                f.write_str("too many rules are waiting for their message: remove them first")
-            }
+            CommandError::TooManyRules => f.write_str("too many message rules are pending: remove them first"),
             CommandError::NoTimer(id) => write!(f, "server {id} has no running timer"),
             CommandError::TooMuch { most } => write!(f, "the number is too large: at most {most}"),
             CommandError::TooLittle { least } => write!(f, "the number is too small: at least {least}"),
@@ -179,7 +177,7 @@ impl fmt::Display for CommandError {
             CommandError::RecipeRuns(id) => write!(f, "client {id} is already running a recipe: stop it first"),
             CommandError::NoRecipe(id) => write!(f, "client {id} isn't running a recipe: start one first"),
             CommandError::FixedMembers => {
-                f.write_str("this world's configuration can't be changed: start one with reconfiguration enabled")
+                f.write_str("this ensemble's configuration can't be changed: start one with reconfiguration enabled")
             }
             CommandError::TooManyServers { most } => {
                 write!(f, "there are already {most} servers, which is the maximum")

@@ -14,11 +14,11 @@
 //! | all three | 1 | 1 | 0 | 0 | 0 |
 //! | together | 4096 | 673 | 3375 | 48 | 0 |
 
+use crate::disk_integrity::DiskIntegrity;
 use crate::id::ServerId;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::{World, WorldSpec};
 use crate::time::Instant;
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -4,12 +4,12 @@
 use crate::disk::snapshot::{Snapshot, SnapshotWriter};
 use crate::disk::survey::{Survey, survey};
 use crate::disk::txn_log::{self, LogEnd, LogScanner};
+use crate::disk_integrity::DiskIntegrity;
 use crate::id::Zxid;
 use crate::sim::World;
 use crate::sim::command::DiskDamage;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::trace::TraceEvent;
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::string::{String, ToString};
 use bytes::{Bytes, BytesMut};
 

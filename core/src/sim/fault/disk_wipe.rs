@@ -4,13 +4,13 @@
 //! wiped before every voter has a history: among servers with empty disks it would look like a first start.
 
 use crate::collections::BTreeSet;
+use crate::disk_integrity::DiskIntegrity;
 use crate::id::ServerId;
 use crate::rng::Rng;
 use crate::sim::World;
 use crate::sim::command::{Command, DiskDamage};
 use crate::sim::spec::Span;
 use crate::time::Instant;
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::vec::Vec;
 
 /// The wiped disks of one seed.

@@ -62,12 +62,13 @@ pub(in crate::sim) fn survivors(
     for record in scanner.by_ref() {
         match records.get(read) {
             Some((zxid, txn)) if *zxid == record.zxid && *txn == record.entry => read += 1,
-            other => return Err(format!("{} was read, {:?} was written", record.zxid, other.map(|(zxid, _)| zxid))),
+            Some((zxid, _)) => return Err(format!("record {} differs from the record written as {zxid}", record.zxid)),
+            None => return Err(format!("record {} was read, but never written", record.zxid)),
         }
     }
     let end = scanner.end().map_or_else(String::new, ToString::to_string);
     let Some(kept) = read.checked_sub(durable) else {
-        return Err(format!("a power failure loses {} durable records: the log {end}", durable - read));
+        return Err(format!("a power failure lost {} durable records; the log scan reports: {end}", durable - read));
     };
     let damaged = matches!(scanner.end(), Some(LogEnd::Damaged { .. })).then(|| (*first, file));
     Ok(Survivors { kept, damaged })

@@ -1,11 +1,11 @@
 //! Ends faults, everywhere or for a quorum only.
 
 use crate::collections::BTreeSet;
+use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId};
 use crate::rng::Rng;
 use crate::sim::World;
 use crate::sim::command::{ClientId, Command};
-use crate::zab::disk_integrity::DiskIntegrity;
 use alloc::vec::Vec;
 
 impl World {

@@ -66,7 +66,8 @@ impl ClientModel {
         });
         let (number, request) = match read {
             Ok((number, Some(request))) => (number, request),
-            other => return wrong_answer(format!("it sends an invalid request: {other:?}")),
+            Ok((number, None)) => return wrong_answer(format!("its request {number} has an unknown operation code")),
+            Err(e) => return wrong_answer(format!("it sends an invalid request: {e}")),
         };
         match &request {
             // Answered at once, before other pending requests.
@@ -207,7 +208,7 @@ fn check_wanted(
 ) -> Result<(), Finding> {
     if relative.0 != seen {
         // An event is no response: another event of the same transaction may still come.
-        let why = format!("it sets its watches again as of {relative}, its last response was as of {}", Zxid(seen));
+        let why = format!("it restores its watches as of {relative}, but its last response was as of {}", Zxid(seen));
         return wrong_event(why);
     }
     let brought = ClientWatches {

@@ -229,7 +229,7 @@ impl CommittedState {
             return match self.conns.get(&key.0) {
                 Some(conns) if conns.iter().any(|other| *other != conn) => Ok((Err(ZkError::SessionMoved), Vec::new())),
                 _ => wrong_answer(format!(
-                    "{} rejects {request:?} because its session has moved, but it has not",
+                    "{} rejects {request:?} with SessionMoved, but the session has not moved",
                     header.zxid
                 )),
             };
@@ -262,7 +262,8 @@ impl CommittedState {
             let should = (node.data.clone(), node.stat(), Some(&node.acl[..]));
             match found {
                 Some((data, stat, acl)) if (data.clone(), stat, acl.as_ref().map(|acl| &acl[..])) == should => {}
-                found => {
+                None => return wrong_answer(format!("at {}, {path} is missing", Zxid(last))),
+                Some(found) => {
                     return wrong_answer(format!("at {}, {path} is {found:?}, expected {should:?}", Zxid(last)));
                 }
             }

@@ -26,7 +26,7 @@ pub struct ZnodeDetails {
     pub created: Zxid,
     /// The transaction that last changed its data.
     pub changed: Zxid,
-    /// Who may do what, in the form `scheme:id:perms`.
+    /// The access control list, in the form `scheme:id:perms`.
     pub acl: Vec<String>,
     /// The watches of this server's clients.
     pub watches: Vec<WatchDetails>,
@@ -35,7 +35,7 @@ pub struct ZnodeDetails {
 /// A watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchDetails {
-    /// Who set it.
+    /// The client that set it.
     pub session: SessionId,
     /// Its type.
     pub kind: WatchType,

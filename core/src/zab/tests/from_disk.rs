@@ -42,7 +42,7 @@ fn old_history_comes_from_disk_and_the_rest_from_memory() {
     let proposals = ["PROPOSAL", "COMMIT"].repeat(4);
     assert_eq!(names(&said), [&proposals[..], &["NEWLEADER"]].concat());
     let first = sent(&said).first().and_then(PeerMsg::zxid);
-    assert_eq!(first, Some(z(2, 8)), "directly behind what the disk has sent");
+    assert_eq!(first, Some(z(2, 8)), "directly after what the disk has sent");
 }
 
 #[test]

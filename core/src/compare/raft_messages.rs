@@ -1,6 +1,6 @@
 //! The entries and messages of Raft.
 
-use crate::compare::messages::{MessageLabel, RequestId, Write};
+use crate::compare::message_parts::{MessageLabel, RequestId, Write};
 use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
 use alloc::string::ToString;
@@ -9,7 +9,7 @@ use serde::Serialize;
 
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(in crate::compare) struct Entry {
+pub(super) struct Entry {
     /// Its term and its index, from 1. They identify it: no leader creates two entries with the same index.
     pub at: Zxid,
     pub write: Write,
@@ -20,7 +20,7 @@ pub(in crate::compare) struct Entry {
 
 /// A message of Raft. The first field of those that the paper has is the sender's term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(in crate::compare) enum RaftMsg {
+pub(super) enum RaftMsg {
     /// With the candidate's last entry.
     RequestVote(Epoch, Zxid),
     /// The response to it.

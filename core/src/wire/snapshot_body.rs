@@ -1,9 +1,8 @@
 //! The body of a snapshot: sessions, ACLs, znodes and end mark (parts 2 to 5 of the snapshot format). Snapshot files
 //! and SNAP packets contain the same bytes.
 
-use crate::disk::txn_log::MAX_ENTRY;
 use crate::id::Zxid;
-use crate::wire::jute::{DecodeError, Fault, Put, Reader};
+use crate::wire::jute::{DecodeError, Fault, MAX_ENTRY, Put, Reader};
 use crate::wire::record::{Acl, SessionEntry};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -123,7 +122,7 @@ impl NodeSink for BodyWriter<'_> {
     }
 }
 
-pub(super) fn put_node(out: &mut BytesMut, path: &str, data: Option<&Bytes>, acl_key: i64, stat: &StatPersisted) {
+pub(crate) fn put_node(out: &mut BytesMut, path: &str, data: Option<&Bytes>, acl_key: i64, stat: &StatPersisted) {
     assert!(path != END, "the root's path in a snapshot is the empty string");
     out.put_ustring(path);
     out.put_buffer(data.map(|data| data.as_ref()));
@@ -205,9 +204,9 @@ impl BodyReader {
 }
 
 /// The sessions and the ACLs by key, which are at the start of a body.
-pub(super) type Lists = (Vec<SessionEntry>, Vec<(i64, Vec<Acl>)>);
+pub(crate) type Lists = (Vec<SessionEntry>, Vec<(i64, Vec<Acl>)>);
 
-pub(super) fn read_lists(r: &mut Reader) -> Result<Lists, DecodeError> {
+pub(crate) fn read_lists(r: &mut Reader) -> Result<Lists, DecodeError> {
     let sessions = r.vector(SESSION_SIZE, "sessions", |r| {
         Ok(SessionEntry { id: r.session("session")?, timeout_ms: r.int("session's timeout")? })
     })?;
@@ -226,7 +225,7 @@ fn read_node(path: String, r: &mut Reader) -> Result<SnapshotNode, DecodeError> 
 
 /// The next element after the lists of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum NextNode {
+pub(crate) enum NextNode {
     /// A znode of this size.
     Node(usize),
     /// The end mark, of this size.
@@ -234,7 +233,7 @@ pub(super) enum NextNode {
 }
 
 /// The element at the start of `buf`: a znode or the end mark. `None` if it has not arrived completely.
-pub(super) fn next_node(buf: &[u8]) -> Result<Option<NextNode>, DecodeError> {
+pub(crate) fn next_node(buf: &[u8]) -> Result<Option<NextNode>, DecodeError> {
     let Some(path) = length(buf, 0, "znode's path")? else { return Ok(None) };
     if path == END.len() && buf.get(4..5).is_none_or(|path| path == END.as_bytes()) {
         return Ok((buf.len() >= 5).then_some(NextNode::End(5)));
@@ -248,7 +247,7 @@ pub(super) fn next_node(buf: &[u8]) -> Result<Option<NextNode>, DecodeError> {
 }
 
 /// Decodes a znode.
-pub(super) fn decode_node(bytes: Bytes) -> Result<SnapshotNode, DecodeError> {
+pub(crate) fn decode_node(bytes: Bytes) -> Result<SnapshotNode, DecodeError> {
     let mut r = Reader::new(bytes);
     let path = r.ustring("znode's path")?;
     let node = read_node(path, &mut r)?;
@@ -299,7 +298,7 @@ impl BodyScanner {
     }
 
     /// Like [`BodyScanner::scan`], but only up to the first znode. Returns the length of the lists before it.
-    pub(super) fn scan_lists(&mut self, buf: &[u8]) -> Result<Option<usize>, DecodeError> {
+    pub(crate) fn scan_lists(&mut self, buf: &[u8]) -> Result<Option<usize>, DecodeError> {
         self.scan_to(buf, true)
     }
 
