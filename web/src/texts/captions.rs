@@ -341,10 +341,10 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
             (t.fill("ev.quota", &[("path", path)]), t.t(key))
         }
         ProtocolEvent::DigestMismatchExplained { zxid } => {
-            (t.fill("ev.foretold", &[("zxid", zxid)]), t.t("ev.foretold.why"))
+            (t.fill("ev.wrong-digest", &[("zxid", zxid)]), t.t("ev.wrong-digest.why"))
         }
         ProtocolEvent::ConfigRejected { from, version } => {
-            (t.fill("ev.doubted", &[("from", from), ("version", version)]), t.t("ev.doubted.why"))
+            (t.fill("ev.config-rejected", &[("from", from), ("version", version)]), t.t("ev.config-rejected.why"))
         }
         ProtocolEvent::ConfigProposed { .. }
         | ProtocolEvent::ConfigActivated { .. }

@@ -69,7 +69,7 @@ pub fn told(t: &Texts, c: ClientId, recipe: Kind, event: &Event) -> (String, Str
                 Kind::QueueLock | Kind::WriteLock => "rc.ev.waiting.queue",
                 _ => "rc.ev.waiting.why",
             };
-            (t.fill("rc.ev.waiting", &[("c", &c), ("recipe", &name), ("behind", &short(on))]), t.t(why))
+            (t.fill("rc.ev.waiting", &[("c", &c), ("recipe", &name), ("znode", &short(on))]), t.t(why))
         }
         Event::Acquired { token, .. } => (
             t.fill("rc.ev.acquired", &[("c", &c), ("recipe", &name)]),
