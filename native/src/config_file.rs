@@ -151,7 +151,7 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("ssl.crl", &["false"], "certificate revocation lists are not checked"),
     ("ssl.ocsp", &["false"], "OCSP is not available"),
     ("ssl.clientHostnameVerification", &["false"], "the host names of clients are not checked"),
-    ("client.certReload", &["false"], "certificates are only read at the start"),
+    ("client.certReload", &["false"], "certificates are only read at startup"),
     (
         "X509AuthenticationProvider.clientCertIdType",
         &["SUBJECT"],
@@ -161,7 +161,7 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("quorum.auth.learnerRequireSasl", &["false"], "servers don't authenticate to each other"),
     ("quorum.auth.serverRequireSasl", &["false"], "servers don't authenticate to each other"),
     ("observerMasterPort", &["0"], "observers always connect to the leader"),
-    ("multiAddress.enabled", &["false"], "each server has one address"),
+    ("multiAddress.enabled", &["false"], "each server can have only one address"),
     ("oraclePath", &[], "the oracle quorum is not available"),
     ("syncEnabled", &["true"], "observers always write to disk"),
     ("leaderServes", &["yes"], "the leader always accepts clients"),
@@ -191,7 +191,7 @@ impl ZooCfg {
 
         let data_dir = keys
             .path("dataDir")?
-            .ok_or_else(|| keys.missing("dataDir", "the directory for the data and the file myid"))?;
+            .ok_or_else(|| keys.missing("dataDir", "set it to the directory for the data and the file myid"))?;
         let data_log_dir = keys.path("dataLogDir")?.unwrap_or_else(|| data_dir.clone());
         let changes = keys.flag("reconfigEnabled", false)?;
         let members = match membership::dynamic_file(file, &mut keys)? {
@@ -232,7 +232,7 @@ impl ZooCfg {
         let ticks = |keys: &mut Keys<'_>, key: &str| match keys.number(key, 1..=i64::from(i32::MAX))? {
             Some(n) => Ok(n as u32),
             None if standalone => Ok(10),
-            None => Err(keys.missing(key, "an ensemble needs this number of ticks, for example 10")),
+            None => Err(keys.missing(key, "an ensemble requires it; set it to a number of ticks, for example 10")),
         };
         let init_limit = ticks(&mut keys, "initLimit")?;
         let sync_limit = ticks(&mut keys, "syncLimit")?;
@@ -249,9 +249,10 @@ impl ZooCfg {
         let secure = tls::secure(file, &mut keys)?;
         if client_port.is_none() && secure.as_ref().is_none_or(|secure| secure.port.is_none()) {
             if standalone {
-                return Err(
-                    keys.missing("clientPort", "the port for clients, for example 2181 (or secureClientPort for TLS)")
-                );
+                return Err(keys.missing(
+                    "clientPort",
+                    "set it to the port for clients, for example 2181 (or secureClientPort for TLS)",
+                ));
             }
             remarks.push("there is no clientPort or secureClientPort, so this server accepts no clients".to_string());
         }
@@ -431,9 +432,10 @@ fn stands_alone(keys: &mut Keys<'_>, servers: &BTreeMap<ServerId, ServerLine>) -
         (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server lines")),
         (0, _) => Err(keys.missing("a voting server", "all servers are observers, so there can't be a leader")),
         (1, 1) => Ok(allowed),
-        (1, _) if allowed => {
-            Err(keys.missing("standaloneEnabled=false", "one voting server with observers needs this setting"))
-        }
+        (1, _) if allowed => Err(keys.missing(
+            "standaloneEnabled=false",
+            "this setting is required for an ensemble with one voter and observers",
+        )),
         _ => Ok(false),
     }
 }
@@ -467,7 +469,7 @@ fn client_address(
     let host = given.flatten();
     let one = |host: Option<String>| host.as_deref().and_then(one_host);
     match (port, in_line) {
-        (None, None) if has_host => Err(keys.missing("clientPort", "the port for clients at clientPortAddress")),
+        (None, None) if has_host => Err(keys.missing("clientPort", "clientPortAddress requires it")),
         (port, None) => Ok((host, port)),
         (None, Some((line_host, port))) => Ok((one(line_host).or(host), Some(port))),
         (Some(port), Some((line_host, line_port))) if port == line_port => Ok((one(line_host).or(host), Some(port))),

@@ -107,7 +107,7 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> io::Result<Vec<u8>> {
 /// since that is what `parent` returns for a bare file name.
 pub fn sync_dir(dir: &Path) -> Result<(), FileError> {
     let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };
-    File::open(dir).and_then(|d| d.sync_all()).map_err(FileError::new("can't sync the folder", dir))
+    File::open(dir).and_then(|d| d.sync_all()).map_err(FileError::new("can't sync the directory", dir))
 }
 
 /// Removes a file if it exists.

@@ -9,8 +9,8 @@ use zebu_core::time::Instant;
 use zebu_core::zab::{Peer, Role};
 
 /// Elections usually take less than a second.
-const FIRST_WARNING: Duration = Duration::from_secs(10);
-const NEXT_WARNING: Duration = Duration::from_secs(60);
+const FIRST_WARNING_DELAY: Duration = Duration::from_secs(10);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]
@@ -27,11 +27,11 @@ impl Leaderless {
             return;
         }
         let since = *self.since.get_or_insert(now);
-        let warn_at = *self.warn_at.get_or_insert(since + FIRST_WARNING);
+        let warn_at = *self.warn_at.get_or_insert(since + FIRST_WARNING_DELAY);
         if now < warn_at {
             return;
         }
-        self.warn_at = Some(now + NEXT_WARNING);
+        self.warn_at = Some(now + WARNING_INTERVAL);
         let state = peer.state();
         let missing = if state.integrity.is_lost() {
             without_vote().to_owned()
@@ -42,7 +42,9 @@ impl Leaderless {
                     let others: Vec<_> = voters.filter(|voter| *voter != state.config.id).collect();
                     too_few(&others, &state.members.committed)
                 }
-                Role::Leading(_) => "this server was elected, but too few voters connect to its quorum port".to_owned(),
+                Role::Leading(_) => {
+                    "this server was elected, but too few voters have connected to its quorum port".to_owned()
+                }
                 Role::Learning(learner) => {
                     format!("server {} was elected, but has not synchronised this server yet", learner.leader())
                 }
@@ -61,11 +63,11 @@ fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {
     let voters = ensemble.voters().count();
     let needed = ensemble.quorum_size();
     let heard = match others {
-        [] => "no other voter takes".to_owned(),
-        [one] => format!("of the other voters, server {one} takes"),
+        [] => "no other voter is taking".to_owned(),
+        [one] => format!("this server sees server {one} taking"),
         several => {
             let names: Vec<_> = several.iter().map(ToString::to_string).collect();
-            format!("of the other voters, servers {} take", names.join(", "))
+            format!("this server sees servers {} taking", names.join(", "))
         }
     };
     format!(
@@ -84,9 +86,9 @@ mod tests {
         let member = |id| (ServerId(id), Member::new(MemberKind::Participant, format!("s{id}:2888:3888")));
         let five = Ensemble::new((1..=5).map(member).collect());
         let end = "part in the election. At least 3 of 5 voters must run, have their data and reach each other's ports";
-        assert_eq!(too_few(&[], &five), format!("no other voter takes {end}"));
-        assert_eq!(too_few(&[ServerId(4)], &five), format!("of the other voters, server 4 takes {end}"));
+        assert_eq!(too_few(&[], &five), format!("no other voter is taking {end}"));
+        assert_eq!(too_few(&[ServerId(4)], &five), format!("this server sees server 4 taking {end}"));
         let two = [ServerId(2), ServerId(4)];
-        assert_eq!(too_few(&two, &five), format!("of the other voters, servers 2, 4 take {end}"));
+        assert_eq!(too_few(&two, &five), format!("this server sees servers 2, 4 taking {end}"));
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 
 /// How long a connection may be idle between two requests. Prometheus usually reads once a minute.
-const IDLE: Duration = Duration::from_secs(300);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Opens the port.
 ///
@@ -30,5 +30,5 @@ pub async fn serve(listener: TcpListener, context: Arc<ServerContext>) {
         let context = context.clone();
         async move { ([(header::CONTENT_TYPE, CONTENT_TYPE)], page(&context.report().await)) }
     };
-    http::serve(listener, Router::new().route("/metrics", get(metrics)), IDLE, "metrics port").await;
+    http::serve(listener, Router::new().route("/metrics", get(metrics)), IDLE_TIMEOUT, "metrics port").await;
 }

@@ -156,7 +156,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
     }
     strict.start();
     assert!(strict.servers.iter().all(|server| !server.dir.join("initialize").exists()));
-    assert!(strict.servers[2].log().contains("there is no file initialize"), "{}", strict.servers[2].log());
+    assert!(strict.servers[2].log().contains("the file \"initialize\" does not exist"), "{}", strict.servers[2].log());
     all_have(&strict, &write(&strict.servers[2], "a", 3));
 }
 
@@ -184,7 +184,7 @@ fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everythi
         assert_eq!(ensemble.servers[at].mode(), None, "{}", ensemble.servers[at].log());
     }
     let log = ensemble.servers[1].log();
-    assert!(log.contains("log-disk/version-2: this log folder is empty") && log.contains("mounted"), "{log}");
+    assert!(log.contains("log-disk/version-2: this log directory is empty") && log.contains("mounted"), "{log}");
     assert!(is_marked(&ensemble.servers[1]), "{log}");
     ensemble.servers[0].start();
     ensemble.all_serve();
@@ -197,7 +197,7 @@ fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everythi
     fs::remove_dir_all(&disk).and_then(|()| fs::rename(&away, &disk)).expect("mounted");
     ensemble.servers[1].start();
     ensemble.all_serve();
-    assert!(ensemble.servers[1].log().contains("was not used together with"), "{}", ensemble.servers[1].log());
+    assert!(ensemble.servers[1].log().contains("does not belong to"), "{}", ensemble.servers[1].log());
     all_have(&ensemble, &kept);
     all_have(&ensemble, &since);
 }
@@ -471,7 +471,7 @@ fn a_disk_that_is_full_in_the_middle_of_a_record_loses_nothing() {
     small.grow("8m");
     ensemble.servers[hurt].start();
     ensemble.all_serve();
-    assert!(ensemble.servers[hurt].log().contains("cutting it off, since it was never acknowledged"));
+    assert!(ensemble.servers[hurt].log().contains("incomplete write, which was never acknowledged"));
     for server in &ensemble.servers {
         let mut client = server.client();
         for path in &kept {

@@ -45,7 +45,7 @@ fn a_violation_names_the_rule_and_the_command_it_prints_shows_it_again() {
 }
 
 #[test]
-fn a_single_seed_says_what_came_of_it() {
+fn a_single_seed_reports_its_outcome() {
     let (ok, out, err) = zebu(&["sim", "--seed", "9"]);
     assert!(ok && out.starts_with("seed 9: no rule broken in "), "{out}{err}");
 }
@@ -84,7 +84,7 @@ fn scenarios_are_listed_and_played_by_name_or_file() {
 }
 
 #[test]
-fn a_scenario_that_goes_otherwise_fails_and_names_the_step() {
+fn a_scenario_with_an_unexpected_outcome_fails_and_names_the_step() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("hope.json");
     let text = r#"{"name":"hope","title":{"en":"t","zh":"t"},"world":{"servers":3},"steps":[

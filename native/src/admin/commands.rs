@@ -259,8 +259,9 @@ impl Commands {
 }
 
 /// Why `restore` is refused.
-const RESTORE: &str = "A running server can't restore a snapshot, since its data would differ from the other servers. \
-Stop the servers, replace the content of each data directory by the snapshot, and start them";
+const RESTORE: &str = "A running server can't restore a snapshot, since its data would differ from that of the \
+     other servers. Stop the servers, replace the content of each data directory with the snapshot, \
+     and start them";
 
 #[cfg(test)]
 mod tests {

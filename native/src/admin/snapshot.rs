@@ -110,7 +110,7 @@ enum BuildError {
     #[error(transparent)]
     Unusable(#[from] Unusable),
     /// They were replaced meanwhile, or are damaged.
-    #[error("the files have another state at {0} than the server")]
+    #[error("the data on disk differs from the data in memory at zxid {0}")]
     Differs(Zxid),
 }
 

@@ -242,7 +242,7 @@ impl Connection {
             match self.incoming.take(self.context.cfg.max_buffer) {
                 Ok(None) => break,
                 Ok(Some((frame, _))) if frame.is_empty() => {
-                    self.closing = Some(CloseReason::BadRequest("it sent an empty frame".into()));
+                    self.closing = Some(CloseReason::BadRequest("the client sent an empty frame".into()));
                 }
                 Ok(Some((frame, arrived))) => self.on_frame(frame, arrived),
                 Err(e) => self.closing = Some(CloseReason::BadRequest(format!("{e} (jute.maxbuffer)"))),
@@ -330,7 +330,7 @@ impl Connection {
                 true
             }
             None => {
-                let why = "large requests already take too much memory (largeRequestMaxBytes)".into();
+                let why = "large requests already use too much memory (largeRequestMaxBytes)".into();
                 self.context.metrics.counters.large_requests_rejected.fetch_add(1, Relaxed);
                 self.closing = Some(CloseReason::BadRequest(why));
                 false
@@ -414,7 +414,7 @@ impl Connection {
                     Submission::Connect(request) => {
                         if !self.context.limits.admits(request) {
                             self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
-                            let why = "too many clients connect at once (connection_throttle_tokens)".into();
+                            let why = "too many clients are connecting at once (connection_throttle_tokens)".into();
                             self.closing = Some(CloseReason::BadRequest(why));
                             return;
                         }

@@ -59,7 +59,7 @@ impl ClientListener {
         let (client_port, mode, at, backlog) = (self.port.clone(), self.mode.clone(), self.at.clone(), self.backlog);
         let runtime = self.runtime.clone();
         self.runtime.spawn(async move {
-            match listen_soon(host.as_deref(), port, backlog, "client port", "the members").await {
+            match listen_soon(host.as_deref(), port, backlog, "client port", "this server's server.N line").await {
                 Ok(listener) => {
                     info!("listening for clients on port {port} after a reconfiguration");
                     let mut at = at.lock();

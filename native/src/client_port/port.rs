@@ -158,7 +158,9 @@ impl ClientPort {
         if self.context.cfg.access.sasl_users.is_some() {
             match entropy::secret() {
                 Ok(nonce) => link = link.with_sasl(&nonce),
-                Err(e) => warn!("client {remote}: continuing without SASL, the system has no random numbers: {e}"),
+                Err(e) => {
+                    warn!("client {remote}: continuing without SASL, the system's random number generator failed: {e}")
+                }
             }
         }
         let mut effects = Vec::new();

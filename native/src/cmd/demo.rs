@@ -44,7 +44,7 @@ pub struct Args {
     /// First AdminServer port. A server whose port is already in use runs without its AdminServer.
     #[arg(long, value_name = "PORT", default_value_t = 8081)]
     admin_port: u16,
-    /// Folder of a built lab, to use instead of the built-in one.
+    /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
 }
@@ -144,7 +144,7 @@ impl Demo {
                 ended = self.children.next_end() => {
                     print(&ended.line);
                     if ended.left == 0 {
-                        return fail("all servers have ended; see the lines above for the reasons");
+                        return fail("all servers have exited; see the lines above for the reasons");
                     }
                 }
             }

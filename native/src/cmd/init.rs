@@ -19,7 +19,7 @@ pub struct Args {
     /// All servers of the ensemble, in the same order on each of them. Without this, the server is standalone.
     #[arg(long, value_name = "HOST,…", value_delimiter = ',', requires = "id")]
     servers: Vec<String>,
-    /// The number of this server in that list, from 1.
+    /// Id of this server: its position in --servers, starting at 1.
     #[arg(long, value_name = "N", requires = "servers")]
     id: Option<usize>,
     /// Port for clients.
@@ -35,7 +35,7 @@ Examples:
   zebu init /srv/zookeeper
   zebu init /srv/zookeeper --servers zk1,zk2,zk3 --id 1
 
-Servers use the ports 2888 and 3888 between them. To change that, write HOST:QUORUMPORT:ELECTIONPORT. Existing files are
+Servers talk to each other on ports 2888 and 3888. To change that, use HOST:QUORUMPORT:ELECTIONPORT. Existing files are
 never overwritten.";
 
 /// The ports between servers, as in Apache's documentation.
@@ -80,7 +80,7 @@ fn execute(args: &Args) -> Result<String, String> {
     }
     files.push((dir.join("zoo.cfg"), text));
     if let Some((old, _)) = files.iter().find(|(file, _)| file.exists()) {
-        return Err(format!("{} exists already; nothing was written", old.display()));
+        return Err(format!("{} already exists; nothing was written", old.display()));
     }
     let mut out = String::new();
     for (index, (file, text)) in files.iter().enumerate() {
@@ -118,7 +118,7 @@ fn members(words: &[String]) -> Result<Vec<ServerLine>, String> {
             if !used.insert((server.host.clone(), port)) {
                 let host = &server.host;
                 return Err(format!(
-                    "{host} has port {port} twice; servers on the same host need their own ports, for example \
+                    "port {port} is used twice on {host}; servers on the same host need their own ports, for example \
                      {host}:2888:3888,{host}:2889:3889"
                 ));
             }
@@ -144,7 +144,7 @@ dataDir={}
 clientPort={}
 # Listen on one address only.
 #clientPortAddress=127.0.0.1
-# Connections from one IP address. 0 for no limit.
+# Maximum connections per IP address. 0 for no limit.
 maxClientCnxns=60
 
 # Basic time unit in milliseconds. Session timeouts are between 2 and 20 ticks.
@@ -154,13 +154,13 @@ initLimit=10
 # Ticks without a message after which leader and follower close their connection.
 syncLimit=5
 
-# Hours between two removals of old snapshots and logs, and how many snapshots to keep.
+# Hours between purges of old snapshots and logs, and how many snapshots to keep.
 autopurge.purgeInterval=1
 autopurge.snapRetainCount=3
 
 # Commands for monitoring on the client port.
 4lw.commands.whitelist=srvr,mntr,ruok
-# The same and more over HTTP. Only programs on this host can connect.
+# Port of the AdminServer (monitoring over HTTP). Only programs on this host can connect.
 admin.serverPort={}
 # Metrics for Prometheus on http://HOST:7000/metrics.
 #metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
@@ -203,7 +203,8 @@ fn next_steps(file: &Path, client_port: u16, servers: &[ServerLine]) -> String {
     if voters > 0 && voters % 2 == 0 {
         let less = voters - 1;
         text.push_str(&format!(
-            "An ensemble of {voters} voters tolerates only as many failures as one of {less}. Use an odd number.\n"
+            "An ensemble of {voters} voters tolerates only as many failures as an ensemble of {less}. Use an odd \
+             number.\n"
         ));
     }
     let hosts: BTreeSet<_> = servers.iter().map(|server| &server.host).collect();
@@ -258,7 +259,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         fs::write(dir.path().join("zoo.cfg"), "mine").expect("written");
         let error = init(dir.path(), &["a", "b", "c"], Some(1)).expect_err("refused");
-        assert!(error.contains("zoo.cfg exists already"), "{error}");
+        assert!(error.contains("zoo.cfg already exists"), "{error}");
         assert_eq!(fs::read_to_string(dir.path().join("zoo.cfg")).expect("readable"), "mine");
         assert!(!dir.path().join("data/myid").exists());
     }
@@ -269,7 +270,7 @@ mod tests {
         for (servers, id, expected) in [
             (&["a", "b"][..], 3, "use a number from 1 to 2"),
             (&["a", "b"], 0, "use a number from 1 to 2"),
-            (&["a", "a"], 1, "a has port 2888 twice"),
+            (&["a", "a"], 1, "port 2888 is used twice on a"),
             (&["a:1"], 1, "invalid server \"a:1\""),
             (&["a:1:2;3"], 1, "invalid server \"a:1:2;3\""),
             (&["a", ""], 1, "invalid server \"\""),
@@ -284,7 +285,7 @@ mod tests {
     fn the_next_steps_name_the_servers() {
         let dir = tempfile::tempdir().expect("a directory");
         let out = init(&dir.path().join("it's"), &["a", "b"], Some(1)).expect("written");
-        assert!(out.contains("An ensemble of 2 voters tolerates only as many failures as one of 1"), "{out}");
+        assert!(out.contains("An ensemble of 2 voters tolerates only as many failures as an ensemble of 1"), "{out}");
         assert!(out.contains("zebu status a:2181,b:2181\n") && out.contains("it'\\''s/zoo.cfg'\n"), "{out}");
     }
 }

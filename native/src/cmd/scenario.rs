@@ -30,7 +30,7 @@ enum Action {
         /// Print all events, one per line.
         #[arg(long)]
         trace: bool,
-        /// Replace the seed of the scenario.
+        /// Use this seed instead of the scenario's own.
         #[arg(long, value_name = "SEED")]
         seed: Option<u64>,
     },

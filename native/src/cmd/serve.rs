@@ -216,7 +216,9 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     match halted {
         Ok(None) => Ok(()),
         Ok(Some(reason)) => Err(ServeError::Halted(reason)),
-        Err(_) => Err(ServeError::Halted(HaltReason::Invariant("the owner thread panicked, see above".into()))),
+        Err(_) => Err(ServeError::Halted(HaltReason::Invariant(
+            "internal error: thread zebu-owner panicked, see above".into(),
+        ))),
     }
 }
 

@@ -41,7 +41,7 @@ pub struct Args {
     /// Comma-separated failure modes to add to the usual faults [default: none]
     #[arg(long, value_name = "MODES", value_parser = failure_modes, long_help = failures_help())]
     failures: Option<FailureModes>,
-    /// Print the digest of each seed's event log, one per line, to compare them with another program.
+    /// Print the digest of each seed's event log, one per line, for comparison with another build.
     #[arg(long, conflicts_with_all = ["model", "broken", "local_sessions", "reconfig", "servers", "seed", "failures"])]
     log_digests: bool,
     /// Run only this seed.
@@ -61,7 +61,7 @@ enum Broken {
     AckBeforeSync,
     /// Elections and learners ignore the epoch.
     IgnoreEpoch,
-    /// A quorum of the old members commits a reconfiguration alone (needs --reconfig).
+    /// A reconfiguration is committed without a quorum of the new members (needs --reconfig).
     OldQuorumOnly,
 }
 

@@ -216,7 +216,7 @@ impl Parser<'_> {
                     self.line += usize::from(c == '\n');
                     last = c;
                 }
-                None => return Err(self.wrong(format_args!("a comment without */"))),
+                None => return Err(self.wrong(format_args!("unterminated comment: missing */"))),
             }
         }
     }
@@ -256,7 +256,7 @@ fn is_word(c: char) -> bool {
 fn shown(token: &Token) -> String {
     match token {
         Token::Word(word) => word.clone(),
-        Token::Quoted(_) => "a quoted text".into(),
+        Token::Quoted(_) => "a quoted string".into(),
         Token::Sign(sign) => sign.to_string(),
         Token::End => "the end of the file".into(),
     }
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn users_of_a_section() {
+    fn users_are_read_from_the_named_section() {
         let text = format!(
             "// who may come\nClient {{ com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; }};\n\
              /* the\nusers */ Server {{\n  {DIGEST}\n  user_super=\"admin\" 'user_a b'='x\"y'\n  user_bob=\"b\\\"o\\\\b\";\n  \
@@ -312,13 +312,13 @@ mod tests {
             ("Server {\n}", 2, "expected ;"),
             ("Server {\nx\n};", 3, "expected required, requisite, sufficient or optional, found }"),
             ("Server {\nx maybe;\n};", 2, "invalid flag maybe"),
-            ("Server { x required\nuser_a \"b\"; };", 2, "expected =, found a quoted text"),
+            ("Server { x required\nuser_a \"b\"; };", 2, "expected =, found a quoted string"),
             ("Server { x required user_a=; };", 1, "expected the value of an option, found ;"),
             ("Server { x required user_a=\"b\n\"; };", 1, "missing closing quote"),
             ("Server { x required user_a=\"${pw}\"; };", 1, "write the value itself"),
             ("Server { x required };", 1, "expected an option or ;, found }"),
             ("\n# no comment\n", 2, "the character '#' must be quoted"),
-            ("/* no end", 1, "without */"),
+            ("/* no end", 1, "missing */"),
             ("A { };\nA { };", 2, "duplicate section A"),
         ] {
             let error = read(text).expect_err(text);

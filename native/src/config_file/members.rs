@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn server_lines() {
+    fn only_valid_server_lines_are_parsed() {
         for (text, shown) in [
             ("h:2888:3888", Some("h:2888:3888 Participant None")),
             ("h.example.org:2888:3888:observer", Some("h.example.org:2888:3888 Observer None")),

@@ -43,7 +43,7 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     let text = fs::read_to_string(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
     check_sum(&path, &text)?;
     if text.lines().any(|line| line.trim_start().starts_with("version")) {
-        let what = "the file can't contain a version, since that is part of its name".into();
+        let what = "the file can't contain a version line: the version belongs in the file name".into();
         return Err(ConfigError::Syntax { file: path, line: 1, what });
     }
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn javas_syntax() {
+    fn javas_properties_syntax_is_accepted() {
         for (text, key, value) in [
             ("a=1", "a", "1"),
             ("a = 1 ", "a", "1"),
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_blank_lines_and_line_numbers() {
+    fn comments_and_blank_lines_are_skipped_but_counted() {
         let entries = pairs("# x=1\n\n  ! y=2\na=1\\\n2\nb=3\na=4\n");
         let expected = [(4, "a", "12"), (6, "b", "3"), (7, "a", "4")];
         assert_eq!(entries, expected.map(|(l, k, v)| (l, k.to_string(), v.to_string())));

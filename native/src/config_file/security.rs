@@ -51,8 +51,10 @@ fn sasl_users(
     let fips = keys.flag("fips-mode", false)?;
     let Some(entry) = keys.find("java.security.auth.login.config") else {
         return match section {
-            Some(_) => Err(keys
-                .missing("java.security.auth.login.config", "sasl.serverconfig is the name of a section in that file")),
+            Some(_) => Err(keys.missing(
+                "java.security.auth.login.config",
+                "sasl.serverconfig requires it; set it to the path of a JAAS file",
+            )),
             None => Ok(None),
         };
     };
@@ -263,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn users_of_a_jaas_file() {
+    fn sasl_users_are_read_from_the_jaas_file() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("jaas.conf");
         let key = format!("java.security.auth.login.config={}\n", path.display());

@@ -42,9 +42,7 @@ fn owner_kinds(keys: &mut Keys<'_>, id: ServerId) -> Result<OwnerKinds, ConfigEr
     if id.0 > most {
         let key = if emulate { "emulate353TTLNodes" } else { "extendedTypesEnabled" };
         if let Some(entry) = keys.find(key) {
-            let why = format_args!(
-                "false on server {id}, since its session ids would look like TTLs; the largest possible id is {most}"
-            );
+            let why = format_args!("false on server {id}, since TTL znodes require a server id of at most {most}");
             return Err(keys.wrong(entry, why));
         }
     }
@@ -151,7 +149,7 @@ mod tests {
         ] {
             let read = members(extra, id);
             assert_eq!(read.is_ok(), fits, "{extra} {id}: {read:?}");
-            assert!(fits || read.expect_err(extra).contains("would look like TTLs"));
+            assert!(fits || read.expect_err(extra).contains("TTL znodes require a server id"));
         }
     }
 }

@@ -36,21 +36,21 @@ fn defaults_are_apaches() {
 }
 
 #[test]
-fn logs_are_ended_by_size() {
+fn the_log_size_limit_is_read() {
     for (line, limit) in [("", 256 << 20), ("txnLogSizeLimitInKb=100\n", 100 << 10), ("txnLogSizeLimitInKb=-1\n", 0)] {
         assert_eq!(read(&format!("{ALONE}{line}")).expect(line).log_limit, limit);
     }
 }
 
 #[test]
-fn how_much_log_replaces_a_snapshot() {
+fn the_snapshot_size_factor_is_read() {
     for (line, factor) in [("", 0.33), ("snapshotSizeFactor=0.5\n", 0.5), ("snapshotSizeFactor=-1\n", -1.0)] {
         assert_eq!(read(&format!("{ALONE}{line}")).expect(line).snapshot_size_factor, factor);
     }
 }
 
 #[test]
-fn snapshots_by_size_and_packed() {
+fn snapshot_size_limit_and_compression_are_read() {
     for (lines, limit, compression) in [
         ("", 4 << 30, Compression::None),
         ("snapSizeLimitInKb=100\nsnapshot.compression.method=\n", 100 << 10, Compression::None),
@@ -227,7 +227,7 @@ fn the_plain_client_port_is_optional() {
 }
 
 #[test]
-fn unknown_keys_and_doubtful_values_are_remarked() {
+fn unknown_keys_and_risky_values_cause_warnings() {
     let text = format!("{ALONE}admin.serverport=8080\nsnapcount=5\nforceSync=no\n");
     let cfg = read(&text).expect("valid");
     let remarks = cfg.remarks.join("\n");
@@ -239,7 +239,7 @@ fn unknown_keys_and_doubtful_values_are_remarked() {
 }
 
 #[test]
-fn the_last_of_equal_keys_counts_and_words_of_apache_are_taken() {
+fn the_last_duplicate_key_wins_and_apaches_values_are_accepted() {
     let cfg = read(&format!("{ALONE}tickTime=1\ntickTime=2\n4lw.commands.whitelist=ruok, cons,mntr\n")).expect("valid");
     assert_eq!((cfg.tick_ms, cfg.whitelist), (2, BTreeSet::from(["ruok", "cons", "mntr", "srvr"])));
     let cfg = read(&format!("{ALONE}4lw.commands.whitelist=ruok, orst ,,telnet close\n")).expect("valid");
@@ -284,7 +284,7 @@ fn monitoring_settings_are_read() {
 }
 
 #[test]
-fn groups_weights_and_a_dynamic_file() {
+fn groups_weights_and_a_dynamic_file_are_read_and_checked() {
     use zebu_core::config::Reconfig;
     let (_dir, text) = three("group.1=1\ngroup.2=2:3\nweight.3=0\n");
     let cfg = read(&text).expect("valid");

@@ -78,10 +78,10 @@ pub fn secure(file: &Path, keys: &mut Keys<'_>) -> Result<Option<SecureCfg>, Con
         return Ok(None);
     }
     let key_store = key_store.ok_or_else(|| {
-        keys.missing("ssl.keyStore.location", "the PEM file with the server's certificate and private key")
+        keys.missing("ssl.keyStore.location", "set it to the PEM file with the server's certificate and private key")
     })?;
     if trust_store.is_none() && client_auth != ClientAuth::None {
-        let what = "the PEM file with the authorities for client certificates (or set ssl.clientAuth=none)";
+        let what = "set it to the PEM file with the CA certificates for verifying clients (or set ssl.clientAuth=none)";
         return Err(keys.missing("ssl.trustStore.location", what));
     }
     Ok(Some(SecureCfg { host, port, unified, key_store, trust_store, client_auth, protocols, cipher_suites }))
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn every_key() {
+    fn each_key_sets_its_tls_option() {
         let plain = SecureCfg {
             host: None,
             port: Some(2281),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_in_a_file() {
+    fn a_password_is_read_from_its_file() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), "geheim\n").expect("written");
         let text = format!("{STORES}ssl.keyStore.passwordPath={}\nsecureClientPort=1\n", file.path().display());

@@ -391,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_or_none() {
+    fn sizes_report_last_min_and_max_or_minus_one() {
         let mut sizes = Sizes::default();
         assert_eq!(sizes.values(), [-1, -1, -1]);
         [36, 96, 50].into_iter().for_each(|size| sizes.add(size));
@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn every_operation_has_a_place() {
+    fn every_operation_has_its_own_counter() {
         let mut counts = OpCounts([0; OpCounts::CODES]);
         let all: Vec<_> = (-20..200).filter_map(OpCode::from_code).collect();
         assert!(all.len() > 25);

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page() {
+    fn the_page_has_the_prometheus_text_format() {
         let mut report = Report::default();
         let mut time = Summary::time_in_detail();
         time.add(1500);
@@ -122,7 +122,7 @@ write_per_namespace_sum{key=\"c\"} 4.0
     }
 
     #[test]
-    fn names_have_only_what_may_stand_in_them() {
+    fn invalid_characters_in_names_become_underscores() {
         assert_eq!(clean("op_count_get-data.1"), "op_count_get_data_1");
     }
 }

@@ -18,7 +18,7 @@ use zebu_core::id::{ClientConnId, SessionId};
 const OUTBOX_MAX: usize = 32 << 20;
 
 /// A client that hardly reads anything for this long counts as stalled.
-const STALLED: Duration = Duration::from_secs(1);
+const STALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Whether a connection uses TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -250,10 +250,10 @@ impl ClientConns {
             };
             let [bytes, used, limit] = [bytes, self.memory.used(), self.memory.limit()].map(|bytes| bytes >> 10);
             if link.evict() {
-                let why = if is_stalled { " and its client does not read" } else { "" };
+                let why = if is_stalled { " and the client is not reading its responses" } else { "" };
                 warn!(
-                    "client {}: closing connection, it takes {bytes} KiB of memory{why}; all connections take {used} of \
-                     {limit} KiB (clientMemoryLimitInKb)",
+                    "client {}: closing connection, it uses {bytes} KiB of memory{why}; all connections together use \
+                     {used} of {limit} KiB (clientMemoryLimitInKb)",
                     link.remote
                 );
             }
@@ -267,7 +267,7 @@ impl ClientConns {
         let open = self.open.lock();
         let all = open.values().map(|link| {
             let outbox = link.outbox.lock();
-            let is_stalled = outbox.unread_since.is_some_and(|since| now.duration_since(since) > STALLED);
+            let is_stalled = outbox.unread_since.is_some_and(|since| now.duration_since(since) > STALL_TIMEOUT);
             (is_stalled, outbox.share.bytes(), link)
         });
         let worst = all.filter(|(_, bytes, _)| *bytes > 0).max_by_key(|(is_stalled, bytes, _)| (*is_stalled, *bytes));
@@ -359,7 +359,7 @@ mod tests {
         const MIB: usize = 1 << 20;
         let links = ClientConns::new(10 * MIB);
         let remote = SocketAddr::from(([127, 0, 0, 1], 1));
-        let long_ago = Instant::now().checked_sub(2 * STALLED);
+        let long_ago = Instant::now().checked_sub(2 * STALL_TIMEOUT);
         let open = |bytes: usize, unread_since| {
             let link = links.open(remote, Transport::Plain);
             link.holds(bytes, unread_since);

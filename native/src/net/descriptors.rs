@@ -31,13 +31,13 @@ impl Descriptors {
     pub fn reserve() -> Descriptors {
         let (limit, raised) = raise_limit();
         if let Err(error) = raised {
-            warn!("can't raise the limit of file descriptors, it stays at {limit}: {error}");
+            warn!("can't raise the file descriptor limit above {limit}: {error}");
         }
         let reserved = reserved_of(limit);
         let for_clients = limit - reserved;
         if reserved < FILES + PEERS + OPERATORS {
             warn!(
-                "the limit of file descriptors is low ({limit}): {reserved} are reserved for this server, {for_clients} \
+                "the file descriptor limit is low ({limit}): {reserved} are reserved for this server, {for_clients} \
                  are left for clients. Raise it with ulimit -Hn or LimitNOFILE= in systemd"
             );
         } else {

@@ -179,7 +179,7 @@ async fn greet(
         }
         match stream.read_buf(&mut buf).await {
             Ok(0) if buf.is_empty() => return Ok(()),
-            Ok(0) => return Err("it ended during its first message".into()),
+            Ok(0) => return Err("the connection was closed during the handshake".into()),
             Ok(_) => {}
             Err(e) => return Err(e.to_string()),
         }
@@ -195,7 +195,8 @@ async fn greet(
     };
     if from < rules.me {
         debug!(
-            "election port: server {from} connected from {remote}; connecting back, since the larger id opens the connection"
+            "election port: server {from} connected from {remote}; connecting back, since the server with the larger \
+             id opens the connection"
         );
         peer.call_back(named);
         return Ok(());
@@ -214,7 +215,7 @@ async fn greet(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use peer::SETTLED;
+    use peer::STABLE_CONNECTION_AGE;
     use std::time::Duration;
     use tokio::io::AsyncWriteExt as _;
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
@@ -329,7 +330,7 @@ mod tests {
         let at_1 = TcpListener::bind(("127.0.0.1", ports[0])).await.expect("server 1's port");
         two.notify(ServerId(1), note(2));
         let (stream, _) = timeout(TEST_TIMEOUT, at_1.accept()).await.expect("in time").expect("called");
-        sleep(SETTLED + Duration::from_millis(100)).await;
+        sleep(STABLE_CONNECTION_AGE + Duration::from_millis(100)).await;
         drop((at_1, stream));
         assert_eq!(refused(&mut heard).await, ServerId(1));
     }
@@ -481,7 +482,7 @@ mod tests {
         let (two, _heard) = start(&config(2, ports).await).await;
         two.notify(ServerId(1), note(1));
         let (silent, _) = timeout(TEST_TIMEOUT, at_1.accept()).await.expect("in time").expect("called");
-        sleep(SETTLED + Duration::from_millis(100)).await;
+        sleep(STABLE_CONNECTION_AGE + Duration::from_millis(100)).await;
         two.notify(ServerId(1), note(2));
         let (mut fresh, _) = timeout(TEST_TIMEOUT, at_1.accept()).await.expect("in time").expect("called again");
         let mut buf = BytesMut::new();

@@ -20,7 +20,7 @@ pub struct ListenError {
 }
 
 /// How long to wait for a port that an ending process still uses, such as an earlier run of this server.
-const ENDING: Duration = Duration::from_secs(3);
+const PORT_RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Like [`listen`], but retries for a few seconds if the port is in use.
 ///
@@ -36,7 +36,9 @@ pub async fn listen_soon(
     let begun = Instant::now();
     loop {
         match listen(host, port, backlog, purpose, key).await {
-            Err(e) if e.is_temporary && begun.elapsed() < ENDING => sleep(Duration::from_millis(100)).await,
+            Err(e) if e.is_temporary && begun.elapsed() < PORT_RELEASE_TIMEOUT => {
+                sleep(Duration::from_millis(100)).await
+            }
             result => return result,
         }
     }
@@ -123,7 +125,7 @@ pub async fn accept(listener: &TcpListener, purpose: &str) -> (TcpStream, Socket
 }
 
 /// After this much idle time, the system sends keepalive probes.
-const IDLE: Duration = Duration::from_secs(2);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Sets options of a connection between servers: no delay before sending, and an end of the connection when the other
 /// machine gives no sign of life for `silence`. It then neither acknowledges data nor keepalive probes. The probes also
@@ -132,7 +134,9 @@ pub fn tune(stream: &TcpStream, silence: Duration) {
     let _ = stream.set_nodelay(true);
     let socket = socket2::SockRef::from(stream);
     // The connection also works without these options.
-    let _ = socket.set_tcp_keepalive(&socket2::TcpKeepalive::new().with_time(IDLE).with_interval(IDLE));
+    let _ = socket.set_tcp_keepalive(
+        &socket2::TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL),
+    );
     #[cfg(target_os = "linux")]
     let _ = socket.set_tcp_user_timeout(Some(silence));
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tracing::warn;
 
 /// How long refusals are only counted after one was logged.
-const PAUSE: Duration = Duration::from_secs(60);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Refusals for one reason.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ impl Refusals {
     pub fn log(&self, message: impl fmt::Display) {
         match self.count(Instant::now()) {
             Some(0) => warn!("{message}"),
-            Some(others) => warn!("{message}; refused {others} others since the last such message"),
+            Some(others) => warn!("{message}; refused {others} more connections since the last such message"),
             None => {}
         }
     }
@@ -33,7 +33,7 @@ impl Refusals {
     /// Counts a refusal. If it has to be logged, returns how many were not logged before it.
     fn count(&self, now: Instant) -> Option<u64> {
         let mut state = self.state.lock();
-        if state.logged.is_some_and(|logged| now.saturating_duration_since(logged) < PAUSE) {
+        if state.logged.is_some_and(|logged| now.saturating_duration_since(logged) < LOG_INTERVAL) {
             state.unlogged += 1;
             return None;
         }

@@ -38,8 +38,9 @@ pub fn recover_in_ensemble(
             let last = found.entries.last().map_or(found.snapshot, |(zxid, _)| *zxid);
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
             warn!(
-                "{}: the data is not yet recovered from earlier damage or a truncated log; all data will be copied from \
-                 the leader. Delete this file only if the server was standalone then and no other server has its data",
+                "{}: recovery from earlier damage or a truncated log is not complete; all data will be copied from \
+                 the leader. Delete this file only if the server was standalone when the damage occurred and no other \
+                 server has its data",
                 marked.join(damage_marker::MARKER).display()
             );
             let (accepted, current) = (found.accepted, found.current);
@@ -54,11 +55,14 @@ pub fn recover_in_ensemble(
     };
     let integrity = match found.integrity {
         DiskIntegrity::Empty if meant_empty => {
-            info!("the data directory is empty, as the file initialize says it should be");
+            info!("the data directory is empty and the file \"initialize\" exists: starting as a new server");
             DiskIntegrity::Intact
         }
         DiskIntegrity::Empty if !autocreate => {
-            warn!("the data directory is empty and there is no file initialize: not voting until synced with a leader");
+            warn!(
+                "the data directory is empty and the file \"initialize\" does not exist: not voting until synced \
+                 with a leader"
+            );
             DiskIntegrity::Lost { known: Zxid::ZERO }
         }
         integrity => integrity,

@@ -40,7 +40,7 @@ pub struct Dirs {
 }
 
 /// How long a killed process may take to release its lock.
-const ENDING: Duration = Duration::from_secs(3);
+const LOCK_RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Dirs {
     /// Creates missing folders, locks them and marks them.
@@ -63,10 +63,10 @@ impl Dirs {
         }
         if !same {
             if let Some((_, found)) = files::logs(&snapshots)?.pop() {
-                return Err(DirError::Misplaced { found, what: "this is a log file in the folder for snapshots" });
+                return Err(DirError::Misplaced { found, what: "found a log file in the snapshot directory" });
             }
             if let Some((.., found)) = files::snapshots(&logs)?.pop() {
-                return Err(DirError::Misplaced { found, what: "this is a snapshot in the folder for logs" });
+                return Err(DirError::Misplaced { found, what: "found a snapshot in the log directory" });
             }
         }
         let mismatch =
@@ -93,7 +93,7 @@ fn lock(dir: &Path) -> Result<Flock<File>, DirError> {
     loop {
         file = match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
             Ok(lock) => return Ok(lock),
-            Err((file, Errno::EWOULDBLOCK)) if begun.elapsed() < ENDING => file,
+            Err((file, Errno::EWOULDBLOCK)) if begun.elapsed() < LOCK_RELEASE_TIMEOUT => file,
             Err((_, Errno::EWOULDBLOCK)) => return Err(DirError::Locked(dir.into())),
             Err((_, errno)) => return Err(FileError::new("can't lock", dir)(errno.into()).into()),
         };
@@ -104,7 +104,7 @@ fn lock(dir: &Path) -> Result<Flock<File>, DirError> {
 /// Creates a folder and its missing parents, durably.
 fn make(dir: &Path) -> Result<(), FileError> {
     let missing = dir.ancestors().take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists()).count();
-    fs::create_dir_all(dir).map_err(FileError::new("can't create the folder", dir))?;
+    fs::create_dir_all(dir).map_err(FileError::new("can't create the directory", dir))?;
     for made in dir.ancestors().take(missing.max(1)) {
         files::sync_dir(made.parent().unwrap_or(Path::new(".")))?;
     }
@@ -151,7 +151,7 @@ mod tests {
         let (data, log) = (dir.path().join("data"), dir.path().join("log"));
         drop(Dirs::open(&data, &log, ServerId(1)).expect("free"));
         fs::write(data.join("version-2/log.1"), "").expect("written");
-        assert!(refusal(Dirs::open(&data, &log, ServerId(1))).contains("log.1: this is a log file"));
+        assert!(refusal(Dirs::open(&data, &log, ServerId(1))).contains("log.1: found a log file"));
     }
 
     #[test]

@@ -32,8 +32,8 @@ impl fmt::Display for MismatchedDirs {
         let (folder, beside) = (self.folder.display(), self.beside.display());
         write!(
             f,
-            "{folder}: {}, so acknowledged transactions may be missing. Check that it is mounted and that dataDir and \
-             dataLogDir have not changed since {beside}/{NAME} was written",
+            "{folder}: {}, so acknowledged transactions may be missing. Check that the directory is mounted and that \
+             dataDir and dataLogDir have not changed since {beside}/{NAME} was written",
             self.why
         )
     }
@@ -47,15 +47,16 @@ pub enum MarkerError {
     File(#[from] FileError),
     /// The marker names another server.
     #[error(
-        "{mark}: this data directory belongs to server {owner}, but this is server {id}. Check dataDir, dataLogDir and \
-         myid (if server {id} should take over this data, remove the file {mark})",
+        "{mark}: this data directory belongs to server {owner}, but this is server {id}. Check dataDir, dataLogDir, \
+         myid and the server.N lines: without such lines, a server is standalone and has id 1. If server {id} should \
+         take over this data, remove the file {mark}",
         mark = mark.display()
     )]
     OfAnotherServer { mark: PathBuf, owner: String, id: ServerId },
     /// One of two folders has data but no marker.
     #[error(
-        "{folder}: this folder has data but no file {NAME}, so it may belong to another server. Check dataDir and \
-         dataLogDir, and that both are mounted. If this folder is the right one, copy {mark} into it",
+        "{folder}: this directory has data but no file {NAME}, so it may belong to another server. Check dataDir and \
+         dataLogDir, and that both are mounted. If this directory is the right one, copy {mark} into it",
         folder = folder.display(), mark = mark.display()
     )]
     Unmarked { folder: PathBuf, mark: PathBuf },
@@ -104,7 +105,7 @@ pub fn check_one(dir: &Path, id: ServerId) -> Result<Option<MismatchedDirs>, Mar
         Some(Mark { pair: None }) => Ok(None),
         // If the log has been moved here, this folder is enough.
         Some(Mark { pair: Some(_) }) if files::logs(dir)?.is_empty() => {
-            let why = "the log of this server was in a separate folder, and there is no log file here";
+            let why = "this directory has no log files, and this server previously used a separate dataLogDir";
             Ok(Some(MismatchedDirs { folder: dir.into(), beside: dir.into(), why }))
         }
         Some(Mark { pair: Some(_) }) | None => {
@@ -128,14 +129,18 @@ pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<M
         // So far the log was in the same folder. It has been moved, or there has never been a log.
         (Some(Mark { pair: None }), _) => {
             if files::logs(logs)?.is_empty() && has_history(snapshots)? {
-                return mismatch(logs, snapshots, "there is no log file here, but this server has data");
+                return mismatch(logs, snapshots, "this directory has no log files although this server has data");
             }
         }
         (Some(Mark { pair: Some(_) }), Some(_)) => {
-            return mismatch(logs, snapshots, "this log folder was not used together with the snapshot folder");
+            return mismatch(logs, snapshots, "this log directory does not belong to the snapshot directory");
         }
         (Some(Mark { pair: Some(_) }), None) if files::logs(logs)?.is_empty() => {
-            return mismatch(logs, snapshots, "this log folder is empty, but this server has written logs before");
+            return mismatch(
+                logs,
+                snapshots,
+                "this log directory is empty although this server has written logs before",
+            );
         }
         (Some(Mark { pair: Some(_) }), None) => return unmarked(logs, snapshots),
         // A first start that was interrupted.
@@ -145,7 +150,7 @@ pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<M
             return mismatch(
                 snapshots,
                 logs,
-                "this snapshot folder is empty, but this server has written snapshots before",
+                "this snapshot directory is empty although this server has written snapshots before",
             );
         }
     }

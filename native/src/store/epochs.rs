@@ -34,8 +34,8 @@ pub enum EpochError {
     is an old copy or belongs to another server", dir = dir.display())]
     Contradiction { dir: PathBuf, accepted: Epoch, current: Epoch },
     /// The number is lower than one written before.
-    #[error("{path}: the epoch is {found}, but {RECORD} in the same folder says it was already {known}. Epochs never \
-    decrease, so the file is an old copy or belongs to another server", path = path.display())]
+    #[error("{path}: the epoch is {found}, but {RECORD} in the same directory says it was already {known}. Epochs \
+         never decrease, so the file is an old copy or belongs to another server", path = path.display())]
     Decreased { path: PathBuf, found: Epoch, known: Epoch },
 }
 
@@ -138,8 +138,10 @@ impl Epochs {
                 self.changed.extend((file != known.file).then_some(EpochFile { name, epoch, file }));
                 return Ok(Some(epoch));
             }
-            (Ok(Some(epoch)), _) if same => format!("corrupted, it contains {epoch}"),
-            (Err(EpochError::Garbage { content, .. }), _) if same => format!("corrupted, it contains {content:?}"),
+            (Ok(Some(epoch)), _) if same => format!("the file is corrupted, it contains {epoch}"),
+            (Err(EpochError::Garbage { content, .. }), _) if same => {
+                format!("the file is corrupted, it contains {content:?}")
+            }
             (Ok(None), _) => "the file is missing".into(),
             (Ok(Some(epoch)), Some(file)) if epoch > known.epoch => {
                 self.changed.push(EpochFile { name, epoch, file });
@@ -196,7 +198,10 @@ impl Record {
             Err(error) => return Err(FileError::new("can't read", &path)(error)),
         };
         Ok(Record::parse(&bytes).unwrap_or_else(|| {
-            warn!("{}: wrong checksum; using the epoch files without this check", path.display());
+            warn!(
+                "{}: wrong checksum; ignoring this file and using acceptedEpoch and currentEpoch unverified",
+                path.display()
+            );
             Record::default()
         }))
     }
@@ -342,7 +347,8 @@ mod tests {
         files::write_whole(&dir.join(ACCEPTED), b"6").expect("written");
         let error = both(dir).expect_err("from before");
         assert!(
-            error.contains("acceptedEpoch: the epoch is 6, but zebu.epochs in the same folder says it was already 7"),
+            error
+                .contains("acceptedEpoch: the epoch is 6, but zebu.epochs in the same directory says it was already 7"),
             "{error}"
         );
         files::write_whole(&dir.join(ACCEPTED), b"7").expect("written");

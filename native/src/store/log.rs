@@ -77,7 +77,7 @@ impl LogWriter {
     pub fn append(&mut self, zxid: Zxid, txn: &Bytes) -> Result<(), FileError> {
         if txn.len() > MAX_ENTRY {
             let path = self.dir.join(names::log(zxid));
-            let why = format!("transaction {zxid} has {} bytes, a log entry at most {MAX_ENTRY}", txn.len());
+            let why = format!("transaction {zxid} is too large: {} bytes, the limit is {MAX_ENTRY}", txn.len());
             return Err(FileError::new("can't append to", &path)(io::Error::other(why)));
         }
         if self.file.is_none() {
@@ -164,7 +164,7 @@ impl LogWriter {
             log.file.sync().map_err(FileError::new("can't sync", &log.path))?;
             let took = begun.elapsed();
             if took > self.warn_above {
-                warn!("slow disk: syncing {} took {} ms; writes wait meanwhile", log.path.display(), took.as_millis());
+                warn!("slow disk: syncing {} took {} ms; writes were delayed", log.path.display(), took.as_millis());
             }
             synced = Some(took);
         }
@@ -295,10 +295,12 @@ pub fn finish_old_file(path: &Path, end: usize, is_last: bool) {
     let path = path.display();
     match settled {
         Ok(Sealed::Before) => {}
-        Ok(Sealed::Now) => info!("{path}: was not closed cleanly; using all complete records, up to byte {end}"),
+        Ok(Sealed::Now) => {
+            info!("{path}: the log was not closed cleanly; using all complete records, up to byte {end}")
+        }
         Ok(Sealed::Never) => info!(
-            "{path}: has no sync mark at its end (normal for files of Apache's server or an older version); using all \
-             complete records, up to byte {end}"
+            "{path}: the log has no sync mark at its end (normal for files of Apache's server or an older version); \
+             using all complete records, up to byte {end}"
         ),
         // It can still be read.
         Err(error) => warn!("{error}; the file uses more disk space than it needs"),

@@ -26,8 +26,9 @@ use zebu_core::wire::txn::Txn;
 use zebu_core::zab::disk_integrity::DiskIntegrity;
 
 /// What to do when a server's data can't be trusted any more.
-const ADVICE: &str = "Don't repair it by hand. In an ensemble, move this server's data directory away (keep myid), and it \
-copies everything from the leader. On a standalone server, restore a backup";
+const ADVICE: &str = "Don't repair the files by hand. In an ensemble, move this server's data directory away \
+     (keep myid) and restart the server: it then copies all data from the leader. On a standalone server, \
+     restore a backup";
 
 /// Why a server can't start from its disk.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +64,8 @@ pub enum RecoveryError {
     EpochBehindLog { dir: PathBuf, last: Zxid, accepted: Epoch },
     /// The epoch shows that there was data, but there is none.
     #[error(
-        "{dir}: there is neither a snapshot nor a log, but currentEpoch is {current}: this server had data. {ADVICE}",
+        "{dir}: there is neither a snapshot nor a log, but currentEpoch is {current}: this server had data, which is \
+         now missing. {ADVICE}",
         dir = dir.display()
     )]
     DataMissing { dir: PathBuf, current: Epoch },
@@ -178,7 +180,7 @@ fn make_durable(dirs: &Dirs) -> Result<(), FileError> {
             file.sync_all().map_err(FileError::new("can't sync", &path))?;
             if let DataFile::Log(_) = kind {
                 let advised = posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
-                advised.map_err(|errno| FileError::new("can't clear the system's cache of", &path)(errno.into()))?;
+                advised.map_err(|errno| FileError::new("can't drop the page cache for", &path)(errno.into()))?;
             }
         }
         files::sync_dir(dir)?;
@@ -323,7 +325,7 @@ impl LogReader {
             LogEnd::Torn { .. } if repair == Repair::No => self.torn = Some((path, end)),
             LogEnd::Clean { .. } if repair == Repair::No => {}
             LogEnd::Torn { at, .. } if at > HEADER_SIZE => {
-                warn!("{}: {end}; cutting it off, since it was never acknowledged", path.display());
+                warn!("{}: {end}; removing the incomplete write, which was never acknowledged", path.display());
                 log::cut(&path, at)?;
             }
             // A file without records would block the next file of the same name.

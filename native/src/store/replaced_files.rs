@@ -43,12 +43,12 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
             }
         }
         let new = folder(dir, zxid);
-        fs::create_dir_all(&new).map_err(FileError::new("can't create the folder", &new))?;
+        fs::create_dir_all(&new).map_err(FileError::new("can't create the directory", &new))?;
         files::sync_dir(dir)?;
     }
     warn!(
-        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are kept in \
-         {} until this happens again; remove them if you don't need them",
+        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are \
+         kept in {} until this happens again; remove them if you don't need them",
         folder(snapshot_dir, zxid).display()
     );
     Ok(true)
@@ -57,7 +57,7 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
 /// Moves a file to the folder.
 pub fn keep(old: &Path, zxid: Zxid) -> Result<(), FileError> {
     let (Some(dir), Some(name)) = (old.parent(), old.file_name()) else { return Ok(()) };
-    fs::rename(old, folder(dir, zxid).join(name)).map_err(FileError::new("can't keep", old))
+    fs::rename(old, folder(dir, zxid).join(name)).map_err(FileError::new("can't keep a copy of", old))
 }
 
 /// Makes the moved files of `dir` durable.

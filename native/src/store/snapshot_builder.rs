@@ -31,7 +31,7 @@ pub enum SnapshotBuildError {
     #[error("{dir}: the log ends at {last}, but it had been synced up to {wanted}", dir = dir.display())]
     Short { dir: PathBuf, last: Zxid, wanted: Zxid },
     /// The last snapshot could be read the first time, but not the second time.
-    #[error("the last snapshot can't be read a second time: {what}")]
+    #[error("can't reread the previous snapshot: {what}")]
     Changed { what: String },
     /// The snapshot process found a fault in the files.
     #[error("{0}")]

@@ -34,7 +34,7 @@ const OOM_SCORE: &str = "1000";
 const FRAME_MAX: u32 = AT_ONCE as u32;
 
 /// How long the child may take to end after it has closed its output.
-const TIME_TO_END: Duration = Duration::from_secs(1);
+const CHILD_EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sent instead of a length: the next piece says why there is no snapshot.
 const FAILED: u32 = u32::MAX;
@@ -86,7 +86,7 @@ impl SnapshotRun {
     /// Waits until the child has ended after its output was closed or invalid. Kills it if that takes too long.
     fn join(&self) -> io::Result<ExitStatus> {
         let Some(mut child) = self.child.lock().take() else { return Ok(ExitStatus::default()) };
-        let until = Instant::now() + TIME_TO_END;
+        let until = Instant::now() + CHILD_EXIT_TIMEOUT;
         while Instant::now() < until {
             if let Some(status) = child.try_wait()? {
                 return Ok(status);
@@ -353,6 +353,6 @@ fn send_file(out: &mut dyn Write, job: &SnapshotJob) -> Result<(), SendError> {
 pub fn lower_priority() {
     // Linux has a priority for each thread.
     if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-        warn!("can't lower the priority of making snapshots, so clients may become slow meanwhile: {error}");
+        warn!("can't lower the snapshot's CPU priority, so requests may be slower while it is made: {error}");
     }
 }

@@ -513,7 +513,7 @@ mod apache {
     }
 
     #[test]
-    fn damaged_files() {
+    fn damaged_logs_are_recovered_or_refused() {
         // The start of the two records of log.1e, 0x1e and 0x1f, and its length.
         let log = fs::read(vectors().join("txnlog/standalone-log.1e")).expect("a log");
         let first = 16;
@@ -560,7 +560,7 @@ mod apache {
     }
 
     #[test]
-    fn damaged_snapshots() {
+    fn recovery_skips_unusable_snapshots() {
         let snapshot = fs::read(vectors().join("snapshot/standalone-snapshot.1d")).expect("a snapshot");
         for (name, bytes, base) in [
             ("three bytes short", snapshot[..snapshot.len() - 3].to_vec(), 0),
@@ -583,7 +583,7 @@ mod apache {
     }
 
     #[test]
-    fn compressed_snapshots() {
+    fn compressed_snapshots_are_loaded() {
         for (file, name) in [
             ("gz-snapshot.1d.gz", "snapshot.1d.gz"),
             ("snappy-snapshot.1d.snappy", "snapshot.1d.snappy"),
@@ -603,7 +603,7 @@ mod apache {
     }
 
     #[test]
-    fn files_of_an_ensemble() {
+    fn the_data_of_an_ensemble_member_is_loaded() {
         for (log, snapshot, last_zxid) in [
             ("trunc-after-log.300000001", "trunc-sync-snapshot.300000003", 0x3_0000_0003),
             ("sessions-log.100000001", "sessions-snapshot.10000000f", 0x1_0000_0010),

@@ -21,7 +21,7 @@ use zebu_core::id::{Lsn, Zxid};
 use zebu_core::input::Input;
 
 /// After this long without a write, the log file is sealed.
-const IDLE: Duration = Duration::from_secs(1);
+const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);
 
 /// The settings of the storage thread.
 #[derive(Clone, Debug)]
@@ -152,7 +152,7 @@ impl Executor {
     /// Waits for a task; `None` if the server has ended.
     fn wait(&mut self, queue: &Receiver<Work>) -> Result<Option<Work>, FileError> {
         if self.log.wants_seal() {
-            match queue.recv_timeout(IDLE) {
+            match queue.recv_timeout(IDLE_BEFORE_SEAL) {
                 Ok(work) => return Ok(Some(work)),
                 Err(RecvTimeoutError::Disconnected) => return Ok(None),
                 Err(RecvTimeoutError::Timeout) => self.log.seal(),
@@ -215,15 +215,15 @@ impl Executor {
                 // server continues if they can't be written.
                 if let Some(Err(failure)) = self.settings.membership.as_ref().map(|files| files.write(&members)) {
                     error!(
-                        "{failure}. The new list of members is saved in the data directory, but not in the configuration \
-                         files: a start with an empty data directory would use the old list. Make the folder writable; \
-                         the next reconfiguration writes the files again"
+                        "{failure}. The new list of members is saved in the data directory, but not in the \
+                         configuration files: a start with an empty data directory would use the old list. Make the \
+                         configuration directory writable; the next reconfiguration writes the files again"
                     );
                 }
                 Ok(())
             }
             Record::Install { zxid, body } => {
-                info!("replacing all data by the leader's state at {zxid} ({} KiB)", body.len() >> 10);
+                info!("replacing all data with the leader's state at {zxid} ({} KiB)", body.len() >> 10);
                 let compactor = self.compactor.take();
                 let compacted = compactor.is_some();
                 if let Some(compactor) = compactor {

@@ -18,7 +18,7 @@ pub fn provider(names: &[String]) -> Result<CryptoProvider, TlsError> {
             Some(suite) => provider.cipher_suites.push(*suite),
             None => {
                 let known: Vec<_> = all.iter().map(java).collect();
-                let what = format!("{name} is not supported; available are {}", known.join(", "));
+                let what = format!("{name} is not supported; supported values: {}", known.join(", "));
                 return Err(TlsError::Setting { key: "ssl.ciphersuites", what });
             }
         }

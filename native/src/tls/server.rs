@@ -63,7 +63,7 @@ impl Tls {
         let stream = self.acceptor.accept(stream).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let subject = certificate.map(|der| subject::of(der)).transpose();
-        let subject = subject.map_err(|e| io::Error::other(format!("can't parse its certificate: {e}")))?;
+        let subject = subject.map_err(|e| io::Error::other(format!("can't parse the client's certificate: {e}")))?;
         Ok((stream, subject))
     }
 }

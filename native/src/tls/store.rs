@@ -31,7 +31,7 @@ pub fn authorities(store: &Store) -> Result<RootCertStore, TlsError> {
     for certificate in certificates(store)? {
         roots
             .add(certificate)
-            .map_err(|e| wrong(store, format!("a certificate can't be used as an authority: {e}")))?;
+            .map_err(|e| wrong(store, format!("a certificate can't be used as a certificate authority: {e}")))?;
     }
     Ok(roots)
 }

@@ -114,7 +114,7 @@ fn two_targets_take_turns_and_a_killed_leader_leaves_a_gap() {
 }
 
 #[test]
-fn what_cannot_be_measured_is_said_in_words() {
+fn a_benchmark_that_cant_run_reports_why() {
     let closed = format!("127.0.0.1:{}", common::free_port());
     for (arguments, why) in [
         (&["mix", "-s", &closed][..], "can't connect to 127.0.0.1"),

@@ -19,10 +19,10 @@ pub enum WriteError {
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The client does not read and is silent, or reads much too slowly.
-    #[error("it does not read its responses")]
+    #[error("the client does not read its responses")]
     SlowReader,
     /// The connection takes too much memory, which has already been logged.
-    #[error("it takes too much memory")]
+    #[error("the connection uses too much memory")]
     Evicted,
 }
 

@@ -10,7 +10,7 @@ use tokio::time::sleep_until;
 use zebu_core::wire::client::Listing;
 
 /// How often the memory of a response that is sent in pieces is measured. It grows while the znode changes.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const MEMORY_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Connection {
     /// Writes all pending responses. Meanwhile the connection is also read from, so that the pings of a client with a slow
@@ -70,7 +70,7 @@ impl Connection {
                         return Err(WriteError::SlowReader);
                     }
                     self.listing_bytes = self.steps.listing().map_or(0, Listing::held);
-                    self.look_at = Instant::now() + LOOK_AGAIN;
+                    self.look_at = Instant::now() + MEMORY_CHECK_INTERVAL;
                     self.report(Some(unread_since));
                 }
             }

@@ -113,7 +113,7 @@ impl Workload for Options {
     fn prepare(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
         if target.hosts.len() < 3 {
             return Err(BenchError::NoLeader(format!(
-                "{} has only {} servers, so no quorum is left when one is killed",
+                "{} has too few servers ({}): no quorum is left when one is killed",
                 target.name,
                 target.hosts.len()
             )));

@@ -22,10 +22,10 @@ pub struct Options {
     /// Size of each znode's data.
     #[arg(long, value_name = "BYTES", default_value_t = 100)]
     pub size: usize,
-    /// Sessions that create znodes, spread over the servers.
+    /// Number of sessions that create znodes, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = at_least_one)]
     pub connections: usize,
-    /// Creates in flight on each connection.
+    /// Number of create requests in flight on each connection.
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = at_least_one)]
     pub in_flight: usize,
     /// Don't delete the znodes.

@@ -75,7 +75,7 @@ struct Common {
     /// of --compare.
     #[arg(long, global = true, value_name = "PID,…")]
     pids: Vec<String>,
-    /// Measurements of each ensemble [default: 1, or 5 with --compare]. `memory` and `idle` always run once.
+    /// Number of measurements per ensemble [default: 1, or 5 with --compare]. `memory` and `idle` always run once.
     #[arg(long, global = true, value_name = "N", value_parser = workload::at_least_one)]
     rounds: Option<usize>,
     /// Write the results as JSON to this file. `-` writes them to standard output instead of the table.

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 /// How often the line is updated.
-const EVERY: Duration = Duration::from_millis(200);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Shows the current step and the operations per second.
 #[derive(Debug)]
@@ -19,7 +19,7 @@ impl Progress {
     /// For this many measurements.
     pub fn new(turns: usize) -> Progress {
         let bar = ProgressBar::new(turns as u64);
-        if let Ok(style) = ProgressStyle::with_template("{spinner} turn {pos}/{len} {msg}") {
+        if let Ok(style) = ProgressStyle::with_template("{spinner} measurement {pos}/{len} {msg}") {
             bar.set_style(style);
         }
         Progress { bar, shown: Cell::new(Instant::now()), what: String::new() }
@@ -39,12 +39,12 @@ impl Progress {
 
     /// Shows how many operations were done since `begun`.
     pub fn tick(&self, now: Instant, done: u64, begun: Instant) {
-        if now.saturating_duration_since(self.shown.get()) < EVERY {
+        if now.saturating_duration_since(self.shown.get()) < REDRAW_INTERVAL {
             return;
         }
         self.shown.set(now);
         let seconds = now.saturating_duration_since(begun).as_secs_f64().max(1e-9);
-        self.bar.set_message(format!("{}: {done} done, {:.0} a second", self.what, done as f64 / seconds));
+        self.bar.set_message(format!("{}: {done} done, {:.0} per second", self.what, done as f64 / seconds));
         self.bar.tick();
     }
 

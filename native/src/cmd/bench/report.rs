@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn ratios_are_of_pairs() {
+    fn ratios_compare_measurements_of_the_same_round() {
         // The machine becomes slower, but the ratio stays the same.
         let (one, other) = (measured("a", &[300.0, 240.0, 30.0]), measured("b", &[100.0, 80.0, 10.0]));
         let report = Report::new("test".into(), vec![one, other], 0.5);
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn medians_and_intervals() {
+    fn the_median_is_the_middle_value_and_lies_in_its_interval() {
         for (values, expected) in
             [(&[][..], None), (&[2.0], Some(2.0)), (&[9.0, 1.0, 2.0], Some(2.0)), (&[1.0, 4.0], Some(2.5))]
         {

@@ -14,7 +14,7 @@ use zebu_core::wire::client::Request;
 /// Open and close sessions.
 #[derive(Debug, clap::Args)]
 pub struct Churn {
-    /// Concurrent clients. Each opens and closes one session after the other.
+    /// Number of concurrent clients. Each opens and closes one session after the other.
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = at_least_one)]
     pub connections: usize,
     /// Length of each measurement.
@@ -25,10 +25,10 @@ pub struct Churn {
 /// Keep many idle sessions open.
 #[derive(Debug, clap::Args)]
 pub struct Idle {
-    /// Sessions, spread over the servers.
+    /// Number of sessions, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = at_least_one)]
     pub sessions: usize,
-    /// How long to keep them open.
+    /// How long to keep the sessions open.
     #[arg(long, value_name = "SECONDS", default_value_t = 10)]
     pub duration: u64,
 }

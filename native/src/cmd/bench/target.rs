@@ -222,7 +222,12 @@ pub fn leader(target: &Target) -> Result<usize, BenchError> {
             return Ok(leader);
         }
         if Instant::now() > deadline {
-            let what = format!("all servers of {} to serve clients (their roles: {roles:?})", target.name);
+            let serving = roles.iter().flatten().count();
+            let what = format!(
+                "all servers of {} to serve clients under one leader ({serving} of {} are serving)",
+                target.name,
+                roles.len()
+            );
             return Err(BenchError::Timeout { what, seconds: 2 * REQUEST_TIMEOUT.as_secs() });
         }
         std::thread::sleep(Duration::from_millis(50));

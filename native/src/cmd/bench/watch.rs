@@ -15,10 +15,10 @@ use zebu_core::wire::client::{AddWatchMode, Request, xid};
 /// Send watch events to many sessions at once.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Sessions that watch the znode, spread over the servers.
+    /// Number of sessions that watch the znode, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = at_least_one)]
     pub watchers: usize,
-    /// Changes of the znode in each measurement.
+    /// Number of changes to the znode in each measurement.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = at_least_one)]
     pub changes: usize,
     /// Use persistent recursive watches instead of setting a new watch for each change.

@@ -46,7 +46,7 @@ pub trait Workload {
 /// The options of a load.
 #[derive(Debug, clap::Args)]
 pub struct Loop {
-    /// Sessions, spread over the servers.
+    /// Number of sessions, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 32, value_parser = at_least_one)]
     pub connections: usize,
     /// Requests in flight on each connection. The next one is sent after each response.

@@ -12,7 +12,7 @@ use tokio::runtime;
 use zebu_core::wire::client::{Request, Response};
 
 /// How long to wait for a znode's children before giving up the completion.
-const PATIENCE: Duration = Duration::from_secs(2);
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The completer for rustyline.
 pub struct Helper {
@@ -29,7 +29,7 @@ impl Helper {
     /// The names of a znode's children. Empty if it can't be read.
     fn children(&self, parent: &str) -> Vec<String> {
         let request = Request::GetChildren { path: parent.into(), watch: false };
-        let asked = async { tokio::time::timeout(PATIENCE, self.client.request(request)).await };
+        let asked = async { tokio::time::timeout(COMPLETION_TIMEOUT, self.client.request(request)).await };
         match self.runtime.block_on(asked) {
             Ok(Ok((_, Response::Children(names)))) => names,
             _ => Vec::new(),
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_flags_and_paths() {
+    fn commands_flags_and_paths_are_completed() {
         let tree = |parent: &str| match parent {
             "/" => vec!["zookeeper".into(), "apple".into(), "app".into()],
             "/app" => vec!["one".into()],

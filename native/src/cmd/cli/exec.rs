@@ -186,7 +186,10 @@ impl Session {
             | Name::PrintWatches
             | Name::Quit
             | Name::Redo
-            | Name::Version => Err(Failure::Rule(format!("{} is not a command for a server", parsed.command.text()))),
+            | Name::Version => Err(Failure::Rule(format!(
+                "{} is a shell command and can't be sent to a server",
+                parsed.command.text()
+            ))),
         }
     }
 
@@ -438,7 +441,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_a_configuration_takes_clients() {
+    fn client_addresses_are_read_from_a_configuration() {
         for (config, version, clients) in [
             (
                 "server.1=a:1:2:participant;c:2181\nserver.2=b:1:2:observer;2182\nversion=1f",

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_and_codes() {
+    fn each_failure_has_a_message_and_a_code() {
         let refused = |error| Failure::Refused(error, "/a".into());
         let nobody = Failure::NoAnswer(RequestError::NotServed, vec!["h:1: connection refused".into()]);
         for (failure, text, code) in [

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn credentials() {
+    fn credentials_are_split_at_the_first_colon() {
         for (text, scheme, auth) in
             [("digest:me:secret", "digest", Some(&b"me:secret"[..])), ("ip", "ip", None), ("x:", "x", Some(&b""[..]))]
         {

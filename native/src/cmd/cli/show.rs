@@ -151,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn access_lists() {
+    fn acls_are_printed_as_zkcli_prints_them() {
         let two = access::parse("world:anyone:cdrwa,digest:me:hash=:r").unwrap();
         assert_eq!(acl(&two), "'world,'anyone\n: cdrwa\n'digest,'me:hash=\n: r");
         assert_eq!(acl_json(&two)[1], json!({ "scheme": "digest", "id": "me:hash=", "perms": "r" }));
     }
 
     #[test]
-    fn data() {
+    fn binary_data_is_base64_in_json() {
         assert_eq!(data_json(None), json!(null));
         assert_eq!(data_json(Some(b"")), json!(""));
         assert_eq!(data_json(Some("é".as_bytes())), json!("é"));
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn events() {
+    fn events_are_printed_as_zkcli_prints_them() {
         let watch = WatcherEvent { kind: EventKind::DataChanged, path: "/a".into() };
         let watch = ClientEvent::Watch { event: watch, zxid: Zxid(-1), armed: true };
         assert_eq!(

@@ -1,4 +1,7 @@
 //! The table of the shell's commands with their flags, arguments and help.
+//!
+//! The parser does not use clap, because the syntax is zkCli's: long flags have a single dash (`-members`). Also, a
+//! quoted word is never a flag, and clap can't know which words were quoted.
 
 use super::words::Word;
 use std::fmt;
@@ -103,7 +106,7 @@ pub const COMMANDS: &[Command] = &[
         texts: &["connect"],
         flags: &[],
         args: &["[host:port,…/chroot]"],
-        help: "close the session and open a new one, at other servers if given",
+        help: "close the session and open a new one, optionally on other servers",
     },
     Command {
         name: Name::Create,
@@ -111,7 +114,7 @@ pub const COMMANDS: &[Command] = &[
         flags: &[
             flag("-s", "sequential: the server appends a counter to the name"),
             flag("-e", "ephemeral: deleted when the session ends"),
-            flag("-c", "container: deleted after its last child"),
+            flag("-c", "container: deleted when its last child is deleted"),
             value("-t", "ms", "TTL: deleted when it has no children and hasn't changed for this long"),
         ],
         args: &["path", "[data]", "[acl]"],
@@ -135,10 +138,10 @@ pub const COMMANDS: &[Command] = &[
         name: Name::DelQuota,
         texts: &["delquota"],
         flags: &[
-            flag("-n", "the soft limit on znodes"),
-            flag("-b", "the soft limit on bytes"),
-            flag("-N", "the hard limit on znodes"),
-            flag("-B", "the hard limit on bytes"),
+            flag("-n", "remove the soft limit on znodes"),
+            flag("-b", "remove the soft limit on bytes"),
+            flag("-N", "remove the hard limit on znodes"),
+            flag("-B", "remove the hard limit on bytes"),
         ],
         args: &["path"],
         help: "remove limits of a quota, or the whole quota if no flag is given",
@@ -178,7 +181,7 @@ pub const COMMANDS: &[Command] = &[
         args: &["[command]"],
         help: "print all commands, or the flags of one command",
     },
-    Command { name: Name::History, texts: &["history"], flags: &[], args: &[], help: "print the last commands" },
+    Command { name: Name::History, texts: &["history"], flags: &[], args: &[], help: "print the command history" },
     Command {
         name: Name::ListQuota,
         texts: &["listquota"],
@@ -209,7 +212,7 @@ pub const COMMANDS: &[Command] = &[
             value("-v", "version", "only if the configuration has this version (hexadecimal)"),
             value("-file", "path", "file with server.N lines for all new members"),
             value("-members", "list", "all new members: server.1=host:port:port;port,…"),
-            value("-add", "list", "servers to add, in the same form"),
+            value("-add", "list", "servers to add, in the same format as -members"),
             value("-remove", "ids", "ids of servers to remove: 1,2"),
         ],
         args: &[],
@@ -231,7 +234,7 @@ pub const COMMANDS: &[Command] = &[
             flag("-p", "only persistent watches"),
             flag("-r", "only persistent recursive watches"),
             flag("-a", "all watches (default)"),
-            flag("-l", "remove them in this client even if no server can be reached"),
+            flag("-l", "remove the watches locally even if no server can be reached"),
         ],
         args: &["path"],
         help: "remove this session's watches on a znode; prints nothing",
@@ -249,7 +252,7 @@ pub const COMMANDS: &[Command] = &[
         flags: &[
             STAT,
             value("-v", "version", "only if the ACL has this version"),
-            flag("-R", "also on everything below the znode"),
+            flag("-R", "also set the ACL of everything below the znode"),
         ],
         args: &["path", "acl"],
         help: "set a znode's ACL; prints nothing. An acl is scheme:id:perms,… where perms are letters of cdrwa",
@@ -476,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_is_in_order_and_says_everything() {
+    fn the_table_is_sorted_and_every_command_has_help() {
         let names: Vec<_> = COMMANDS.iter().map(|c| c.text().to_lowercase()).collect();
         assert!(names.is_sorted(), "{names:?}");
         for command in COMMANDS {
@@ -488,7 +491,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_and_arguments_in_any_order() {
+    fn flags_and_arguments_are_accepted_in_any_order() {
         for (line, command, flags, args) in [
             ("ls /", Name::Ls, vec![], vec!["/"]),
             ("ls -s -w /", Name::Ls, vec![("-s", ""), ("-w", "")], vec!["/"]),

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines() {
+    fn lines_are_split_at_unquoted_whitespace() {
         for (line, want) in [
             ("", vec![]),
             ("   ", vec![]),
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn open_quotes() {
+    fn an_unclosed_quote_is_an_error() {
         for (line, mark) in [("set /a \"x", '"'), ("set '", '\'')] {
             assert_eq!(split(line), Err(OpenQuote(mark)), "{line:?}");
         }

@@ -11,9 +11,9 @@ use super::plan::Plan;
 use crate::cmd::status::server::{Role, ServerStatus};
 
 /// The user waits for the first leader, so ask more often before there is one.
-const ASK_FIRST: Duration = Duration::from_millis(100);
-const ASK_LATER: Duration = Duration::from_secs(1);
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 /// After this time without a first leader, the demo prints a warning.
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -54,10 +54,10 @@ impl LeaderWatch {
     /// Waits for a new leader, or for the timeout at the start. Can be cancelled at any time.
     pub async fn next_change(&mut self) -> Change {
         loop {
-            sleep(if self.known.is_none() { ASK_FIRST } else { ASK_LATER }).await;
+            sleep(if self.known.is_none() { STARTUP_POLL_INTERVAL } else { POLL_INTERVAL }).await;
             let mut leader = None;
             for (id, host) in &self.servers {
-                let status = ServerStatus::ask_briefly(host.clone(), None, ANSWER_TIMEOUT).await.ok();
+                let status = ServerStatus::ask_briefly(host.clone(), None, RESPONSE_TIMEOUT).await.ok();
                 let epoch = status.filter(|status| status.role == Role::Leader).map(|status| status.zxid.epoch());
                 // If two servers claim to be the leader, the one with the later epoch is right.
                 leader = leader.max(epoch.map(|epoch| (epoch, *id)));

@@ -47,7 +47,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
     let plan = plan(path, after)?;
     let copy = path.with_file_name(format!("{COPY}{name}"));
     if plan.bytes == 0 {
-        let said = format!("{}: already ends after {}, nothing to cut", path.display(), show::hex(after));
+        let said = format!("{}: the log already ends after {}, nothing to cut", path.display(), show::hex(after));
         line(out, if json { facts(path, after, &plan, None, false).to_string() } else { said })?;
         return Ok(CheckStatus::Ok);
     }
@@ -71,7 +71,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
                 line(out, "in an ensemble, this server copies all data from the leader before it votes again")?;
             }
         } else {
-            line(out, "nothing was changed; add --yes to cut the file if these transactions may be lost")?;
+            line(out, "nothing was changed; add --yes to cut the file and discard these transactions")?;
         }
     }
     Ok(if yes { CheckStatus::Ok } else { CheckStatus::Problem })
@@ -149,7 +149,7 @@ fn describe(path: &Path, after: Zxid, plan: &Plan, done: bool) -> String {
     };
     let (removed, kept) = if done { ("removed", "kept") } else { ("would remove", "would keep") };
     format!(
-        "{path}: {}\n{kept} the log up to {after} (transactions: {})\n{removed} {} bytes after that, with {goes}",
+        "{path}: {}\n{kept} the log up to {after} (transactions: {})\n{removed} {} bytes after that, containing {goes}",
         plan.fault, plan.kept, plan.bytes
     )
 }

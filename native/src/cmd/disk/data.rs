@@ -108,7 +108,7 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
         start.digests,
     );
     if let Some((path, end)) = &start.torn {
-        text += &format!("\nit would remove an incomplete write at the end: {}: {end}", path.display());
+        text += &format!("\nthe server would remove an incomplete write at the end: {}: {end}", path.display());
     }
     if let Some(fact) = &start.possible_damage {
         text += &format!(

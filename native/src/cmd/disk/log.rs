@@ -25,10 +25,10 @@ enum Action {
         /// Log files, or directories with log files.
         #[arg(required = true, value_name = "FILE|DIR")]
         paths: Vec<PathBuf>,
-        /// First zxid, for example 0x100000001, 1:1 or 4294967297.
+        /// First zxid to print, for example 0x100000001, 1:1 or 4294967297.
         #[arg(long, value_name = "ZXID", value_parser = zxid)]
         from: Option<Zxid>,
-        /// Last zxid.
+        /// Last zxid to print.
         #[arg(long, value_name = "ZXID", value_parser = zxid)]
         to: Option<Zxid>,
         /// Print one JSON object per transaction, with all data.
@@ -46,14 +46,15 @@ enum Action {
     },
     /// Truncate a damaged log so that a standalone server can start.
     ///
-    /// Transactions after ZXID are lost, even if clients were told that they succeeded. Only after a power failure, and only
-    /// if the log has no sync marks, can a log look damaged although no acknowledged write is missing. Logs of Apache's
-    /// server, of older versions of Zebu and those written with forceSync=no have no such marks.
+    /// Transactions after ZXID are lost, even if clients were told that they succeeded. Damage usually means that
+    /// acknowledged writes are affected. The exception is a log without sync marks after a power failure, where a write
+    /// that was never acknowledged can look like damage. Apache ZooKeeper, older versions of Zebu and servers with
+    /// forceSync=no write logs without sync marks.
     ///
     /// Don't use this in an ensemble: there the server copies all data from the leader by itself. A copy of the original file
     /// is kept in the same directory.
     Cut {
-        /// The last log file of a directory that no server uses.
+        /// The newest log file of a data directory. The server must be stopped.
         #[arg(value_name = "FILE")]
         path: PathBuf,
         /// Keep transactions up to and including this one, for example 0x100000001, 1:1 or 4294967297.
@@ -173,7 +174,7 @@ pub fn text(facts: &LogFacts) -> String {
     }
     if let Some((at, zxid, error)) = &facts.no_txn {
         text += &format!(
-            "\n  invalid transaction {} at byte {at}, although its checksum is right: {error}",
+            "\n  invalid transaction {} at byte {at}, although its checksum is valid: {error}",
             show::hex(*zxid)
         );
     }

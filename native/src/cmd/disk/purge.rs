@@ -21,7 +21,7 @@ pub struct Args {
     /// The dataLogDir of zoo.cfg, if it is set.
     #[arg(long, value_name = "DATALOGDIR")]
     log_dir: Option<PathBuf>,
-    /// Number of undamaged snapshots to keep. Logs with later transactions than the oldest of them are kept too.
+    /// Number of undamaged snapshots to keep. The logs needed to recover from these snapshots are kept too.
     #[arg(long, value_name = "N", default_value_t = KEEP_MIN, value_parser = clap::value_parser!(u64).range(KEEP_MIN..))]
     keep: u64,
     /// Only print what would be deleted.

@@ -57,7 +57,7 @@ pub async fn ended(child: &mut Option<Child>) -> Result<u8, String> {
     match child {
         Some(running) => {
             let status = running.process.wait().await;
-            let status = status.map_err(|error| format!("can't wait for the end of {}: {error}", running.name))?;
+            let status = status.map_err(|error| format!("can't wait for {} to exit: {error}", running.name))?;
             *child = None;
             Ok(code(status))
         }
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn exit_codes_environment_and_input() {
+    async fn a_command_gets_environment_and_input_and_returns_its_exit_code() {
         for (script, wanted) in
             [("exit 0", 0), ("exit 3", 3), ("exit $ZEBU_TOKEN", 7), ("kill -9 $$", 137), ("test \"$(cat)\" = in", 0)]
         {

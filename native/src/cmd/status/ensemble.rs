@@ -111,7 +111,7 @@ impl EnsembleStatus {
             [] => Ok(()),
             [(host, _)] => write!(text, ", {host} leads"),
             [(host, _), ..] => {
-                write!(text, ". Several call themselves leader; the one with the latest epoch is {host}")
+                write!(text, ". Several servers claim to be the leader; {host} has the latest epoch")
             }
         };
         text

@@ -20,7 +20,7 @@ pub struct Args {
     /// Comma-separated servers.
     #[arg(value_name = "HOST:PORT,…", default_value = "localhost:2181")]
     servers: ConnectString,
-    /// Repeat until Ctrl-C, every 2 seconds or as often as given.
+    /// Repeat until Ctrl-C, at this interval in seconds (2 if no value is given).
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "2",
           value_parser = clap::value_parser!(u64).range(1..))]
     watch: Option<u64>,

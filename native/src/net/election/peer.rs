@@ -22,16 +22,16 @@ use zebu_core::wire::frame::split_frame;
 use zebu_core::wire::notification::{MAX_MESSAGE, Notification, ServerState};
 
 /// When a connection that lasted at least this long ends, the peer is contacted to check whether it is still running.
-pub const SETTLED: Duration = Duration::from_secs(1);
+pub const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(1);
 
 /// After this much silence, a notification is sent together with an inquiry to check the connection.
-const QUIET: Duration = Duration::from_secs(1);
+const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
 
 /// How long the response may take. Otherwise the connection is replaced, which does no harm if the peer was only busy.
-const ANSWER: Duration = Duration::from_secs(1);
+const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long an idle connection may give no sign of life before the system ends it.
-const SILENCE: Duration = Duration::from_secs(5);
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After this many connections that the peer accepted without connecting back, a warning is logged.
 const MAX_UNANSWERED_CALLS: u32 = 3;
@@ -178,7 +178,7 @@ impl Peer {
             self.places.lock().name(place);
             return true;
         }
-        let is_there = listed.connect(limit.min(SETTLED)).await.is_ok();
+        let is_there = listed.connect(limit.min(STABLE_CONNECTION_AGE)).await.is_ok();
         let connected = self.slot.lock().connection.as_ref().and_then(|connection| connection.remote);
         if is_there && connected.is_some_and(|other| other != remote) {
             return false;
@@ -247,7 +247,7 @@ impl Peer {
         for (place, limit) in to_try {
             match place.connect(limit).await {
                 Ok(mut stream) => {
-                    listen::tune(&stream, SILENCE);
+                    listen::tune(&stream, KEEPALIVE_TIMEOUT);
                     if let Err(e) = stream.write_all(&rules.initial).await {
                         return Err(Unreachable::Failed(place, e.to_string()));
                     }
@@ -263,7 +263,7 @@ impl Peer {
 
     /// Uses a new connection instead of the current one.
     pub fn keep(self: &Arc<Self>, stream: TcpStream, buf: BytesMut, deliver: Arc<Deliver>) {
-        listen::tune(&stream, SILENCE);
+        listen::tune(&stream, KEEPALIVE_TIMEOUT);
         let remote = stream.peer_addr().ok().map(|address| address.ip().to_canonical());
         self.reach.succeeded();
         let mut slot = self.slot.lock();
@@ -291,7 +291,7 @@ impl Peer {
             let mut slot = peer.slot.lock();
             if slot.is_current(number) {
                 slot.connection = None;
-                slot.call |= since.elapsed() >= SETTLED;
+                slot.call |= since.elapsed() >= STABLE_CONNECTION_AGE;
                 if slot.waiting.is_some() || slot.call {
                     peer.wake.notify_one();
                 }
@@ -343,7 +343,7 @@ impl Peer {
             if let Some(message) = message {
                 write.write_all(&message).await.map_err(|e| e.to_string())?;
             }
-            let is_quiet = pulse.heard.lock().elapsed() >= QUIET;
+            let is_quiet = pulse.heard.lock().elapsed() >= IDLE_BEFORE_INQUIRY;
             if let Some(inquiry) = inquiry.filter(|inquiry| inquiry.is_wanted || is_quiet) {
                 *pulse.asked.lock() = Instant::now();
                 pulse.wake.notify_one();
@@ -359,7 +359,7 @@ impl Pulse {
         loop {
             self.wake.notified().await;
             let asked = *self.asked.lock();
-            sleep(ANSWER).await;
+            sleep(INQUIRY_TIMEOUT).await;
             if *self.heard.lock() < asked {
                 return;
             }

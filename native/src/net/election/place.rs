@@ -9,7 +9,7 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 /// How long an attempt at the first of two addresses may take. A machine that was replaced does not respond at all.
-const FIRST_OF_TWO: Duration = Duration::from_secs(1);
+const FIRST_ADDRESS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Place {
                 Ok(addresses) => addresses.collect(),
                 Err(e) => return Err(Unreachable::NoAddress(self.host.clone(), e.to_string())),
             };
-            let mut failed = Unreachable::NoAddress(self.host.clone(), "the list is empty".into());
+            let mut failed = Unreachable::NoAddress(self.host.clone(), "no addresses found".into());
             for address in addresses {
                 match TcpStream::connect(address).await {
                     Ok(stream) => return Ok(stream),
@@ -127,6 +127,6 @@ impl Places {
     pub fn to_try(&self, limit: Duration) -> Vec<(Place, Duration)> {
         let Some(named) = self.named.clone() else { return vec![(self.listed.clone(), limit)] };
         let (first, second) = if self.has_moved { (named, self.listed.clone()) } else { (self.listed.clone(), named) };
-        vec![(first, limit.min(FIRST_OF_TWO)), (second, limit)]
+        vec![(first, limit.min(FIRST_ADDRESS_TIMEOUT)), (second, limit)]
     }
 }

@@ -32,7 +32,7 @@ impl Reach {
     /// Records that the server can be reached.
     pub fn succeeded(&self) {
         if self.trouble.lock().take().is_some() {
-            info!("election port: server {} can be reached again", self.server);
+            info!("election port: server {} is now reachable", self.server);
         }
     }
 }

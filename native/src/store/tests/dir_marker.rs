@@ -51,7 +51,7 @@ fn a_missing_log_folder_is_detected_at_every_start() {
     two.empty_log();
     for _ in 0..2 {
         let why = two.open().expect("not refused here").expect("mismatch");
-        assert!(why.contains("log/version-2: this log folder is empty") && why.contains("mounted"), "{why}");
+        assert!(why.contains("log/version-2: this log directory is empty") && why.contains("mounted"), "{why}");
     }
     assert!(!two.path("log/version-2/zebu.server").exists(), "nothing is decided yet");
     fs::remove_dir_all(two.path("log")).and_then(|()| fs::rename(two.path("away"), two.path("log"))).expect("back");
@@ -69,7 +69,7 @@ fn a_log_folder_that_was_replaced_meanwhile_is_rejected() {
     assert_eq!(two.open(), Ok(None));
     fs::remove_dir_all(two.path("log")).and_then(|()| fs::rename(two.path("away"), two.path("log"))).expect("back");
     let why = two.open().expect("not refused here").expect("mismatch");
-    assert!(why.contains("was not used together with"), "{why}");
+    assert!(why.contains("does not belong to"), "{why}");
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_lost_data_folder_is_detected_and_an_interrupted_first_start_continues() {
     let two = Two::used();
     fs::remove_dir_all(two.path("data")).expect("removed");
     let why = two.open().expect("not refused here").expect("mismatch");
-    assert!(why.contains("data/version-2: this snapshot folder is empty"), "{why}");
+    assert!(why.contains("data/version-2: this snapshot directory is empty"), "{why}");
 
     // Apache's folders, and a crash between the two marks.
     let two = Two::used();
@@ -112,10 +112,10 @@ fn a_log_may_move_to_a_separate_folder_and_back_but_must_not_be_missing() {
     fs::write(two.path("data/version-2/zebu.server"), "1\n").expect("written");
 
     two.put("data/version-2/snapshot.100000001");
-    assert!(two.open().expect("not refused here").expect("mismatch").contains("there is no log file here"));
+    assert!(two.open().expect("not refused here").expect("mismatch").contains("has no log files"));
     two.put("log/version-2/log.100000001");
     assert_eq!(two.open(), Ok(None), "moved");
-    assert!(two.open_one().expect("mismatch").contains("there is no log file here"));
+    assert!(two.open_one().expect("mismatch").contains("has no log files"));
     fs::rename(two.path("log/version-2/log.100000001"), two.path("data/version-2/log.100000001")).expect("moved");
     assert_eq!(two.open_one(), None, "moved back");
     assert_eq!(fs::read_to_string(two.path("data/version-2/zebu.server")).expect("read"), "1\n");

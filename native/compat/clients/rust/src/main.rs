@@ -10,7 +10,7 @@ use zookeeper_client::{
     MultiWriteError, MultiWriteResult, Permission, WatchedEvent,
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(60);
 const OPEN: Acls<'static> = Acls::anyone_all();
 const PERSISTENT: CreateOptions<'static> = CreateMode::Persistent.with_acls(OPEN);
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(OPEN);
@@ -19,7 +19,7 @@ const CONTAINER: CreateOptions<'static> = CreateMode::Container.with_acls(OPEN);
 #[tokio::main]
 async fn main() -> Result<()> {
     let hosts = std::env::args().nth(1).context("which hosts?")?;
-    tokio::time::timeout(PATIENCE, script(&hosts)).await.context("the script hangs")?
+    tokio::time::timeout(SCRIPT_TIMEOUT, script(&hosts)).await.context("the script hangs")?
 }
 
 async fn connect(hosts: &str) -> Result<Client> {
@@ -136,7 +136,7 @@ async fn kinds(one: &Client, top: &str) -> Result<()> {
     }
     ensure!(numbers == [1, 2, 3], "{numbers:?}");
     one.create(&format!("{top}/container"), b"", &CONTAINER).await?;
-    let short = CreateMode::Persistent.with_acls(OPEN).with_ttl(PATIENCE);
+    let short = CreateMode::Persistent.with_acls(OPEN).with_ttl(Duration::from_secs(60));
     one.create(&format!("{top}/brief"), b"", &short).await?;
     ensure!(one.count_descendants_number(top).await? == 5);
     done("nodes of several kinds");

@@ -100,7 +100,7 @@ fn check(events: &[Event], limit: Duration) -> CheckResult {
 mod tests {
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(20);
+    const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
 
     fn read(call: i64, answer: i64, version: i32, value: u64) -> Event {
         Event { call, answer: Some(answer), action: Action::Read { version, value } }
@@ -112,7 +112,7 @@ mod tests {
     }
 
     fn verdict(events: &[Event]) -> (&'static str, Option<usize>) {
-        let verdict = History { key: "/r".to_owned(), events: events.to_vec() }.verdict(LIMIT);
+        let verdict = History { key: "/r".to_owned(), events: events.to_vec() }.verdict(SEARCH_TIMEOUT);
         (verdict.result, verdict.impossible)
     }
 

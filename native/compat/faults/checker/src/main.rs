@@ -13,13 +13,13 @@ use anyhow::{Context, Result};
 use history::{History, Verdict};
 
 /// The time limit for the search in one history.
-const LIMIT: Duration = Duration::from_secs(20);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn main() -> Result<()> {
     let mut out = std::io::stdout().lock();
     for line in std::io::stdin().lock().lines() {
         let history: History = serde_json::from_str(&line?).context("invalid history")?;
-        let verdict: Verdict = history.verdict(LIMIT);
+        let verdict: Verdict = history.verdict(SEARCH_TIMEOUT);
         serde_json::to_writer(&mut out, &verdict)?;
         writeln!(out)?;
     }
