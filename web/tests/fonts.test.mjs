@@ -61,7 +61,9 @@ test('the English version shows the button 中文 and loads only the small font 
 test('the Chinese version is readable, also without a network after the first visit', async () => {
   const lab = await fresh(on, { hash: '#/?paused', before: () => localStorage.setItem('zebu-language', 'zh-CN') });
   const readable = async () => {
-    await eventually('the texts have their font', async () => (await chineseGlyphs(lab, '.head button, .left button, h2')) > 50);
+    const characters = (await lab.page.locator('.head button').allInnerTexts()).join('').match(/\p{Script=Han}/gu);
+    assert.ok(characters.length >= 10);
+    await eventually('each character has the font', async () => (await chineseGlyphs(lab, '.head button')) === characters.length);
   };
   await readable();
   await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
@@ -73,4 +75,14 @@ test('the Chinese version is readable, also without a network after the first vi
   await lab.page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });
   await readable();
   await lab.context.setOffline(false);
+});
+
+test('the first picture waits neither for fonts nor for the other lessons', async () => {
+  const page = await on.browser.newPage({ serviceWorkers: 'block' });
+  // These requests never get a response.
+  await page.route(/\.(woff2|txt)$/, () => {});
+  await page.goto(on.host.url, { waitUntil: 'commit' });
+  await page.locator('.stage-svg .server').first().waitFor();
+  assert.match(await page.getByTestId('note').textContent(), /^ZooKeeper keeps/);
+  await page.close();
 });

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::compat::{LIMIT, clear, test_dir, zebu};
+use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{Outcome, Stage};
@@ -45,7 +45,7 @@ fn benchmark(name: &str, progress: &ProgressLine) -> Result<Outcome> {
     command.args(["-B", "bench.py", name]);
     command.env("APACHE_CLASS_PATH", apache.class_path).env("ZEBU", zebu(progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::summary_line);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());
     clear(&dir, &mut outcome)?;
     Ok(outcome)

@@ -10,7 +10,7 @@ use crate::progress::ProgressLine;
 use crate::run;
 use crate::workspace::{cargo, target};
 
-const LIMIT: Duration = Duration::from_secs(1800);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// What to do with a file.
 #[derive(Clone, Copy)]
@@ -32,7 +32,7 @@ impl<'a> Compressor<'a> {
     /// # Errors
     /// The build fails.
     pub fn build(progress: &'a ProgressLine) -> Result<Self> {
-        run::require_success(cargo().args(["build", "--package", "zebu-compress"]), progress, LIMIT)?;
+        run::require_success(cargo().args(["build", "--package", "zebu-compress"]), progress, COMMAND_TIMEOUT)?;
         Ok(Self { progress })
     }
 
@@ -49,7 +49,7 @@ impl<'a> Compressor<'a> {
         let file = target().join(format!("compress-{}", std::process::id()));
         fs::write(&file, bytes).with_context(|| format!("can't write {}", file.display()))?;
         let mut command = Command::new(target().join("debug/zebu-compress"));
-        run::require_success(command.arg(method).args([&file, &file]), self.progress, LIMIT)?;
+        run::require_success(command.arg(method).args([&file, &file]), self.progress, COMMAND_TIMEOUT)?;
         let result = fs::read(&file).with_context(|| format!("can't read {}", file.display()))?;
         fs::remove_file(&file).with_context(|| format!("can't remove {}", file.display()))?;
         Ok(result)

@@ -8,10 +8,10 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use crate::progress::ProgressLine;
-use crate::workspace::{cargo, quick_build, root, target};
+use crate::workspace::{cargo, quick_cargo, root, target};
 use crate::{lab, run};
 
-const LIMIT: Duration = Duration::from_secs(3600);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Builds what is out of date and runs the demo with these options. Returns only if the demo can't be started.
 ///
@@ -25,9 +25,9 @@ pub fn run(options: &[String]) -> Result<ExitCode> {
     let lab = lab::build_quickly(&progress)?;
     progress.finish(&format!("built; to look at it before the servers run, open {}", lab.single_file.display()));
     let progress = ProgressLine::start_logged("server");
-    let mut build = quick_build();
-    build.args(["--package", "zebu", "--no-default-features"]);
-    run::require_success(run::with_progress_bar(&mut build), &progress, LIMIT)?;
+    let mut build = quick_cargo();
+    build.args(["build", "--package", "zebu", "--no-default-features"]);
+    run::require_success(run::with_progress_bar(&mut build), &progress, COMMAND_TIMEOUT)?;
     progress.finish("built");
     let zebu = target().join("debug/zebu");
     let mut command = Command::new(&zebu);
@@ -46,6 +46,6 @@ pub fn release_binary(progress: &ProgressLine) -> Result<PathBuf> {
     }
     let mut build = cargo();
     build.args(["build", "--release", "--package", "zebu"]);
-    run::require_success(&mut build, progress, LIMIT)?;
+    run::require_success(&mut build, progress, COMMAND_TIMEOUT)?;
     Ok(target().join("release/zebu"))
 }

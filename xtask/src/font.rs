@@ -14,7 +14,7 @@ use crate::progress::ProgressLine;
 use crate::workspace::{read_text, root, walk};
 use crate::{run, setup};
 
-const LIMIT: Duration = Duration::from_secs(600);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The font for the Chinese version, by its name in the built lab.
 pub const CHINESE: &str = "fonts/noto-sans-sc.woff2";
@@ -47,10 +47,10 @@ pub fn build() -> Result<Vec<PathBuf>> {
         command.arg(packages.join("node_modules/@fontsource-variable/noto-sans-sc")).args([&font, characters]);
         command
     };
-    run::require_success(&mut subset(BUTTON_FONT, BUTTON), &progress, LIMIT)?;
+    run::require_success(&mut subset(BUTTON_FONT, BUTTON), &progress, COMMAND_TIMEOUT)?;
     let characters: String = used_characters()?.into_keys().collect();
     let mut command = subset(CHINESE, &characters);
-    run::require_success(command.args(["--common", COMMON, "--list", CHARACTERS]), &progress, LIMIT)?;
+    run::require_success(command.args(["--common", COMMON, "--list", CHARACTERS]), &progress, COMMAND_TIMEOUT)?;
     progress.finish(&format!("{} characters", read_text(&root().join(CHARACTERS))?.trim_end().chars().count()));
     let fonts = [CHINESE, BUTTON_FONT].map(|font| root().join("static").join(font));
     Ok(fonts.into_iter().chain([root().join(CHARACTERS)]).collect())

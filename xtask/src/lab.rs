@@ -18,13 +18,13 @@ use crate::compressor::{Compressor, Method};
 use crate::page::{Asset, Files, Page, base_name};
 use crate::progress::ProgressLine;
 use crate::single_file::{self, Code};
-use crate::workspace::{quick_build, read_text, root, target, walk};
-use crate::{fingerprint, font, run, setup};
+use crate::workspace::{quick_cargo, read_text, root, target, walk};
+use crate::{fingerprint, run, setup};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
 
-const LIMIT: Duration = Duration::from_secs(1800);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Extensions of files that are already compressed.
 const COMPRESSED: [&str; 5] = ["woff2", "png", "jpg", "webp", "gz"];
@@ -57,11 +57,10 @@ pub struct FileSize {
 }
 
 impl Lab {
-    /// The number of bytes that a browser downloads with gzip to show the lab. The font licences (`.txt`) don't count,
-    /// because the page doesn't load them. Neither does the Chinese font: it is loaded after the page, and only by
-    /// computers that have none.
+    /// The number of bytes that a browser needs, with gzip, to show the first picture. It doesn't wait for fonts or for
+    /// the other lessons (`.txt`).
     pub fn gzip_bytes(&self) -> usize {
-        let is_needed = |name: &str| !name.ends_with(".txt") && name != font::CHINESE;
+        let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/");
         self.sizes.iter().filter(|size| is_needed(&size.name)).map(|size| size.gzip).sum()
     }
 }
@@ -145,10 +144,14 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
 /// Compiles the program and returns the path of the file.
 fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     setup::rust_target(TARGET, progress)?;
-    let mut build = quick_build();
-    build.args(["--package", "zebu-web", "--profile", profile, "--target", TARGET]);
+    let mut build = quick_cargo();
+    build.args(["rustc", "--package", "zebu-web", "--bin", "zebu-web", "--profile", profile, "--target", TARGET]);
+    if profile == PROFILE {
+        // Otherwise link-time optimisation merges all functions with one caller into a few huge ones, which compress worse.
+        build.args(["--", "-Cllvm-args=-inline-max-stacksize=0"]);
+    }
     build.env("ZEBU_LESSONS", "separate");
-    run::require_success(run::with_progress_bar(&mut build), progress, LIMIT)?;
+    run::require_success(run::with_progress_bar(&mut build), progress, COMMAND_TIMEOUT)?;
     progress.show("combining program and page");
     // The folder of the profile `dev` has another name.
     let folder = if profile == "dev" { "debug" } else { profile };

@@ -15,14 +15,14 @@ use crate::workspace::{self, cargo, root};
 use crate::{run, setup};
 
 /// The time limit of a command. Only a command that hangs takes so long.
-const LIMIT: Duration = Duration::from_secs(2400);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
 /// Checks the formatting of Rust code.
 ///
 /// # Errors
 /// Cargo can't be started.
 pub fn fmt(progress: &ProgressLine) -> Result<Outcome> {
-    Ok(Outcome::check(run::capture(cargo().args(["fmt", "--all", "--check"]), progress, LIMIT)?))
+    Ok(Outcome::check(run::capture(cargo().args(["fmt", "--all", "--check"]), progress, COMMAND_TIMEOUT)?))
 }
 
 /// Checks links in Markdown files, and references to files in comments.
@@ -43,12 +43,12 @@ pub fn references(_: &ProgressLine) -> Result<Outcome> {
 pub fn scripts(progress: &ProgressLine) -> Result<Outcome> {
     let mut ruff = Command::new(setup::linter("ruff", progress)?);
     ruff.current_dir(root()).args(["check", "--no-cache", "--output-format", "concise"]);
-    let mut outcome = Outcome::check(run::capture(&mut ruff, progress, LIMIT)?);
+    let mut outcome = Outcome::check(run::capture(&mut ruff, progress, COMMAND_TIMEOUT)?);
 
     let tools = setup::node_with("node-linters", ".ci/package.json", progress)?;
     let mut biome = Command::new(tools.join("node_modules/.bin/biome"));
     biome.current_dir(root()).args(["lint", "--error-on-warnings", "--no-errors-on-unmatched"]);
-    outcome.add(Outcome::check(run::capture(&mut biome, progress, LIMIT)?));
+    outcome.add(Outcome::check(run::capture(&mut biome, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }
 
@@ -60,14 +60,14 @@ pub fn scripts(progress: &ProgressLine) -> Result<Outcome> {
 pub fn dependencies(progress: &ProgressLine) -> Result<Outcome> {
     let cargo_deny = setup::linter("cargo-deny", progress)?;
     // cargo-deny reads the manifests of all dependencies, also of those for other systems.
-    run::require_success(cargo().args(["fetch", "--locked"]), progress, LIMIT)?;
+    run::require_success(cargo().args(["fetch", "--locked"]), progress, COMMAND_TIMEOUT)?;
     let mut check = Command::new(&cargo_deny);
     check.current_dir(root()).args(["--offline", "--locked", "check", "licenses", "bans", "sources"]);
     let has_advisories = has_advisory_database();
     if has_advisories {
         check.arg("advisories");
     }
-    let mut outcome = Outcome::check(run::capture(&mut check, progress, LIMIT)?);
+    let mut outcome = Outcome::check(run::capture(&mut check, progress, COMMAND_TIMEOUT)?);
     if !has_advisories {
         outcome.output.push_str(&format!(
             "\nknown vulnerabilities and yanked versions ... skipped 'this machine has no copy of the RustSec database; \
@@ -97,11 +97,11 @@ fn has_advisory_database() -> bool {
 pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     command.args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
-    let mut outcome = Outcome::check(run::capture(&mut command, progress, LIMIT)?);
+    let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
     // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
     let mut command = cargo();
     command.args(["clippy", "--workspace", "--no-default-features", "--", "-D", "warnings"]);
-    outcome.add(Outcome::check(run::capture(&mut command, progress, LIMIT)?));
+    outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }
 
@@ -114,7 +114,7 @@ pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
     setup::rust_target(target, progress)?;
     let mut command = cargo();
     command.args(["clippy", "-p", "zebu-core", "-p", "zebu-web", "--target", target, "--", "-D", "warnings"]);
-    Ok(Outcome::check(run::capture(&mut command, progress, LIMIT)?))
+    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
 /// Builds the core for targets without the standard library.
@@ -127,7 +127,7 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
         setup::rust_target(target, progress)?;
         let mut command = cargo();
         command.args(["build", "-p", "zebu-core", "--target", target]);
-        all.add(Outcome::check(run::capture(&mut command, progress, LIMIT)?));
+        all.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(all)
 }

@@ -17,7 +17,7 @@ use crate::stage::Outcome;
 use crate::workspace::{read_text, root, target};
 use crate::{demo, lab, run, setup, third_party};
 
-const LIMIT: Duration = Duration::from_secs(900);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The data directory of an installed server.
 const DATA_DIR: &str = "/var/lib/zebu";
@@ -67,15 +67,19 @@ pub fn test(progress: &ProgressLine) -> Result<Outcome> {
         let dir = empty(&target().join("package/scratch/unpacked"))?;
         let is_debian = package.extension().is_some_and(|extension| extension == "deb");
         let program = if is_debian {
-            run::require_success(Command::new("dpkg-deb").arg("--extract").arg(&package).arg(&dir), progress, LIMIT)?;
+            run::require_success(
+                Command::new("dpkg-deb").arg("--extract").arg(&package).arg(&dir),
+                progress,
+                COMMAND_TIMEOUT,
+            )?;
             dir.join("usr/bin/zebu")
         } else {
             let mut tar = Command::new("tar");
             tar.args(["--extract", "--strip-components=1", "--directory"]).arg(&dir).arg("--file").arg(&package);
-            run::require_success(&mut tar, progress, LIMIT)?;
+            run::require_success(&mut tar, progress, COMMAND_TIMEOUT)?;
             dir.join("bin/zebu")
         };
-        let version = run::require_success(Command::new(program).arg("--version"), progress, LIMIT)?;
+        let version = run::require_success(Command::new(program).arg("--version"), progress, COMMAND_TIMEOUT)?;
         count = count + Count::check(version.trim() == concat!("zebu ", env!("CARGO_PKG_VERSION")));
     }
     Ok(Outcome { count, output: String::new() })
@@ -109,7 +113,7 @@ impl Files {
     fn collect(zebu: PathBuf, progress: &ProgressLine) -> Result<Self> {
         let scratch = empty(&target().join("package/scratch"))?;
         let manual = scratch.join("man1");
-        let say = |args: &[&str]| run::require_success(Command::new(&zebu).args(args), progress, LIMIT);
+        let say = |args: &[&str]| run::require_success(Command::new(&zebu).args(args), progress, COMMAND_TIMEOUT);
         say(&["man", &manual.to_string_lossy()])?;
         let completions = COMPLETIONS
             .into_iter()
@@ -128,7 +132,7 @@ impl Files {
 fn version(progress: &ProgressLine) -> Result<String> {
     let mut git = Command::new("git");
     git.current_dir(root()).args(["log", "-1", "--date=format:%Y%m%d%H%M%S", "--format=%cd.%h"]);
-    let commit = run::capture(&mut git, progress, LIMIT)?;
+    let commit = run::capture(&mut git, progress, COMMAND_TIMEOUT)?;
     let version = env!("CARGO_PKG_VERSION");
     // An archive of the source has no history.
     Ok(if commit.status.success() { format!("{version}+{}", commit.output.trim()) } else { version.to_owned() })
@@ -164,7 +168,7 @@ fn archive(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf
     let archive = out.join(format!("{name}.tar.gz"));
     let mut tar = Command::new("tar");
     tar.args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--create", "--gzip", "--file"]);
-    run::require_success(tar.arg(&archive).arg("--directory").arg(out).arg(&name), progress, LIMIT)?;
+    run::require_success(tar.arg(&archive).arg("--directory").arg(out).arg(&name), progress, COMMAND_TIMEOUT)?;
     Ok(archive)
 }
 
@@ -183,7 +187,7 @@ fn debian(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf>
     write(&dir.join("usr/share/doc/zebu/licenses-of-libraries"), &files.third_party, 0o644)?;
     let manual = dir.join("usr/share/man/man1");
     copy_all(&files.manual, &manual)?;
-    run::require_success(Command::new("gzip").args(["-9n", "--recursive"]).arg(&manual), progress, LIMIT)?;
+    run::require_success(Command::new("gzip").args(["-9n", "--recursive"]).arg(&manual), progress, COMMAND_TIMEOUT)?;
     for (_, path, script) in &files.completions {
         write(&dir.join("usr/share").join(path), script, 0o644)?;
     }
@@ -206,8 +210,12 @@ fn debian(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf>
     let package = out.join(format!("zebu_{}_{architecture}.deb", files.version));
     let mut dpkg = Command::new("dpkg-deb");
     // dpkg-deb refuses the folders that a strict umask creates.
-    run::require_success(Command::new("chmod").args(["-R", "u=rwX,go=rX,g-s"]).arg(&dir), progress, LIMIT)?;
-    run::require_success(dpkg.args(["--root-owner-group", "--build"]).arg(&dir).arg(&package), progress, LIMIT)?;
+    run::require_success(Command::new("chmod").args(["-R", "u=rwX,go=rX,g-s"]).arg(&dir), progress, COMMAND_TIMEOUT)?;
+    run::require_success(
+        dpkg.args(["--root-owner-group", "--build"]).arg(&dir).arg(&package),
+        progress,
+        COMMAND_TIMEOUT,
+    )?;
     Ok(package)
 }
 

@@ -13,21 +13,28 @@ use crate::progress::ProgressLine;
 use crate::run;
 use crate::workspace::{read_text, root, target};
 
-const LIMIT: Duration = Duration::from_secs(900);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Installs the Rust standard library for a target.
 ///
 /// # Errors
 /// It is missing and rustup can't add it.
 pub fn rust_target(name: &str, progress: &ProgressLine) -> Result<()> {
-    let sysroot =
-        run::require_success(Command::new("rustc").current_dir(root()).args(["--print", "sysroot"]), progress, LIMIT)?;
+    let sysroot = run::require_success(
+        Command::new("rustc").current_dir(root()).args(["--print", "sysroot"]),
+        progress,
+        COMMAND_TIMEOUT,
+    )?;
     if Path::new(sysroot.trim()).join("lib/rustlib").join(name).join("lib").is_dir() {
         return Ok(());
     }
     progress.show(&format!("rustup target add {name}"));
-    run::require_success(Command::new("rustup").current_dir(root()).args(["target", "add", name]), progress, LIMIT)
-        .with_context(|| format!("the Rust target {name} is missing; run `rustup target add {name}`"))?;
+    run::require_success(
+        Command::new("rustup").current_dir(root()).args(["target", "add", name]),
+        progress,
+        COMMAND_TIMEOUT,
+    )
+    .with_context(|| format!("the Rust target {name} is missing; run `rustup target add {name}`"))?;
     Ok(())
 }
 
@@ -91,9 +98,9 @@ pub fn python_with(
             command.args(["-m", "venv", "--clear"]).arg(&home);
             command
         };
-        if run::require_success(&mut create(), progress, LIMIT).is_err() {
+        if run::require_success(&mut create(), progress, COMMAND_TIMEOUT).is_err() {
             apt_install(&["python3-venv"], progress)?;
-            run::require_success(&mut create(), progress, LIMIT)?;
+            run::require_success(&mut create(), progress, COMMAND_TIMEOUT)?;
         }
         progress.show("pip install");
         let pip = || -> Command {
@@ -101,9 +108,9 @@ pub fn python_with(
             pip.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check"]);
             pip
         };
-        run::require_success(pip().arg("--requirement").arg(&wanted), progress, LIMIT)?;
+        run::require_success(pip().arg("--requirement").arg(&wanted), progress, COMMAND_TIMEOUT)?;
         if let Some(list) = &without_dependencies {
-            run::require_success(pip().args(["--no-deps", "--requirement"]).arg(list), progress, LIMIT)?;
+            run::require_success(pip().args(["--no-deps", "--requirement"]).arg(list), progress, COMMAND_TIMEOUT)?;
         }
         Ok(())
     })?;
@@ -138,7 +145,7 @@ pub fn node_with(name: &str, package: &str, progress: &ProgressLine) -> Result<P
         fs::copy(&wanted, &copy).with_context(|| format!("can't write {}", copy.display()))?;
         let mut npm = Command::new("npm");
         npm.current_dir(&home).args(["install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"]);
-        run::require_success(&mut npm, progress, LIMIT)?;
+        run::require_success(&mut npm, progress, COMMAND_TIMEOUT)?;
         Ok(())
     })?;
     Ok(home)
@@ -155,7 +162,7 @@ pub fn apache(progress: &ProgressLine) -> Result<Apache> {
         apt_install(&["zookeeper", "default-jre-headless"], progress)?;
     }
     let query = ["--show", "--showformat=${Version}", "libzookeeper-java"];
-    let version = run::require_success(Command::new("dpkg-query").args(query), progress, LIMIT)
+    let version = run::require_success(Command::new("dpkg-query").args(query), progress, COMMAND_TIMEOUT)
         .context("Debian's package `zookeeper` is not installed; the comparison needs it")?;
     // The manifest of Debian's jar doesn't list all parts of Netty that the server needs.
     let class_path = ["zookeeper", "netty-resolver", "netty-codec", "netty-transport-native-unix-common", "slf4j-nop"]
@@ -205,7 +212,7 @@ pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
     if !missing.is_empty() {
         apt_install(&missing, progress)?;
     }
-    run::require_success(Command::new("unshare").args(["--net", "--mount", "true"]), progress, LIMIT)
+    run::require_success(Command::new("unshare").args(["--net", "--mount", "true"]), progress, COMMAND_TIMEOUT)
         .context("can't create network namespaces; in a container, run it as a privileged one")?;
     if !Path::new("/dev/loop-control").exists() {
         bail!("can't mount disk images because /dev/loop-control is missing; run `modprobe loop` as root");
@@ -230,11 +237,11 @@ fn apt_install(packages: &[&str], progress: &ProgressLine) -> Result<()> {
         bail!("missing: {}; run `{by_hand}` as root, or use your system's package manager", packages.join(", "));
     }
     progress.show(&by_hand);
-    run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, LIMIT)?;
+    run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, COMMAND_TIMEOUT)?;
     let mut install = Command::new("apt-get");
     install.env("DEBIAN_FRONTEND", "noninteractive");
     install.args(["install", "--yes", "--quiet", "--no-install-recommends"]).args(packages);
-    run::require_success(&mut install, progress, LIMIT).with_context(|| format!("`{by_hand}` failed"))?;
+    run::require_success(&mut install, progress, COMMAND_TIMEOUT).with_context(|| format!("`{by_hand}` failed"))?;
     Ok(())
 }
 

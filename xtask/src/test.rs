@@ -12,11 +12,10 @@ use crate::workspace::{cargo, root, target, walk};
 use crate::{compat, demo, lab, lint, package, run, setup};
 
 /// The time limit of a command. Only a command that hangs takes so long.
-const LIMIT: Duration = Duration::from_secs(2400);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
-/// The maximum size of the lab with gzip, in bytes (980 KiB). Lessons and the Chinese font are loaded later and don't
-/// count.
-const LAB_BYTES: usize = 980 << 10;
+/// The most bytes that the first picture of the lab may need with gzip.
+const LAB_BYTES: usize = 900_000;
 
 /// The number of seeds to simulate, which takes about a minute on two cores.
 const SIM_SEEDS: u64 = 10_000;
@@ -64,15 +63,15 @@ fn unit(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     if has_nextest {
         command.args(["nextest", "run", "--workspace", "--no-fail-fast", "--status-level", "fail"]);
-        return Ok(Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::nextest));
+        return Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::nextest));
     }
     command.args(["test", "--workspace", "--all-targets", "--no-fail-fast"]);
-    Ok(Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::cargo_test))
+    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::cargo_test))
 }
 
 /// Runs the examples in the documentation and those in `core/examples/`.
 fn doc(progress: &ProgressLine) -> Result<Outcome> {
-    let finished = run::capture(cargo().args(["test", "-p", "zebu-core", "--doc"]), progress, LIMIT)?;
+    let finished = run::capture(cargo().args(["test", "-p", "zebu-core", "--doc"]), progress, COMMAND_TIMEOUT)?;
     let count = count::cargo_test(&finished.output);
     // It is not an error if the documentation has no examples.
     let count = if finished.status.success() { count } else { Count::of_run(count, false) };
@@ -80,7 +79,7 @@ fn doc(progress: &ProgressLine) -> Result<Outcome> {
     for example in ["leader_failure", "three_servers"] {
         let mut command = cargo();
         command.args(["run", "-p", "zebu-core", "--example", example]);
-        outcome.add(Outcome::check(run::capture(&mut command, progress, LIMIT)?));
+        outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(outcome)
 }
@@ -95,7 +94,7 @@ fn sim(progress: &ProgressLine) -> Result<Outcome> {
         progress.show(&format!("{seeds} seeds {}", options.join(" ")));
         let mut command = Command::new(&zebu);
         command.current_dir(root()).args(["sim", "--seeds", &seeds.to_string()]).args(options);
-        run::capture(&mut command, progress, LIMIT)
+        run::capture(&mut command, progress, COMMAND_TIMEOUT)
     };
     let mut all = Outcome::check(simulate(seeds, &[])?);
     all.add(Outcome::check(simulate(seeds.min(MODEL_SEEDS), &["--model"])?));
@@ -141,7 +140,7 @@ fn in_test_dir(stage: &str, mut command: Command, progress: &ProgressLine, read:
     let dir = target().join("test-data").join(format!("{stage}-{}", std::process::id()));
     std::fs::create_dir_all(&dir).with_context(|| format!("can't create {}", dir.display()))?;
     command.env("ZEBU_TEST_DIR", &dir);
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, LIMIT)?, read);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read);
     if outcome.count.failed == 0 {
         std::fs::remove_dir_all(&dir).with_context(|| format!("can't remove {}", dir.display()))?;
     } else {

@@ -14,7 +14,7 @@ use crate::progress::ProgressLine;
 use crate::run;
 use crate::workspace::{cargo, root};
 
-const LIMIT: Duration = Duration::from_secs(900);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The target of the lab.
 const WASM: &str = "wasm32-unknown-unknown";
@@ -27,7 +27,8 @@ const NAMES: [&str; 6] = ["COPYING", "COPYRIGHT", "LICENCE", "LICENSE", "NOTICE"
 /// # Errors
 /// Cargo fails, or a file can't be read.
 pub fn licences(progress: &ProgressLine) -> Result<String> {
-    let compiler = run::require_success(Command::new("rustc").current_dir(root()).arg("-vV"), progress, LIMIT)?;
+    let compiler =
+        run::require_success(Command::new("rustc").current_dir(root()).arg("-vV"), progress, COMMAND_TIMEOUT)?;
     let host = compiler.lines().find_map(|line| line.strip_prefix("host: ")).context("`rustc -vV` names no host")?;
     let mut by_text = BTreeMap::<String, BTreeSet<String>>::new();
     let mut all = "Zebu contains these libraries:\n\n".to_owned();
@@ -35,7 +36,7 @@ pub fn licences(progress: &ProgressLine) -> Result<String> {
     for (program, target) in [("zebu", host), ("zebu-web", WASM)] {
         let mut metadata = cargo();
         metadata.args(["metadata", "--format-version", "1", "--locked", "--quiet", "--filter-platform", target]);
-        let output = run::require_success(&mut metadata, progress, LIMIT)?;
+        let output = run::require_success(&mut metadata, progress, COMMAND_TIMEOUT)?;
         // There may be warnings before it.
         let json = output.lines().find(|line| line.starts_with('{')).context("`cargo metadata` printed no JSON")?;
         let metadata = serde_json::from_str::<Value>(json).context("`cargo metadata` printed invalid JSON")?;

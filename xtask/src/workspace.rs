@@ -26,10 +26,10 @@ pub fn cargo() -> Command {
     command
 }
 
-/// `cargo build` for a result as soon as possible. Incremental compilation makes the first build of a crate much slower.
-pub fn quick_build() -> Command {
+/// A cargo command for a build that people wait for. Incremental compilation makes the first build of a crate much slower.
+pub fn quick_cargo() -> Command {
     let mut command = cargo();
-    command.arg("build").env("CARGO_INCREMENTAL", "0");
+    command.env("CARGO_INCREMENTAL", "0");
     command
 }
 

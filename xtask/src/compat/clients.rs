@@ -59,6 +59,6 @@ fn rust_client(progress: &ProgressLine) -> Result<PathBuf> {
     let mut build = cargo();
     build.current_dir(root().join("native/compat/clients/rust"));
     build.args(["build", "--locked", "--target-dir"]).arg(&built);
-    run::require_success(&mut build, progress, super::LIMIT)?;
+    run::require_success(&mut build, progress, super::COMMAND_TIMEOUT)?;
     Ok(built.join("debug/zebu-compat-client"))
 }

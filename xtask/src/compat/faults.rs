@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{LIMIT, clear, test_dir, zebu};
+use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
@@ -59,7 +59,7 @@ fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLin
     };
     // The checks have tests of their own, which show that they find wrong histories.
     let (checker, checker_tests) = checker(progress)?;
-    let script_tests = run::capture(&mut script(&["-m", "unittest", "test_checks"]), progress, LIMIT)?;
+    let script_tests = run::capture(&mut script(&["-m", "unittest", "test_checks"]), progress, COMMAND_TIMEOUT)?;
     let tests = [checker_tests, Outcome::counted(script_tests, count::unittest)];
 
     let dir = test_dir("faults")?;
@@ -71,7 +71,7 @@ fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLin
         command.env("ZEBU_FAULTS_SEED", seed.to_string());
     }
     // The last round can exceed the time, and its histories are checked afterwards.
-    let limit = LIMIT + Duration::from_secs(2 * seconds);
+    let limit = COMMAND_TIMEOUT + Duration::from_secs(2 * seconds);
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, limit)?, count::summary_line);
     for test in tests {
         outcome.count = outcome.count + test.count;
@@ -92,7 +92,8 @@ fn checker(progress: &ProgressLine) -> Result<(PathBuf, Outcome)> {
         command.args([subcommand, "--locked", "--target-dir"]).arg(&built);
         command
     };
-    let tests = Outcome::counted(run::capture(&mut checker_cargo("test"), progress, LIMIT)?, count::cargo_test);
-    run::require_success(&mut checker_cargo("build"), progress, LIMIT)?;
+    let tests =
+        Outcome::counted(run::capture(&mut checker_cargo("test"), progress, COMMAND_TIMEOUT)?, count::cargo_test);
+    run::require_success(&mut checker_cargo("build"), progress, COMMAND_TIMEOUT)?;
     Ok((built.join("debug/zebu-history-checker"), tests))
 }

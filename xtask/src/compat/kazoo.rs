@@ -12,7 +12,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use super::report::{self, Report};
-use super::{LIMIT, clear, test_dir, zebu};
+use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::count::Count;
 use crate::output::say;
 use crate::progress::ProgressLine;
@@ -141,9 +141,13 @@ impl Suite {
             let mut pip = Command::new(&python);
             pip.args(["-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--no-deps"]);
             pip.args(["--no-binary", ":all:", "--dest"]).arg(&home).arg(format!("kazoo=={version}"));
-            run::require_success(&mut pip, progress, LIMIT)?;
+            run::require_success(&mut pip, progress, COMMAND_TIMEOUT)?;
             let archive = home.join(format!("kazoo-{version}.tar.gz"));
-            run::require_success(Command::new("tar").arg("-C").arg(&home).arg("-xzf").arg(archive), progress, LIMIT)?;
+            run::require_success(
+                Command::new("tar").arg("-C").arg(&home).arg("-xzf").arg(archive),
+                progress,
+                COMMAND_TIMEOUT,
+            )?;
         }
         Ok(Self { version, source, python })
     }
@@ -207,7 +211,7 @@ impl Suite {
         command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "-p", "report", "-v", "-W", "ignore"]);
         command.arg(format!("--timeout={TEST_LIMIT}"));
         // pytest stops before our own limit, so that it can end the servers that it started.
-        command.arg(format!("--session-timeout={}", LIMIT.as_secs() - 300));
+        command.arg(format!("--session-timeout={}", COMMAND_TIMEOUT.as_secs() - 300));
         command.args(tests);
         command.env("PYTHONPATH", &here).env("COMPAT_REPORT", &written).env("TMPDIR", dir);
         command.env("ZOOKEEPER_VERSION", "3.8.0").env_remove("CI");
@@ -226,7 +230,7 @@ impl Suite {
             }
         }
         progress.show(&format!("kazoo's tests with {}", system.name()));
-        let finished = run::capture(&mut command, progress, LIMIT)?;
+        let finished = run::capture(&mut command, progress, COMMAND_TIMEOUT)?;
         let text = fs::read_to_string(&written).unwrap_or_default();
         match Report::parse(&text) {
             Ok(report) => Ok((report, finished.output)),

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::{LIMIT, clear, test_dir, zebu};
+use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::root;
@@ -23,7 +23,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     command.args(["-B", "-m", "unittest", "-v"]);
     command.env("APACHE_CLASS_PATH", apache.class_path).env("ZEBU", zebu(progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::unittest);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest);
     clear(&dir, &mut outcome)?;
     Ok(outcome)
 }

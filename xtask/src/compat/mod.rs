@@ -27,7 +27,7 @@ pub use kazoo::quick as quick_kazoo;
 pub use shells::quick as quick_shells;
 
 /// The time limit of a command. Only a command that hangs takes so long.
-pub const LIMIT: Duration = Duration::from_secs(3600);
+pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// All stages in the order in which they run.
 pub const STAGES: &[Stage] = &[
@@ -77,7 +77,7 @@ pub fn clear(dir: &Path, outcome: &mut Outcome) -> Result<()> {
 fn counted_script(mut command: Command, stage: &str, progress: &ProgressLine) -> Result<Outcome> {
     let dir = test_dir(stage)?;
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::summary_line);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     clear(&dir, &mut outcome)?;
     Ok(outcome)
 }

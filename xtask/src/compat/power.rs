@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::{LIMIT, clear, test_dir, zebu};
+use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::root;
@@ -26,7 +26,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     if std::env::var_os("ZEBU_POWER_CUTS").is_none() {
         command.env("ZEBU_POWER_CUTS", CUTS);
     }
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, LIMIT)?, count::unittest);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest);
     clear(&dir, &mut outcome)?;
     Ok(outcome)
 }
