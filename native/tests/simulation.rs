@@ -28,8 +28,8 @@ fn a_sweep_with_the_model_says_how_much_it_compared() {
 #[test]
 fn a_violation_names_the_rule_and_the_command_it_prints_shows_it_again() {
     for (more, rule) in [
-        (&["ack-before-sync"][..], "what a server acknowledges is durable on its disk"),
-        (&["old-quorum-only", "--reconfig"], "what is committed is durable on a majority"),
+        (&["ack-before-sync"][..], "a server acknowledges only data that is durable on its disk"),
+        (&["old-quorum-only", "--reconfig"], "a committed transaction is durable on a majority"),
     ] {
         let (ok, out, _) = zebu(&[&["sim", "--seeds", "50", "--from", "7", "--break"], more].concat());
         assert!(!ok, "{out}");
