@@ -193,7 +193,7 @@ mod tests {
         assert_eq!((found.same, new.branch, first.branch), (690, 2, 1));
         assert!(new.first.iter().any(|e| matches!(**e, TraceEvent::Stopped { server, .. } if server == old)));
         assert!(!first.first.is_empty() && first.first[0] != new.first[0]);
-        assert_eq!((new.moment, first.moment), (690, 691), "a press shows at once, an event behind it");
+        assert_eq!((new.moment, first.moment), (690, 691), "a press shows at once, an event after it");
         assert_eq!((new.end, first.end), (4000, 1000));
         assert_eq!(leader(&first.view).map(|(id, _)| id), Some(old));
         let (heir, epoch) = leader(&new.view).unwrap();

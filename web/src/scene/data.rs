@@ -27,7 +27,7 @@ pub struct ZnodeRow {
     pub owner: Option<ClientId>,
     /// Its name ends in a counter.
     pub sequential: bool,
-    /// Who watches it, on any server, and how.
+    /// The clients that watch it, on any server, and how.
     pub watchers: Vec<(ClientId, WatchType)>,
 }
 
@@ -44,9 +44,9 @@ pub enum Use {
     Barrier,
     /// A barrier that opens when enough clients are there.
     DoubleBarrier,
-    /// Who is there.
+    /// The members that are present.
     Members,
-    /// Who collects from which sources.
+    /// The collectors and their sources.
     Assignment,
 }
 

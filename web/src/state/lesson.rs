@@ -26,7 +26,7 @@ pub(super) enum Guide {
     All,
 }
 
-/// Whether the lesson goes on by itself after this action. Whoever does anything else wants to lead.
+/// Whether the lesson goes on by itself after this action. Any other action pauses it.
 pub(super) fn leaves_guide(action: &Action) -> bool {
     match action {
         Action::Frame(..) | Action::Resize(..) | Action::Route(_) | Action::View(_) => true,

@@ -83,7 +83,7 @@ impl VideoEncoder {
         let time = object(&[("timestamp", JsValue::from_f64(at as f64 * 1000.0))]);
         let picture = Reflect::construct(&self.picture, &Array::of2(canvas, &time))?;
         let encoded = call(&self.encoder, "encode", &Array::of2(&picture, &object(&[("keyFrame", key.into())])));
-        // Its memory is not the page's: it has to be given back.
+        // Its memory must be released explicitly.
         call(&picture, "close", &Array::new())?;
         encoded.map(|_| ())
     }

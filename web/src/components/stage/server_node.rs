@@ -220,8 +220,10 @@ pub fn ServerDisc(props: &Props) -> Html {
         // What would reach the neighbours is said in short.
         Some(badge) => {
             let whole = protocols::fact(t, badge);
-            let whole = if width(&whole, text) <= r * 2.3 { whole } else { protocols::short_fact(t, badge) };
-            shortened(&whole, text, 13.0 * text * 0.6)
+            let room = 13.0 * text * 0.6;
+            let whole =
+                if mono_width(&whole, text) <= room.min(r * 2.4) { whole } else { protocols::short_fact(t, badge) };
+            shortened(&whole, text, room)
         }
         None => t.fill("stage.epoch", &[("n", &s.epoch)]),
     };

@@ -333,6 +333,10 @@ fn add_blocks(servers: &mut [Server], view: &WorldView, most: usize) {
 /// Width and height of the page's buttons in both upper corners.
 const BUTTONS: (f64, f64) = (300.0, 40.0);
 
+/// The same on a phone: the width on the left, the width on the right, and the height.
+const PHONE_BUTTONS: (f64, f64, f64) = (150.0, 74.0, 52.0);
+const PHONE_WIDTH: f64 = 480.0;
+
 /// What the servers and their words take; with `ever`, whatever the servers do.
 fn taken(servers: &[Server], layout: &Layout, ever: bool) -> Taken {
     let mut taken = Taken::new(layout.width, layout.height);
@@ -341,6 +345,10 @@ fn taken(servers: &[Server], layout: &Layout, ever: bool) -> Taken {
         let at = |x| Area::around(Point { x, y: BUTTONS.1 / 2.0 }, BUTTONS.0, BUTTONS.1);
         taken.area(at(BUTTONS.0 / 2.0));
         taken.area(at(layout.width - BUTTONS.0 / 2.0));
+    } else if layout.width <= PHONE_WIDTH {
+        let (left, right, bottom) = PHONE_BUTTONS;
+        taken.area(Area { left: 0.0, top: 0.0, right: left, bottom });
+        taken.area(Area { left: layout.width - right, top: 0.0, right: layout.width, bottom });
     }
     for s in servers {
         let leads = ever || s.state == DisplayState::Leading;
