@@ -36,7 +36,7 @@ impl ProgressLine {
         Self { logged: Cell::new(Some(Instant::now())), ..Self::start(name) }
     }
 
-    /// Shows the current activity. Does nothing when standard error is not a terminal.
+    /// Shows the current activity. Without a terminal, only after [`ProgressLine::start_logged`].
     pub fn show(&self, activity: &str) {
         if self.is_terminal {
             let activity: String = activity.chars().take(50).collect();

@@ -89,6 +89,7 @@ fn command_line(command: &Command) -> String {
 fn hint(output: &str) -> Option<&'static str> {
     const DISK_FULL: &str = "The disk is full. Free some space (`cargo clean` empties target/) and try again.";
     const OFFLINE: &str = "A download failed. Check the network connection and try again.";
+    const READ_ONLY: &str = "A folder is not writable. Copy the repository, or set CARGO_TARGET_DIR to another folder.";
     let known = [
         ("No space left on device", DISK_FULL),
         ("ENOSPC", DISK_FULL),
@@ -96,6 +97,8 @@ fn hint(output: &str) -> Option<&'static str> {
             "linker `cc` not found",
             "A C compiler is missing. Run `apt-get install gcc` as root, or use your system's package manager.",
         ),
+        ("Read-only file system", READ_ONLY),
+        ("Permission denied (os error 13)", READ_ONLY),
         ("failed to download", OFFLINE),
         ("Could not resolve host", OFFLINE),
     ];

@@ -38,9 +38,8 @@ pub fn recover_in_ensemble(
             let last = found.entries.last().map_or(found.snapshot, |(zxid, _)| *zxid);
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
             warn!(
-                "{}: recovery from earlier damage or a truncated log is not complete; all data will be copied from \
-                 the leader. Delete this file only if the server was standalone when the damage occurred and no other \
-                 server has its data",
+                "{}: this server's data was damaged or truncated earlier; all data will be copied from the leader. \
+                 Keep this file, unless the server was standalone then and has the only copy of the data",
                 marked.join(damage_marker::MARKER).display()
             );
             let (accepted, current) = (found.accepted, found.current);

@@ -191,7 +191,7 @@ impl LogWriter {
         if let Some(seal) = log.encoder.seal() {
             log.sealed = true;
             if let Err(error) = log.file.write_ahead(&seal, log.position) {
-                warn!("{}: can't mark the end of the log as synced: {error}", log.path.display());
+                warn!("{}: can't write the sync marker: {error}; the transactions are on disk", log.path.display());
             }
         }
     }

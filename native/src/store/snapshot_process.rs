@@ -304,7 +304,7 @@ pub fn run(out: &mut dyn Write, job: &SnapshotJob) -> io::Result<()> {
     // A service manager sends these signals to all processes of a service. The server ends this process itself.
     let meant_for_the_server: SigSet = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP].into_iter().collect();
     if let Err(error) = meant_for_the_server.thread_block() {
-        warn!("the snapshot process can't block signals, so the snapshot may fail while the server stops: {error}");
+        warn!("can't block signals in the snapshot process: {error}; stopping the server may interrupt the snapshot");
     }
     send_snapshot(out, job)
 }

@@ -203,7 +203,7 @@ fn load(zxid: Zxid, compression: Compression, path: &Path, read_ahead: ReadAhead
     let (tree, SnapshotEnd { digest, .. }) = SnapshotFile::open(path, compression, read_ahead)?.tree(Some(zxid))?;
     // Apache's server writes snapshots while the tree changes, so their digest may belong to another zxid.
     if digest.is_some_and(|d| d.zxid == zxid && d.tree != 0 && d.tree != tree.digest()) {
-        warn!("{}: the digest does not match the znodes; using this snapshot anyway", path.display());
+        warn!("{}: the snapshot may be damaged (digest mismatch); loading it anyway", path.display());
     }
     Ok(tree)
 }

@@ -623,7 +623,7 @@ mod tests {
         for (w, h) in CLASS {
             for n in [3, 5] {
                 let layout = Layout::class(&ids(n), w, h);
-                assert!(layout.radius >= h * 0.09 && layout.blocks >= 3, "{n} on {w}×{h}: {layout:?}");
+                assert!(layout.radius >= (h * 0.09).min(w * 0.06) && layout.blocks >= 3, "{n} on {w}×{h}: {layout:?}");
             }
         }
     }

@@ -64,7 +64,7 @@ enum Action {
         /// The directory with the snapshots.
         #[arg(value_name = "SNAPSHOT_DIR")]
         snapshots: PathBuf,
-        /// The directory with the log.
+        /// The directory with the transaction logs.
         #[arg(value_name = "LOG_DIR")]
         logs: PathBuf,
     },

@@ -18,8 +18,8 @@ use zebu_core::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
-    /// The recipe: lock, queue-lock, shared-lock, election, member (or membership), members, config, naming, queue (or
-    /// producer, consumer), barrier, double-barrier, collector or assigner.
+    /// The recipe: lock, queue-lock, shared-lock, election, member, members, config, naming, queue, barrier,
+    /// double-barrier, collector or assigner. Also accepted: membership, producer and consumer.
     #[arg(value_name = "RECIPE")]
     kind: String,
     /// The znode of the recipe, then its arguments: a member's name, elements for a queue, sources, or the number of clients

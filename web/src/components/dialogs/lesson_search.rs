@@ -54,7 +54,7 @@ impl Entry {
     /// Where all words of `wanted` occur; `None` if one is missing.
     pub fn find(&self, wanted: &str, lang: Lang) -> Option<Found> {
         let words: Vec<String> = wanted
-            .trim_end_matches('?')
+            .trim_end_matches([' ', '?', '？'])
             .split_whitespace()
             .map(str::to_lowercase)
             .filter(|word| !FILLERS.contains(&word.as_str()))
@@ -96,7 +96,7 @@ mod tests {
             ("minority cannot commit", "leader-in-minority"),
             ("quorum", "leader-in-minority"),
             ("quor", "quorum-lost"),
-            ("What is ZooKeeper?", scenarios::FIRST),
+            ("What is ZooKeeper? ", scenarios::FIRST),
         ] {
             assert!(Entry::new(scenarios::find(name).unwrap()).find(words, Lang::En).is_some(), "{words}");
         }
