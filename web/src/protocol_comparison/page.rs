@@ -237,7 +237,11 @@ impl ComparePage {
         let words = pane.timeline().history().caption_at(pane.timeline().moment());
         let need = pane.timeline().world().spec().servers as usize / 2 + 1;
         let words = words.and_then(|e| captions::caption(t, &e.what, need)).map(|c| c.text).unwrap_or_default();
-        let result = self.standings.get(index).filter(|_| self.side.place() >= 1.0).map(result_name);
+        let result =
+            self.standings.get(index).filter(|_| self.side.place() >= 1.0).map(|status| match result_name(status) {
+                "refused" if !status.outcome.waiting.is_empty() => "waiting",
+                name => name,
+            });
         let words = result.map_or(words, |name| t.t(&format!("side.summary.{name}")));
         let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
         html! {

@@ -211,7 +211,7 @@ impl Layout {
         let (radius, text) = (height * 0.115, 24.0);
         let (top, bottom) = (radius * 1.6 + 4.0, radius + text);
         let ry = (height - top - bottom) / 2.0;
-        let places = around(ids.len(), width * 0.35, ry, Point { x: width / 2.0, y: top + ry }, 1.0);
+        let places = around(ids.len(), width * 0.3, ry, Point { x: width / 2.0, y: top + ry }, 1.0);
         let servers = ids.iter().copied().zip(places).collect();
         let (label_height, label_width) = (0.0, 0.0);
         Layout {
