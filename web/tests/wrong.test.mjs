@@ -86,12 +86,12 @@ test('a pasted trace of another version, or of nothing, is told', async () => {
 
 test('a run that has used its memory stops with a word, can go back, and begins anew', async () => {
   const lab = await fresh(on, { hash: '#/?step=100000&memory=8' });
-  await lab.page.getByTestId('notice').filter({ hasText: 'filled the 8 MB' }).waitFor({ timeout: 60_000 });
+  await lab.page.getByTestId('notice').filter({ hasText: 'memory limit of 8 MB' }).waitFor({ timeout: 60_000 });
   await lab.page.getByTestId('travel').waitFor({ state: 'detached' });
   const end = await lab.text('events');
   await lab.press('Close');
   await lab.press('Step');
-  await lab.page.getByTestId('notice').filter({ hasText: 'filled the 8 MB' }).waitFor();
+  await lab.page.getByTestId('notice').filter({ hasText: 'memory limit of 8 MB' }).waitFor();
   assert.equal(await lab.text('events'), end);
   await lab.press('Step back');
   await goesOn(lab);
