@@ -496,7 +496,10 @@ fn clients(views: &[ClientView], layout: &Layout, mut taken: Taken) -> Vec<Clien
                 Area::around(Point { x: at.x + out * (width / 2.0 - half), y }, width, height)
             };
             let places = || std::iter::once(wanted).chain(around(centre.unwrap_or(wanted), layout, half));
-            let roomy = places().find(|at| taken.is_free(&square(at)) && taken.is_free(&with_message(at)));
+            // On the small stages of the comparison, such a place would be beside another server.
+            let roomy = places()
+                .take_while(|_| layout.label_width > 0.0)
+                .find(|at| taken.is_free(&square(at)) && taken.is_free(&with_message(at)));
             let at = roomy.or_else(|| places().find(|at| taken.is_free(&square(at)))).unwrap_or(wanted);
             taken.area(square(&at));
             let server = home.and_then(|s| layout.server(s)).map(|p| {
