@@ -41,6 +41,9 @@ FOLDERS = ("/registers", "/set", "/numbers", "/live")
 PER_FOLDER = 1000
 # Sizes of znodes. A few are large enough for several blocks of a log, but snapshots stay small.
 SIZES = (*[0, 10, 50, 100] * 5, 3000, 9000)
+# After this many bytes of data, all new znodes are small. Four snapshots and their logs must fit on a server's disk,
+# however fast the machine is. A window of small creates still covers more than one block of a log.
+DATA_BUDGET, SMALL = 12 << 20, 50
 # The number of registers in use at a time, and the interval in seconds at which a new one replaces the oldest.
 REGISTERS, REGISTER_SECONDS = 4, 2.0
 # The time that an ensemble needs to notice that a server is isolated. Until then, that server answers pings.
@@ -313,7 +316,7 @@ class Creator(Worker):
     """Creates many znodes, several at once."""
 
     WINDOW = 40
-    sent, folder = 0, None
+    sent, data_bytes, folder = 0, 0, None
 
     def step(self) -> None:
         if self.folder is None or self.sent % PER_FOLDER == 0:
@@ -325,6 +328,9 @@ class Creator(Worker):
             self.sent += 1
             more = number < self.WINDOW - 1
             size = 3000 if self.world.surge else self.chance.choice(SIZES)
+            if self.data_bytes > DATA_BUDGET:
+                size = SMALL
+            self.data_bytes += size
             self.session.send(CREATE, create_body(path, b"x" * size), path, more)
         while self.session.waiting:
             self.take(time.monotonic() + PATIENCE)
