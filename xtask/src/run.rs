@@ -19,52 +19,93 @@ pub struct Finished {
     pub output: String,
 }
 
+/// A command that runs in the background. Its output is kept until somebody waits for it.
+pub struct Running {
+    name: String,
+    command_line: String,
+    child: Child,
+    lines: mpsc::Receiver<String>,
+}
+
+impl Running {
+    /// Starts a command.
+    ///
+    /// # Errors
+    /// It can't be started.
+    pub fn start(command: &mut Command) -> Result<Self> {
+        let name = command.get_program().to_string_lossy().into_owned();
+        let mut child = command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .with_context(|| format!("can't start `{name}`; check that it is installed"))?;
+        let (sender, lines) = mpsc::channel();
+        for stream in streams(&mut child) {
+            let sender = sender.clone();
+            std::thread::spawn(move || forward_lines(stream, &sender));
+        }
+        Ok(Self { name, command_line: command_line(command), child, lines })
+    }
+
+    fn wait(&mut self, progress: &ProgressLine, limit: Duration) -> Result<Finished> {
+        let Self { name, child, lines, .. } = self;
+        let deadline = Instant::now() + limit;
+        let mut output = String::new();
+        let mut activity = String::new();
+        loop {
+            match lines.recv_timeout(REFRESH_INTERVAL) {
+                Ok(text) => {
+                    if let Some(found) = activity_in(&text) {
+                        activity = found.to_owned();
+                        progress.show(&activity);
+                    }
+                    if text.contains(PROGRESS_BAR) {
+                        continue;
+                    }
+                    output.push_str(&text);
+                    output.push('\n');
+                }
+                Err(mpsc::RecvTimeoutError::Timeout) => progress.show(&activity),
+                Err(mpsc::RecvTimeoutError::Disconnected) => break,
+            }
+            if Instant::now() > deadline {
+                child.kill().with_context(|| format!("can't stop `{name}`"))?;
+                child.wait().with_context(|| format!("can't wait for `{name}`"))?;
+                bail!("`{name}` was stopped because it took longer than {} s:\n{output}", limit.as_secs());
+            }
+        }
+        let status = child.wait().with_context(|| format!("can't wait for `{name}`"))?;
+        Ok(Finished { status, output })
+    }
+
+    /// Waits for the command and returns its output.
+    ///
+    /// # Errors
+    /// As [`require_success`].
+    pub fn require_success(mut self, progress: &ProgressLine, limit: Duration) -> Result<String> {
+        let finished = self.wait(progress, limit)?;
+        if finished.status.success() {
+            return Ok(finished.output);
+        }
+        let hint = hint(&finished.output).map(|hint| format!("\n{hint}")).unwrap_or_default();
+        bail!("{}\n`{}` failed{hint}", finished.output.trim_end(), self.command_line)
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // Usually it has ended already. If not, another error is on its way to the user.
+        let _ = self.child.kill();
+    }
+}
+
 /// Runs a command and returns its output, whether it succeeds or fails.
 ///
 /// # Errors
 /// The command can't be started, or it runs longer than `limit` and is stopped.
 pub fn capture(command: &mut Command, progress: &ProgressLine, limit: Duration) -> Result<Finished> {
-    let name = command.get_program().to_string_lossy().into_owned();
-    let mut child = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .with_context(|| format!("can't start `{name}`; check that it is installed"))?;
-    let (sender, lines) = mpsc::channel();
-    for stream in streams(&mut child) {
-        let sender = sender.clone();
-        std::thread::spawn(move || forward_lines(stream, &sender));
-    }
-    drop(sender);
-
-    let deadline = Instant::now() + limit;
-    let mut output = String::new();
-    let mut activity = String::new();
-    loop {
-        match lines.recv_timeout(REFRESH_INTERVAL) {
-            Ok(text) => {
-                if let Some(found) = activity_in(&text) {
-                    activity = found.to_owned();
-                    progress.show(&activity);
-                }
-                if text.contains(PROGRESS_BAR) {
-                    continue;
-                }
-                output.push_str(&text);
-                output.push('\n');
-            }
-            Err(mpsc::RecvTimeoutError::Timeout) => progress.show(&activity),
-            Err(mpsc::RecvTimeoutError::Disconnected) => break,
-        }
-        if Instant::now() > deadline {
-            child.kill().with_context(|| format!("can't stop `{name}`"))?;
-            child.wait().with_context(|| format!("can't wait for `{name}`"))?;
-            bail!("`{name}` was stopped because it took longer than {} s:\n{output}", limit.as_secs());
-        }
-    }
-    let status = child.wait().with_context(|| format!("can't wait for `{name}`"))?;
-    Ok(Finished { status, output })
+    Running::start(command)?.wait(progress, limit)
 }
 
 /// Runs a command that has to succeed, and returns its output.
@@ -72,12 +113,7 @@ pub fn capture(command: &mut Command, progress: &ProgressLine, limit: Duration) 
 /// # Errors
 /// As [`capture`], or the command fails. The error contains the output and, for common problems, how to solve them.
 pub fn require_success(command: &mut Command, progress: &ProgressLine, limit: Duration) -> Result<String> {
-    let finished = capture(command, progress, limit)?;
-    if finished.status.success() {
-        return Ok(finished.output);
-    }
-    let hint = hint(&finished.output).map(|hint| format!("\n{hint}")).unwrap_or_default();
-    bail!("{}\n`{}` failed{hint}", finished.output.trim_end(), command_line(command))
+    Running::start(command)?.require_success(progress, limit)
 }
 
 fn command_line(command: &Command) -> String {
