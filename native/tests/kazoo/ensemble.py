@@ -19,7 +19,7 @@ import time
 import unittest
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import KazooException
+from kazoo.exceptions import ConnectionLoss, KazooException
 from kazoo.handlers.threading import KazooTimeoutError as HandlerTimeout
 
 # Long enough that only a hang is caught: the tests share the machine with other work.
@@ -40,6 +40,20 @@ def wait_for(what, condition, patience=PATIENCE):
         if time.monotonic() > deadline:
             raise AssertionError(f"after {patience:.0f} s: {what}")
         time.sleep(0.02)
+
+
+def synced(client):
+    """The client, once it is connected and its server has all acknowledged writes. `client.connected` is not enough
+    after a server or the leader has stopped: the client may not have noticed that yet."""
+
+    def answers():
+        try:
+            return client.sync_async("/").get(timeout=PATIENCE)
+        except ConnectionLoss:
+            return None
+
+    wait_for("the client is connected", answers)
+    return client
 
 
 # Ports of servers that may not have been started yet, so that no other server is given the same.
@@ -126,6 +140,11 @@ class Server:
     def alive(self):
         return self.process is not None and self.process.poll() is None
 
+    def wait_for_log(self, text, known=0):
+        """Waits for a text after the first `known` characters of the log. A line may be written after a client has seen
+        what it reports."""
+        wait_for(f"server {self.id} logs {text!r}", lambda: text in self.log.read_text(errors="replace")[known:])
+
     def resident_kib(self):
         for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
             if line.startswith("VmRSS:"):
@@ -158,7 +177,8 @@ class Server:
         return self.fields().get("Mode", "")
 
     def zxid(self):
-        return int(self.fields()["Zxid"], 16)
+        """Its last zxid. During an election this waits until the server serves again."""
+        return int(wait_for(f"server {self.id} serves", lambda: self.fields().get("Zxid")), 16)
 
 
 class Ensemble:

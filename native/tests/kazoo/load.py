@@ -1,5 +1,6 @@
 """A pipelined writing load that remembers what was acknowledged, and checks it afterwards."""
 
+import math
 import threading
 import time
 
@@ -32,7 +33,9 @@ class ZxidWatcher(KazooClient):
 class Load:
     """One client that keeps WINDOW creates in flight, each with a number of its own, until it is stopped."""
 
-    def __init__(self, ensemble, name="load"):
+    def __init__(self, ensemble, name="load", limit=math.inf):
+        # Nothing more is sent while so many writes are acknowledged.
+        self.limit = limit
         self.top = f"/{name}"
         self.client = ensemble.client(timeout=30.0, client_class=ZxidWatcher)
         self.client.create(self.top)
@@ -51,6 +54,9 @@ class Load:
     def _run(self):
         number = 0
         while not self._stop.is_set():
+            if self.count() >= self.limit:
+                self._stop.wait(0.01)
+                continue
             if number % PER_FOLDER == 0:
                 folder = f"{self.top}/{number // PER_FOLDER:05d}"
                 if not self._make_folder(folder):
@@ -96,6 +102,11 @@ class Load:
         """Waits until so many further writes are acknowledged."""
         wanted = self.count() + more
         wait_for(f"{more} more acknowledged writes", lambda: self.count() >= wanted)
+
+    def write_more(self, more):
+        """As `wait_for_more`, but then the load pauses, however late this thread wakes up."""
+        self.limit = self.count() + more
+        wait_for(f"{more} more acknowledged writes", lambda: self.count() >= self.limit)
 
     def gap_after(self, moment):
         """Seconds without an acknowledged write around a moment: from the last one before it to the first one of a

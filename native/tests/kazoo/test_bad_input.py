@@ -7,7 +7,7 @@ import struct
 import unittest
 
 import raw
-from ensemble import PATIENCE, OwnEnsembleTest, wait_for
+from ensemble import PATIENCE, OwnEnsembleTest, synced
 
 GARBAGE = random.Random(7).randbytes(4096)
 MAX_BUFFER = 0xFFFFF
@@ -175,10 +175,12 @@ class BadInput(OwnEnsembleTest):
         # The newest connection of a server is believed, because a server that lost its old one comes back this way: the
         # follower is disturbed for a moment, and nothing is lost.
         with self.subTest(sent="the id of a follower that is connected"):
+            known = len(self.follower.log.read_text(errors="replace"))
             self.send(self.leader.quorum_port, packet(follower_info, 0, taken))
+            self.follower.wait_for_log("serving clients as follower", known)
             self.client.retry(self.client.set, "/unharmed", b"2")
             self.ensemble.all_serve()
-            wait_for("the session goes on", lambda: self.client.connected)
+            synced(self.client)
             self.nobody_noticed()
 
     def test_many_connections_at_once(self):

@@ -7,6 +7,8 @@ import itertools
 import struct
 import time
 
+from kazoo.exceptions import NodeExistsError
+
 import peers
 from ensemble import Ensemble, EnsembleTest, wait_for
 from peers import (
@@ -55,12 +57,20 @@ class HostileTest(EnsembleTest):
     def write(self):
         """One more write, which must be done and stay."""
         data = b"%d" % len(self.kept)
-        path = self.client.retry(self.client.create, f"/kept/{len(self.kept):04d}", data)
-        self.kept[path] = data
+        path = f"/kept/{len(self.kept):04d}"
+        attempts = itertools.count()
 
-    def logged(self, server, text, known):
-        """Waits until the server's log says so, behind what was `known` of it."""
-        wait_for(f"server {server.id} says {text!r}", lambda: text in server.log.read_text()[known:], patience=20)
+        def create():
+            is_first = next(attempts) == 0
+            try:
+                self.client.create(path, data)
+            except NodeExistsError:
+                # An earlier attempt may have lost only its response.
+                if is_first:
+                    raise
+
+        self.client.retry(create)
+        self.kept[path] = data
 
     def check_all(self):
         """Everything is there, and the same on all servers."""
@@ -108,7 +118,7 @@ class HostileLearners(HostileTest):
                     sent(connection)
                 else:
                     connection.send(sent)
-                self.logged(leader, why, known)
+                leader.wait_for_log(why, known)
                 self.assertTrue(connection.ended(), "it is let be")
                 connection.close()
                 self.write()
@@ -253,7 +263,7 @@ class HostileLearners(HostileTest):
                 epoch = self.join(liar, leader, follower.id) >> 32
                 # It acknowledges what it does not have.
                 liar.send(*(packet(ACK, zxid) for zxid in range(start_of(epoch) + 1, leader.zxid() + 1)))
-            except EOFError:
+            except (EOFError, ConnectionError):
                 # The honest one was back before.
                 pass
             self.write()
@@ -298,7 +308,7 @@ class HostileVoters(HostileTest):
         connection = Connection.to(server.election_port).send(sent)
         self.addCleanup(connection.close)
         if why:
-            self.logged(server, why, known)
+            server.wait_for_log(why, known)
             self.assertTrue(connection.ended(), "it is let be")
         connection.close()
 
@@ -320,7 +330,7 @@ class HostileVoters(HostileTest):
             known = len(server.log.read_text())
             stranger = Connection.to(server.election_port).send(hello(NOBODY))
             self.addCleanup(stranger.close)
-            self.logged(server, f"server {NOBODY} connected from", known)
+            server.wait_for_log(f"server {NOBODY} connected from", known)
         self.write()
         self.check_all()
 
@@ -424,7 +434,7 @@ class HostileLeaders(HostileTest):
             with self.subTest(name):
                 known = len(self.follower.log.read_text())
                 connection = case()
-                self.logged(self.follower, why, known)
+                self.follower.wait_for_log(why, known)
                 self.assertTrue(connection.ended(), "it is let be")
                 connection.close()
                 self.assertTrue(self.follower.alive())

@@ -5,7 +5,7 @@ import unittest
 
 from kazoo.exceptions import QuotaExceededError
 
-from ensemble import OwnEnsembleTest, wait_for
+from ensemble import OwnEnsembleTest, synced, wait_for
 from raw import RawClient
 
 TTL_MS = 3000
@@ -52,6 +52,7 @@ class Containers(OwnEnsembleTest):
         for server in self.ensemble.servers.values():
             server.stop()
         self.ensemble.start()
+        synced(self.client)
 
     def test_a_container_goes_after_its_last_child(self):
         self.container("/c")
@@ -108,6 +109,7 @@ class Containers(OwnEnsembleTest):
         leader = self.ensemble.leader()
         leader.kill()
         self.ensemble.leader()
+        synced(self.client)
         time.sleep(1.0)
         for path in ("/c", "/parent"):
             self.assertIsNotNone(self.client.exists(path))
@@ -197,6 +199,7 @@ class Quotas(OwnEnsembleTest):
         for server in self.ensemble.servers.values():
             server.stop()
         self.ensemble.start()
+        synced(self.client)
         self.stats("/q", b"count=29,bytes=29")
         self.client.create("/q/1", b"x")
         with self.assertRaises(QuotaExceededError):

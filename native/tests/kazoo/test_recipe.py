@@ -8,7 +8,7 @@ import tempfile
 import time
 import unittest
 
-from ensemble import PATIENCE, OwnEnsembleTest, SharedEnsembleTest, wait_for
+from ensemble import PATIENCE, OwnEnsembleTest, SharedEnsembleTest, synced, wait_for
 
 
 class Recipe:
@@ -24,8 +24,9 @@ class Recipe:
         )
 
     def text(self):
-        self.output.seek(0)
-        return self.output.read()
+        # The process shares the file position. After a seek it would overwrite its own output.
+        descriptor = self.output.fileno()
+        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
 
     def alive(self):
         return self.process.poll() is None
@@ -71,8 +72,8 @@ class RecipeTest(RecipeCase, SharedEnsembleTest):
                 with self.subTest(kind=kind, code=code):
                     self.assertEqual(self.recipe(kind, f"/codes/{kind}", "--", *words).code(), code)
         zk = self.client
-        self.assertEqual(zk.get_children("/codes/queue-lock"), [], "the lock was released")
-        self.assertIsNone(zk.exists("/codes/lock"))
+        self.assertEqual(synced(zk).get_children("/codes/queue-lock"), [], "the lock was released")
+        self.assertIsNone(synced(zk).exists("/codes/lock"))
 
     def test_mistakes_are_told(self):
         for words, part in [
@@ -118,10 +119,10 @@ class RecipeTest(RecipeCase, SharedEnsembleTest):
         recipe = self.recipe("lock", "/interrupt", "--", "sh", "-c", script)
         wait_for("the command", lambda: log.exists() and "up" in log.read_text())
         zk = self.client
-        self.assertIsNotNone(zk.exists("/interrupt"))
+        self.assertIsNotNone(synced(zk).exists("/interrupt"))
         self.assertEqual(recipe.interrupt(), 130)
         self.assertIn("told", log.read_text())
-        self.assertIsNone(zk.exists("/interrupt"), "released, not left to expire")
+        self.assertIsNone(synced(zk).exists("/interrupt"), "released, not left to expire")
 
     def test_a_successor_of_the_dead_waits_on(self):
         first = self.recipe("queue-lock", "/line")
@@ -146,10 +147,10 @@ class RecipeTest(RecipeCase, SharedEnsembleTest):
         self.assertEqual(failing.code(), 3)
         working = self.recipe("queue", "/queue", "--", "sh", "-c", f"cat >> {log}; echo >> {log}")
         wait_for("all elements", lambda: log.exists() and log.read_text().split() == ["one", "two", "three"])
-        zk = self.client
+        zk = synced(self.client)
         wait_for("an empty queue", lambda: zk.get_children("/queue/items") == [])
         self.assertEqual(working.interrupt(), 130)
-        self.assertEqual(zk.get_children("/queue/taken"), [])
+        self.assertEqual(synced(zk).get_children("/queue/taken"), [])
 
     def test_an_element_of_the_dead_is_taken_again(self):
         self.assertEqual(self.recipe("queue", "/again", "job").code(), 0)
@@ -185,7 +186,7 @@ class RecipeTest(RecipeCase, SharedEnsembleTest):
         (folder / "go-1").touch()
         (folder / "go-2").touch()
         self.assertEqual([recipe.code() for recipe in both], [0, 0, 0])
-        self.assertEqual(zk.get_children("/both"), [])
+        self.assertEqual(synced(zk).get_children("/both"), [])
 
     def test_a_reader_that_stops_early_ends_the_recipe(self):
         """As with `| head`. An element that was not read stays in the queue."""

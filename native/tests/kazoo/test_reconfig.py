@@ -8,7 +8,7 @@ import unittest
 from kazoo.exceptions import BadArgumentsError, BadVersionError, NewConfigNoQuorumError, NoAuthError
 from kazoo.security import make_digest_acl_credential
 
-from ensemble import Ensemble, EnsembleTest, Server, free_ports, wait_for
+from ensemble import Ensemble, EnsembleTest, Server, free_ports, synced, wait_for
 from load import Load
 
 SUPER = "super:" + make_digest_acl_credential("super", "test").split(":", 1)[1]
@@ -52,7 +52,7 @@ class Reconfig(EnsembleTest):
 
     def change(self, joining=None, leaving=None, members=None):
         """Asks for a change; its version as the servers name it. The members are in every server's files then."""
-        data, _ = self.client.reconfig(joining=joining, leaving=leaving, new_members=members)
+        data, _ = synced(self.client).reconfig(joining=joining, leaving=leaving, new_members=members)
         text = data.decode()
         *lines, version = text.splitlines()
         name = f"zoo.cfg.dynamic.{version.removeprefix('version=')}"
@@ -73,12 +73,12 @@ class Reconfig(EnsembleTest):
         return text
 
     def config(self):
-        return self.client.get("/zookeeper/config")[0].decode()
+        return synced(self.client).get("/zookeeper/config")[0].decode()
 
     def test_a_fourth_server_joins_and_leaves(self):
         self.begin()
         for server in self.ensemble.servers.values():
-            self.assertIn("dynamicConfigFile=", server.config.read_text())
+            wait_for("zoo.cfg is rewritten", lambda server=server: "dynamicConfigFile=" in server.config.read_text())
             self.assertTrue((server.folder / "zoo.cfg.bak").exists())
         fired = []
         self.client.get("/zookeeper/config", watch=fired.append)
@@ -105,7 +105,7 @@ class Reconfig(EnsembleTest):
         wait_for("it still follows", lambda: fourth.mode() == "follower")
         alone = self.ensemble.client(fourth)
         alone.create("/through-the-fourth")
-        self.assertTrue(self.client.exists("/through-the-fourth"))
+        self.assertTrue(synced(self.client).exists("/through-the-fourth"))
 
     def test_a_client_port_moves_and_keeps_its_address(self):
         self.ensemble = EnsembleInFolders(self._testMethodName, **SETTINGS)
@@ -141,7 +141,7 @@ class Reconfig(EnsembleTest):
         load = Load(self.ensemble)
         for _ in range(2):
             load.wait_for_more(200)
-            leader = self.ensemble.leader()
+            leader = self.ensemble.all_serve()
             self.change(leaving=str(leader.id))
             wait_for("another one leads", lambda: self.ensemble.leader() is not leader)
             self.assertNotIn(f"server.{leader.id}=", self.config())
@@ -173,7 +173,7 @@ class Reconfig(EnsembleTest):
         old, follower.client_port = follower.client_port, port
         wait_for("it serves at its new port", lambda: follower.mode())
         follower.client_port = old
-        self.assertEqual(follower.mode(), "")
+        wait_for("its old port is closed", lambda: follower.mode() == "")
         follower.client_port = port
         self.assertEqual(follower.stop(), 0)
         follower.start()

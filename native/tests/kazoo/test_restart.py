@@ -2,7 +2,7 @@
 
 import unittest
 
-from ensemble import OwnEnsembleTest, SharedEnsembleTest, wait_for
+from ensemble import OwnEnsembleTest, SharedEnsembleTest, synced, wait_for
 from load import Load
 
 
@@ -57,10 +57,10 @@ class Away(OwnEnsembleTest):
     settings = {"snapCount": 300, "snapshotSizeFactor": -1, "commitLogCount": 500}
 
     def away_while_written(self, server, writes, brought_back_by):
-        load = Load(self.ensemble, f"away{writes}")
-        load.wait_for_more(100)
+        load = Load(self.ensemble, f"away{writes}", limit=0)
+        load.write_more(100)
         server.kill()
-        load.wait_for_more(writes)
+        load.write_more(writes)
         load.stop()
         known = len(server.log.read_text())
         server.start()
@@ -100,7 +100,7 @@ class Away(OwnEnsembleTest):
         wait_for("the leader gives up without a majority", lambda: leader.mode() != "leader")
         followers[0].start()
         self.ensemble.leader()
-        wait_for("the client is connected again", lambda: client.connected)
+        synced(client)
         client.create("/after")
         followers[1].start()
         self.ensemble.all_serve()
@@ -130,6 +130,7 @@ class FourLetterWords(SharedEnsembleTest):
 
     def test_mntr_has_a_key_and_a_value_on_each_line(self):
         leader = self.ensemble.leader()
+        wait_for("both followers are synced", lambda: leader.monitored().get("zk_synced_followers") == "2")
         values = dict(line.split("\t") for line in leader.four_letters("mntr").splitlines())
         self.assertEqual(values["zk_server_state"], "leader")
         self.assertEqual(values["zk_synced_followers"].split(".")[0], "2")

@@ -8,7 +8,7 @@ import unittest
 
 from kazoo.client import KazooState
 
-from ensemble import OwnEnsembleTest, SharedEnsembleTest, wait_for
+from ensemble import OwnEnsembleTest, SharedEnsembleTest, synced, wait_for
 from raw import EPHEMERAL, RawClient
 
 
@@ -20,7 +20,7 @@ class Expiry(SharedEnsembleTest):
             import sys, time
             from kazoo.client import KazooClient
             client = KazooClient(hosts=sys.argv[1], timeout=4)
-            client.start()
+            client.start(timeout=60)
             client.create(sys.argv[2], ephemeral=True)
             print("created", flush=True)
             time.sleep(600)
@@ -37,14 +37,14 @@ class Expiry(SharedEnsembleTest):
         wait_for("the ephemeral is gone", lambda: self.client.exists(path) is None)
 
     def test_an_idle_client_outlives_a_silent_one(self):
-        idle = self.ensemble.client(self.ensemble[3], timeout=2.0)
+        idle = self.ensemble.client(self.ensemble[3], timeout=4.0)
         lost = []
         idle.add_listener(lambda state: lost.append(state) if state != KazooState.CONNECTED else None)
         identity = idle.client_id
         idle.create(self.top + "/idle", ephemeral=True)
         for number in range(2):
             path = f"{self.top}/silent{number}"
-            silent = RawClient(self.ensemble[3].client_port, timeout_ms=2000)
+            silent = RawClient(self.ensemble[3].client_port, timeout_ms=4000)
             self.addCleanup(silent.close)
             self.assertEqual(silent.create(1, path, EPHEMERAL), 0)
             self.client.sync(path)
@@ -110,7 +110,7 @@ class Reconnect(OwnEnsembleTest):
         for server in self.ensemble.servers.values():
             server.stop()
         self.ensemble.start()
-        wait_for("the client is connected again", lambda: client.connected)
+        synced(client)
         reader = self.ensemble.client()
         self.assertEqual(reader.get("/stays")[1].ephemeralOwner, identity[0])
         self.assertEqual(client.client_id, identity)
