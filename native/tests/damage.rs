@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::{Ensemble, Server};
+use common::{Ensemble, Server, wait_for};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -56,6 +56,15 @@ fn all_have(ensemble: &Ensemble, paths: &[String]) {
     }
 }
 
+/// Waits until the last of `paths` is in each server's transaction log. An acknowledgement only says so of a majority.
+fn all_have_logged(ensemble: &Ensemble, paths: &[String]) {
+    let last = paths.last().expect("a path").as_bytes();
+    let has_it = |file: &PathBuf| fs::read(file).is_ok_and(|bytes| bytes.windows(last.len()).any(|part| part == last));
+    for server in &ensemble.servers {
+        wait_for("the last write to be logged", || logs(server).into_iter().find(has_it));
+    }
+}
+
 /// Changes a byte of the entry of the log's record `number` (0 is the first) in the first file.
 fn flip(server: &Server, number: usize) {
     let path = logs(server).into_iter().next().expect("a log");
@@ -73,11 +82,28 @@ fn is_marked(server: &Server) -> bool {
     server.dir.join("version-2/zebu.damage").exists()
 }
 
+/// A server may serve clients before its storage thread has removed the marker.
+fn wait_until_unmarked(server: &Server) {
+    wait_for("zebu.damage to be removed", || (!is_marked(server)).then_some(()));
+}
+
+/// Checks that these servers don't serve clients, although they have had time for an election.
+fn elect_no_leader(ensemble: &Ensemble, servers: &[usize]) {
+    for at in servers {
+        wait_for("the server to start", || ensemble.servers[*at].ask("ruok").filter(|answer| answer == "imok"));
+    }
+    sleep(Duration::from_secs(4));
+    for at in servers {
+        assert_eq!(ensemble.servers[*at].mode(), None, "{}", ensemble.servers[*at].log());
+    }
+}
+
 #[test]
 fn a_server_with_a_damaged_log_reports_it_and_copies_the_data() {
     let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
     let mut kept = write(&ensemble.servers[0], "a", 20);
+    all_have_logged(&ensemble, &kept);
     let hurt = (ensemble.leader() + 1) % 3;
     ensemble.servers[hurt].kill();
     kept.extend(write(&ensemble.servers[ensemble.leader()], "b", 5));
@@ -85,13 +111,15 @@ fn a_server_with_a_damaged_log_reports_it_and_copies_the_data() {
     ensemble.servers[hurt].start();
     ensemble.all_serve();
     let server = &ensemble.servers[hurt];
+    server.wait_for_log("recovery from data loss is complete");
+    wait_until_unmarked(server);
     let log = server.log();
     assert!(
         log.contains("log.100000001: damaged at byte") && log.contains("but followed by the valid transaction"),
         "{log}"
     );
-    assert!(log.contains("can't be read completely") && log.contains("recovery from data loss is complete"), "{log}");
-    assert!(server.dir.join("version-2/damaged.log.100000001").exists() && !is_marked(server));
+    assert!(log.contains("can't be read completely"), "{log}");
+    assert!(server.dir.join("version-2/damaged.log.100000001").exists());
     // It votes again: without the others' leader it makes a quorum with the third.
     let leader = ensemble.leader();
     ensemble.servers[leader].kill();
@@ -106,6 +134,7 @@ fn two_damaged_servers_recover_from_the_third_but_three_elect_no_leader() {
     let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
     let kept = write(&ensemble.servers[0], "a", 10);
+    all_have_logged(&ensemble, &kept);
     all_have(&ensemble, &kept);
     ensemble.servers.iter_mut().for_each(Server::kill);
     let whole: Vec<_> = ensemble.servers.iter().map(|s| logs(s).into_iter().next().expect("a log")).collect();
@@ -114,9 +143,9 @@ fn two_damaged_servers_recover_from_the_third_but_three_elect_no_leader() {
         flip(server, 2 + at);
     }
     ensemble.servers.iter_mut().for_each(Server::start);
-    sleep(Duration::from_secs(4));
+    elect_no_leader(&ensemble, &[0, 1, 2]);
     for server in &mut ensemble.servers {
-        assert!(server.is_running() && server.mode().is_none(), "nobody leads: {}", server.log());
+        assert!(server.is_running(), "{}", server.log());
         assert!(server.log().contains("can't be read completely") && is_marked(server), "{}", server.log());
     }
     // One of them gets its old log back.
@@ -126,7 +155,7 @@ fn two_damaged_servers_recover_from_the_third_but_three_elect_no_leader() {
     ensemble.servers[2].start();
     ensemble.all_serve();
     all_have(&ensemble, &kept);
-    assert!(ensemble.servers.iter().all(|server| !is_marked(server)));
+    ensemble.servers.iter().for_each(wait_until_unmarked);
 }
 
 #[test]
@@ -141,10 +170,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
     fs::remove_dir_all(ensemble.servers[0].dir.join("version-2")).expect("removed");
     ensemble.servers[0].start();
     ensemble.servers[2].start();
-    sleep(Duration::from_secs(4));
-    for at in [0, 2] {
-        assert_eq!(ensemble.servers[at].mode(), None, "{}", ensemble.servers[at].log());
-    }
+    elect_no_leader(&ensemble, &[0, 2]);
     ensemble.servers[1].start();
     ensemble.all_serve();
     all_have(&ensemble, &kept);
@@ -179,17 +205,14 @@ fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everythi
     fs::rename(&disk, &away).expect("unmounted");
     ensemble.servers[1].start();
     ensemble.servers[2].start();
-    sleep(Duration::from_secs(4));
-    for at in [1, 2] {
-        assert_eq!(ensemble.servers[at].mode(), None, "{}", ensemble.servers[at].log());
-    }
+    elect_no_leader(&ensemble, &[1, 2]);
     let log = ensemble.servers[1].log();
     assert!(log.contains("log-disk/version-2: this log directory is empty") && log.contains("mounted"), "{log}");
     assert!(is_marked(&ensemble.servers[1]), "{log}");
     ensemble.servers[0].start();
     ensemble.all_serve();
     all_have(&ensemble, &kept);
-    assert!(!is_marked(&ensemble.servers[1]));
+    wait_until_unmarked(&ensemble.servers[1]);
     // The old disk comes back, without what was written since.
     let since = write(&ensemble.servers[0], "b", 5);
     all_have(&ensemble, &since);
@@ -224,7 +247,7 @@ fn files_are_synced_before_they_are_read_at_the_start() {
         return;
     };
     let mut tracer = Failing(tracer);
-    common::wait_for("the server to serve, or not to be traced", || {
+    wait_for("the server to serve, or not to be traced", || {
         ensemble.servers[0].mode().or_else(|| tracer.0.try_wait().expect("a child of ours").map(|_| String::new()))
     });
     if ensemble.servers[0].mode().is_none() {
@@ -270,17 +293,17 @@ impl Failing {
             return None;
         };
         let traced = || fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-        for _ in 0..200 {
+        let is_attached = wait_for("strace to attach or to end", || {
             if tracer.try_wait().expect("a child of ours").is_some() {
-                eprintln!("not tested: processes can't be traced here");
-                return None;
+                return Some(false);
             }
-            if traced().lines().any(|line| line.starts_with("TracerPid:") && !line.ends_with("\t0")) {
-                return Some(Failing(tracer));
-            }
-            sleep(Duration::from_millis(10));
+            traced().lines().any(|line| line.starts_with("TracerPid:") && !line.ends_with("\t0")).then_some(true)
+        });
+        if !is_attached {
+            eprintln!("not tested: processes can't be traced here");
+            return None;
         }
-        panic!("strace neither starts nor ends");
+        Some(Failing(tracer))
     }
 }
 
@@ -356,6 +379,7 @@ fn a_server_does_not_start_if_a_file_cant_be_read() {
     let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
     let mut kept = write(&ensemble.servers[0], "a", 10);
+    all_have_logged(&ensemble, &kept);
     for (at, name) in ["log.100000001", "snapshot.0", "acceptedEpoch"].into_iter().enumerate() {
         ensemble.servers[at].kill();
         let path = ensemble.servers[at].dir.join("version-2").join(name);
@@ -447,11 +471,11 @@ fn a_disk_that_is_full_in_the_middle_of_a_record_loses_nothing() {
     let mut client = through.client();
     let data = "x".repeat(7001);
     let mut kept = Vec::new();
-    for n in 0.. {
+    // Three times what fits. The others don't wait for this server, so it may end after the last write.
+    for n in 0..180 {
         if !ensemble.servers[hurt].is_running() {
             break;
         }
-        assert!(n < 1000, "400 KiB are never full");
         let path = format!("/n{n}");
         match client.create(&path, &data) {
             Some(Ok(_)) => kept.push(path),

@@ -6,7 +6,7 @@ mod common;
 use common::{Client, Ensemble, connect, copy_files, send_garbage, wait_for};
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 use std::path::Path;
 
 use zebu_core::error::ZkError;
@@ -56,8 +56,8 @@ fn acknowledged_writes_survive_kills_and_restarts() {
             assert_eq!(client.read(path).as_ref(), Some(path), "at server {}", server.id);
         }
     }
+    wait_for("a snapshot", || ensemble.servers.iter().position(|server| server.log().contains("snapshot of")));
     let logs: String = ensemble.servers.iter().map(common::Server::log).collect();
-    assert!(logs.contains("snapshot of"), "snapshots were made on the way");
     assert!(!logs.contains("in the server's process"), "a process makes them: {logs}");
     assert!(!logs.contains("ERROR") && !logs.contains("panicked"), "{logs}");
 }
@@ -69,27 +69,31 @@ fn invalid_bytes_only_end_their_own_connection() {
     let leader = ensemble.leader();
     let mut witness = ensemble.servers[leader].client();
     let noise: Vec<u8> = (0..5000u32).map(|i| (i.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
-    // The start of the first message on the election port: protocol version and server id.
-    let claims = |sid: i64| [(-65536i64).to_be_bytes(), sid.to_be_bytes()].concat();
+    // The first message on the election port: protocol version, server id and address.
+    let hello = |sid: i64| {
+        let address = b"127.0.0.1:1";
+        [&(-65536i64).to_be_bytes()[..], &sid.to_be_bytes(), &(address.len() as u32).to_be_bytes(), address].concat()
+    };
     for at in [leader, (leader + 1) % 3] {
         let server = &ensemble.servers[at];
         for port in [server.client_port, server.quorum_port, server.election_port] {
             for bytes in [&noise[..], &noise[..3], &[0; 64], &[0xff; 64], b"GET / HTTP/1.1\r\n\r\n"] {
                 send_garbage(port, bytes);
+                // This client sends no pings, so its session needs requests.
+                assert!(matches!(witness.ask(OpCode::Sync, &Request::Sync { path: "/".into() }), Some(Ok(_))));
             }
         }
-        for sid in [99, server.id as i64, -1, i64::MAX, i64::MIN] {
-            let address = b"127.0.0.1:1";
-            let hello = [&claims(sid)[..], &(address.len() as u32).to_be_bytes(), address].concat();
-            assert_eq!(
-                send_garbage(server.election_port, &hello),
-                Vec::<u8>::new(),
-                "there is no response to servers that are not listed"
-            );
+        for sid in [server.id as i64, -1, i64::MAX, i64::MIN] {
+            assert_eq!(send_garbage(server.election_port, &hello(sid)), Vec::<u8>::new(), "no response to id {sid}");
         }
-        let stranger = "server 99 connected from 127.0.0.1:1, but it is not in this server's configuration";
-        assert!(server.log().contains(stranger), "{}", server.log());
-        assert!(server.log().contains("which is this server; do two servers have the same myid?"));
+        server.wait_for_log("which is this server; do two servers have the same myid?");
+        // A server that is not listed may be a future member, so it is told the current vote.
+        let mut stranger = connect(server.election_port).expect("it listens");
+        stranger.write_all(&hello(99)).expect("sent");
+        let mut vote = [0; 16];
+        stranger.read_exact(&mut vote).expect("length, state and leader of a notification");
+        assert_eq!(vote[8..], (ensemble.servers[leader].id as i64).to_be_bytes());
+        server.wait_for_log("server 99 connected from 127.0.0.1:1, but it is not in this server's configuration");
     }
     assert!(matches!(witness.create("/unharmed", "x"), Some(Ok(_))), "the connection that was there before");
     assert_eq!(ensemble.leader(), leader, "there was no election");
@@ -107,7 +111,7 @@ fn frames_are_limited_and_pipelined_requests_stay_in_order() {
     let mut client = server.client();
     assert!(matches!(client.create("/fits", &"x".repeat(1900)), Some(Ok(_))));
     assert_eq!(client.create("/too-long", &"x".repeat(2100)), None, "the connection ends");
-    assert!(server.log().contains("jute.maxbuffer"), "{}", server.log());
+    server.wait_for_log("jute.maxbuffer");
 
     let mut client = server.client();
     let set = |n: i32| Request::SetData { path: "/fits".into(), data: Some(n.to_string().into()), version: n };
@@ -135,13 +139,16 @@ fn frames_are_limited_and_pipelined_requests_stay_in_order() {
     // The fourth connection from one address is closed at once, and a silent one after a while.
     drop(client);
     wait_for("the old connections to end", || server.ask("stat").filter(|s| s.contains("Connections: 1\n")));
-    let mut silent: Vec<_> = (0..3).map(|_| connect(server.client_port).expect("accepted")).collect();
-    wait_for("the fourth to be refused", || server.ask("ruok").filter(String::is_empty).or(Some(String::new())));
+    // On a slow machine, the first of the three may time out before the fourth connects.
+    let mut silent = wait_for("the fourth to be refused", || {
+        let three: Vec<_> = (0..3).map(|_| connect(server.client_port).expect("accepted")).collect();
+        server.ask("ruok").is_none_or(|answer| answer.is_empty()).then_some(three)
+    });
     for stream in &mut silent {
         assert_eq!(stream.read(&mut [0; 8]).expect("closed cleanly"), 0, "without a session it is ended");
     }
-    assert_eq!(server.ask("ruok").as_deref(), Some("imok"));
-    assert!(server.log().contains("maxClientCnxns"), "{}", server.log());
+    wait_for("room for a connection", || server.ask("ruok").filter(|answer| answer == "imok"));
+    server.wait_for_log("maxClientCnxns");
 }
 
 #[test]
@@ -188,6 +195,9 @@ fn four_letter_words_have_apaches_format() {
     let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
     let leader = ensemble.leader();
+    wait_for("two synced followers", || {
+        ensemble.servers[leader].ask("mntr").filter(|mntr| mntr.contains("zk_synced_followers\t2\n"))
+    });
     let labels = |text: &str, end: char| -> Vec<String> {
         text.lines().filter_map(|l| l.split_once(end)).map(|(label, _)| label.to_string()).collect()
     };

@@ -109,6 +109,7 @@ fn two_targets_take_turns_and_a_killed_leader_leaves_a_gap() {
     let killed = report(&["kill", "-s", &to, "--pids", &pids, "--around", "1"]);
     let round = &killed["targets"][0]["rounds"][0];
     assert!(metric(round, "longest gap in writes").as_f64() > Some(0.0), "{round}");
+    common::wait_for("a server to end", || ensemble.servers.iter_mut().position(|s| !s.is_running()));
     let alive = ensemble.servers.iter_mut().filter_map(|s| s.is_running().then_some(())).count();
     assert_eq!(alive, 2, "one was killed");
 }

@@ -5,9 +5,10 @@
 use bytes::{Bytes, BytesMut};
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -22,13 +23,18 @@ use zebu_core::wire::record::Acl;
 /// The timeout of all tests. It is long, since the machine may be busy.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A free port below the range of outgoing connections.
+/// A free port below the range of outgoing connections. No other test gets it while this process runs.
 pub fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
+    static LOCKS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
     loop {
         let step = NEXT.fetch_add(1, Relaxed);
         let port = 20_000 + (std::process::id() as u16).wrapping_mul(61).wrapping_add(step) % 12_000;
+        // Tests run in several processes, and a port looks free while its server is down. The UDP port with the same
+        // number serves as a lock.
+        let Ok(lock) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) else { continue };
         if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
+            LOCKS.lock().expect("not poisoned").push(lock);
             return port;
         }
     }
@@ -121,6 +127,16 @@ impl Server {
     /// Its log.
     pub fn log(&self) -> String {
         fs::read_to_string(self.dir.join("log")).unwrap_or_default()
+    }
+
+    /// Waits until its log contains `text`. A line may be written after a client has seen what it reports.
+    #[track_caller]
+    pub fn wait_for_log(&self, text: &str) {
+        let deadline = Instant::now() + TEST_TIMEOUT;
+        while !self.log().contains(text) {
+            assert!(Instant::now() < deadline, "server {} did not log {text:?}:\n{}", self.id, self.log());
+            sleep(Duration::from_millis(20));
+        }
     }
 
     /// The response to a four-letter word; `None` if the connection is refused.
