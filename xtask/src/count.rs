@@ -1,4 +1,4 @@
-//! Finds the numbers of passed and failed tests in the output of test runners.
+//! Finds the numbers of passed and failed tests, and the failures, in the output of test runners.
 
 use std::fmt;
 use std::ops::Add;
@@ -85,6 +85,35 @@ pub fn node_test(output: &str) -> Count {
     Count { passed: field("pass"), failed: field("fail") + field("cancelled") }
 }
 
+/// The `not ok` blocks in the TAP output of Node's test runner, or `None` if there are none. Each has the comments
+/// before it, since those hold the error of a file that can't be loaded.
+pub fn tap_failures(output: &str) -> Option<String> {
+    let mut failures = Vec::new();
+    let mut comments = Vec::new();
+    let mut lines = output.lines().peekable();
+    while let Some(line) = lines.next() {
+        let text = line.trim_start();
+        if text.starts_with("not ok ") {
+            failures.append(&mut comments);
+            failures.push(line);
+            let deeper = " ".repeat(line.len() - text.len() + 1);
+            while let Some(detail) = lines.next_if(|next| next.is_empty() || next.starts_with(&deeper)) {
+                failures.push(detail);
+            }
+        } else if text.starts_with("ok ") {
+            comments.clear();
+        } else if text.starts_with('#') && !text.starts_with("# Subtest:") {
+            comments.push(line);
+        }
+    }
+    if failures.is_empty() {
+        return None;
+    }
+    // The last comments are the totals.
+    failures.append(&mut comments);
+    Some(failures.join("\n"))
+}
+
 /// Reads the output of the project's own scripts, with `3 passed, 1 failed` as the last line.
 pub fn summary_line(output: &str) -> Count {
     let last = output.lines().rev().find(|line| line.ends_with(" failed") && line.contains(" passed, "));
@@ -126,6 +155,15 @@ mod tests {
         for (read, output, passed, failed) in cases {
             assert_eq!(read(output), Count { passed, failed }, "{output}");
         }
+    }
+
+    #[test]
+    fn only_the_failures_of_tap_output_are_kept() {
+        let passed = "# printed by a\n# Subtest: a\nok 1 - a\n  ---\n  duration_ms: 1\n  ...\n";
+        let failed = "not ok 2 - b\n  ---\n  error: |-\n    ok is not 2\n\n    ...\n  code: 'ERR_ASSERTION'\n  ...\n";
+        let output = format!("TAP version 13\n{passed}# SyntaxError\n# Subtest: b\n{failed}{passed}1..3\n# fail 1\n");
+        assert_eq!(tap_failures(&output), Some(format!("# SyntaxError\n{failed}# fail 1")));
+        assert_eq!(tap_failures(passed), None);
     }
 
     #[test]

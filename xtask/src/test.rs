@@ -118,7 +118,7 @@ fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
     command.current_dir(root().join("native/tests/kazoo"));
     command.args(["-B", "-m", "unittest", "discover", "--verbose", "--pattern", "test_*.py"]);
     command.env("ZEBU", zebu).env("PYTHONUNBUFFERED", "1");
-    in_test_dir("kazoo", command, progress, count::unittest)
+    in_test_dir("kazoo", command, progress, |finished| Outcome::counted(finished, count::unittest))
 }
 
 fn browser(progress: &ProgressLine) -> Result<Outcome> {
@@ -128,19 +128,28 @@ fn browser(progress: &ProgressLine) -> Result<Outcome> {
     progress.show("Chromium");
     let mut command = Command::new("node");
     // The files run one after the other, because they measure response times.
-    command.current_dir(root()).args(["--test", "--test-concurrency=1"]);
+    command.current_dir(root()).args(["--test", "--test-concurrency=1", "--test-reporter=tap"]);
     let tests = walk(&root().join("web/tests"))?;
     command.args(tests.iter().filter(|name| name.ends_with(".test.mjs")).map(|name| format!("web/tests/{name}")));
     command.env("ZEBU_CHROMIUM", chromium).env("ZEBU_NODE_TOOLS", tools).env("ZEBU", zebu);
-    in_test_dir("browser", command, progress, count::node_test)
+    in_test_dir("browser", command, progress, |finished| {
+        let Outcome { count, output } = Outcome::counted(finished, count::node_test);
+        // CI keeps only the start and the end of a long output.
+        Outcome { count, output: count::tap_failures(&output).unwrap_or(output) }
+    })
 }
 
 /// Runs tests that write files. Their folder is removed if all tests pass.
-fn in_test_dir(stage: &str, mut command: Command, progress: &ProgressLine, read: fn(&str) -> Count) -> Result<Outcome> {
+fn in_test_dir(
+    stage: &str,
+    mut command: Command,
+    progress: &ProgressLine,
+    read: fn(run::Finished) -> Outcome,
+) -> Result<Outcome> {
     let dir = target().join("test-data").join(format!("{stage}-{}", std::process::id()));
     std::fs::create_dir_all(&dir).with_context(|| format!("can't create {}", dir.display()))?;
     command.env("ZEBU_TEST_DIR", &dir);
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read);
+    let mut outcome = read(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
     if outcome.count.failed == 0 {
         std::fs::remove_dir_all(&dir).with_context(|| format!("can't remove {}", dir.display()))?;
     } else {
