@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -18,15 +19,16 @@ const box = (lab, selector) => lab.page.locator(selector).first().boundingBox();
 test('the picture has at least 60 % of a projector and keeps its place when captions change', async () => {
   for (const viewport of SIZES) {
     const size = `${viewport.width}x${viewport.height}`;
-    const lab = await fresh(on, { viewport, hash: '#/s/leader-in-minority' });
+    const lab = await fresh(on, { viewport, hash: '#/s/leader-in-minority?paused' });
     await lab.page.keyboard.press('s');
+    await painted(lab.page);
     const picture = await box(lab, '.stage-box');
     const share = (picture.width * picture.height) / (viewport.width * viewport.height);
     assert.ok(share >= 0.6, `${size}: the picture has ${(share * 100).toFixed(0)} %`);
     const next = await box(lab, '.next-row .primary');
     for (let step = 0; step < 3; step += 1) {
       await lab.press('Next');
-      await lab.page.waitForTimeout(300);
+      await painted(lab.page, 300);
       assert.deepEqual(await box(lab, '.stage-box'), picture, `${size}: step ${step} moves the picture`);
       assert.deepEqual(await box(lab, '.next-row .primary'), next, `${size}: step ${step} moves Next`);
       const band = await lab.page.locator('.right').evaluate((element) => [element.scrollHeight, element.clientHeight]);
@@ -52,6 +54,7 @@ test('the classroom mode never makes the servers smaller', async () => {
   for (const viewport of SIZES) {
     const lab = await fresh(on, { viewport, hash: '#/s/leader-crash?paused' });
     const radius = async () => {
+      await painted(lab.page);
       await lab.page.waitForFunction(() => {
         const svg = document.querySelector('.stage-svg');
         return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2;

@@ -2,19 +2,31 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { newPage, painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
 
+// Runs in the page: presses Pause before the first frame is played.
+function pauseAtOnce() {
+  new MutationObserver((_, observer) => {
+    const pause = [...document.querySelectorAll('button')].find((button) => (button.ariaLabel ?? button.textContent) === 'Pause');
+    if (!pause) return;
+    observer.disconnect();
+    pause.click();
+  }).observe(document, { childList: true, subtree: true });
+}
+
 // The comparison has no ensemble of its own, so it is opened without the lab's waiting for one.
-async function comparison(viewport = { width: 1600, height: 1000 }) {
-  const context = await on.browser.newContext({ viewport, locale: 'en-GB' });
-  const page = await context.newPage();
+async function comparison(viewport, before) {
+  const page = await newPage(on.browser, { viewport, synchronous: true });
+  if (before) await page.addInitScript(before);
   const complaints = [];
   page.on('console', (message) => ['error', 'warning'].includes(message.type()) && complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(String(error)));
   await page.goto(`${on.host.url}#/compare`);
-  await page.getByTestId('outcomes').waitFor({ timeout: 60_000 });
+  await page.getByTestId('outcomes').waitFor();
+  await painted(page);
   const rows = () =>
     page.locator('[data-outcome]').evaluateAll((all) =>
       Object.fromEntries(
@@ -25,13 +37,13 @@ async function comparison(viewport = { width: 1600, height: 1000 }) {
         }),
       ),
     );
-  return { page, rows, complaints, close: () => context.close() };
+  return { page, rows, complaints, close: () => page.context().close() };
 }
 
 test('one crash on six protocols has different outcomes, and going back takes them away', async () => {
-  const side = await comparison();
+  const side = await comparison({ width: 1600, height: 1000 }, pauseAtOnce);
   assert.equal(await side.page.locator('[data-pane]').count(), 6);
-  await side.page.getByRole('button', { name: 'Pause' }).click();
+  await side.page.getByRole('button', { name: 'Play', exact: true }).waitFor();
   const before = await side.rows();
   assert.ok(Object.values(before).every((row) => row.state === 'waiting'), JSON.stringify(before));
   await side.page.getByRole('button', { name: 'To the end' }).click();
@@ -54,7 +66,7 @@ test('every word on the small stages of the comparison can be read', async () =>
   for (const [viewport, least] of [[{ width: 1920, height: 1080 }, 11.5], [{ width: 1366, height: 768 }, 11]]) {
     const side = await comparison(viewport);
     await side.page.getByRole('button', { name: 'To the end' }).click();
-    await side.page.waitForTimeout(500);
+    await painted(side.page, 500);
     const small = await side.page.evaluate((least) => {
       const texts = document.querySelectorAll('.side-stage :is(.label, .server) text');
       const size = (e) => parseFloat(getComputedStyle(e).fontSize) * e.getScreenCTM().a;
@@ -93,6 +105,7 @@ test('in classroom mode every word of the comparison has 24 pixels', async () =>
   await side.page.getByRole('button', { name: 'Classroom mode' }).click();
   await side.page.waitForTimeout(2500);
   await side.page.getByRole('button', { name: 'To the end' }).click();
+  await painted(side.page);
   const small = await side.page.evaluate(() =>
     [...document.querySelectorAll('.side text, .side p, .side td, .side th, .side h2, .side button')]
       .filter((e) => e.textContent.trim() && !e.closest('[display="none"], title') && e.checkVisibility({ checkVisibilityCSS: true }))
@@ -119,7 +132,7 @@ test('a compared protocol runs in free mode, with its states in the text version
   await lab.hurry();
   await lab.send('set /x A', 1);
   const twin = lab.page.getByTestId('servers');
-  await twin.locator('[data-server="4"] [data-value="committed"]').waitFor({ state: 'attached', timeout: 60_000 });
+  await twin.locator('[data-server="4"] [data-value="committed"]').waitFor({ state: 'attached' });
   assert.equal(await twin.locator('[data-server="1"] [data-field="role"]').textContent(), 'coordinator');
   assert.equal(await twin.locator('[data-server="2"] [data-field="role"]').textContent(), 'participant');
   assert.equal(await lab.page.locator('[data-check="atomicity"].well').count(), 1);
@@ -127,7 +140,7 @@ test('a compared protocol runs in free mode, with its states in the text version
 
 test('three-phase commit turns its chip red with both histories as the reason', async () => {
   const lab = await fresh(on, { hash: '#/s/3pc-splits?run=end' });
-  await lab.page.getByTestId('trace-digest').first().waitFor({ state: 'attached', timeout: 60_000 });
+  await lab.page.getByTestId('trace-digest').first().waitFor({ state: 'attached' });
   const reason = await lab.page.locator('[data-broken="atomicity"]').textContent();
   assert.match(reason, /COMMIT at servers .*ABORT at servers/);
 });
@@ -135,13 +148,16 @@ test('three-phase commit turns its chip red with both histories as the reason', 
 test('a change of the election timeouts of Raft starts a new run with the same seed', async () => {
   const lab = await fresh(on, { hash: '#/?protocol=raft&seed=7' });
   const sliders = lab.page.getByTestId('raft-timeouts').getByRole('slider');
-  await lab.page.locator('[data-server="1"] [data-value="broadcast"]').first().waitFor({ state: 'attached', timeout: 60_000 });
+  await lab.page.locator('[data-server="1"] [data-value="broadcast"]').first().waitFor({ state: 'attached' });
   // Equal timeouts: nobody is ever elected.
-  await sliders.nth(0).fill('200');
-  await sliders.nth(1).fill('200');
+  await lab.page.evaluate(() => addEventListener('hashchange', () => { window.followed = location.hash; }));
+  for (const slider of [sliders.nth(0), sliders.nth(1)]) {
+    await slider.fill('200');
+    await lab.page.waitForFunction(() => window.followed === location.hash);
+  }
   await lab.page.waitForFunction(() => location.hash.includes('seed=7') && location.hash.includes('timeout=200-200'));
   const twin = lab.page.getByTestId('servers');
-  await twin.locator('[data-server="5"] [data-field="role"]', { hasText: 'candidate' }).waitFor({ state: 'attached', timeout: 60_000 });
+  await twin.locator('[data-server="5"] [data-field="role"]', { hasText: 'candidate' }).waitFor({ state: 'attached' });
   assert.equal(await twin.locator('[data-field="role"]', { hasText: 'LEADER' }).count(), 0);
   assert.equal(await lab.page.locator('[data-check="election-safety"].well').count(), 1);
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fresh, suite } from './suite.mjs';
+import { ELECTED, fresh, suite } from './suite.mjs';
 
 const on = suite();
 
@@ -18,12 +18,8 @@ const state = async (lab) => {
 const cutSquares = (lab) => lab.page.locator('.links-pane .square.cut').count();
 
 async function elected() {
-  const lab = await fresh(on);
-  await lab.hurry();
-  const leader = await lab.leader();
-  await lab.pause();
-  await lab.page.evaluate(() => document.activeElement?.blur());
-  return { lab, leader };
+  const lab = await fresh(on, { hash: ELECTED });
+  return { lab, leader: await lab.leader() };
 }
 
 // Steps until a message of this name is listed; returns its button.
@@ -33,7 +29,6 @@ async function flying(lab, name) {
     const found = lab.page.getByTestId('messages').getByRole('button', { name, includeHidden: true });
     if (await found.count()) return found.first();
     await lab.press('Step');
-    await lab.page.waitForTimeout(15);
   }
   throw new Error(`no ${name} within 200 steps`);
 }
@@ -46,7 +41,7 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.press('Start new run');
   await lab.hurry();
   await lab.leader();
-  assert.match(await lab.text('members'), /^1, 2, 3, 4, 5 vote: 3 of 5/);
+  await lab.page.getByTestId('members').filter({ hasText: /^1, 2, 3, 4, 5 vote: 3 of 5/ }).waitFor({ state: 'attached' });
   await lab.press('Start a new server');
   await lab.until('the new one follows', (all) => all[5]?.state === 'following');
   await lab.pause();
@@ -144,7 +139,7 @@ test('a right click on a flying message opens its menu', async () => {
   const { lab, leader } = await elected();
   await lab.send('create /a 1', leader.id);
   await flying(lab, /^Menu of PROP/);
-  await lab.page.waitForTimeout(400);
+  await lab.still();
   const packet = lab.page.locator('.packet[data-message]:not([display="none"]):not(.tick) rect').first();
   await packet.dispatchEvent('contextmenu', { bubbles: true });
   await lab.page.locator('.menu').getByRole('button', { name: 'Hold' }).waitFor();
@@ -161,7 +156,6 @@ test('a rule for the next message acts once and disappears', async () => {
   await lab.send('create /a 1', leader.id);
   for (let turn = 0; turn < 40 && /the next COMMIT/.test(await state(lab)); turn += 1) {
     await lab.press('Next important event');
-    await lab.page.waitForTimeout(20);
   }
   assert.match(await state(lab), /messages held: [1-9]/);
   assert.doesNotMatch(await state(lab), /the next COMMIT/);
@@ -188,23 +182,22 @@ test('timers, disks and clocks of a server are touched, and it shows', async () 
 test('the session of a client that is killed runs out, and its ephemeral znode goes', async () => {
   const { lab, leader } = await elected();
   await lab.send('create -e /mine here', leader.id);
-  await lab.play();
+  await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2'));
   const znode = lab.page.locator('.znode[data-path="/mine"]');
-  await znode.waitFor({ state: 'attached', timeout: 30_000 });
+  await znode.waitFor({ state: 'attached' });
   await lab.press('Kill client A');
   const left = lab.page.locator('[data-client="A"] .session-left');
   const share = async () => Number(/--share:([\d.]+)/.exec(await left.getAttribute('style'))[1]);
-  await lab.pause();
   // The client's last message may still have to reach the leader, which extends the session once.
   const seen = [await share()];
   while (seen.length < 10 && !(seen.at(-1) < seen.at(-2))) {
     for (let turn = 0; turn < 60; turn += 1) await lab.press('Step');
-    await lab.page.waitForTimeout(200);
     seen.push(await share());
   }
   assert.ok(seen.at(-1) < seen.at(-2), `it never runs out: ${seen}`);
+  await lab.hurry();
   await lab.play();
-  await znode.waitFor({ state: 'detached', timeout: 60_000 });
+  await znode.waitFor({ state: 'detached' });
 });
 
 test('random faults start with a seed that is shown, and stop', async () => {

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { folder } from './page.mjs';
+import { PATIENCE, folder, newPage } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 // Hides the Chinese fonts of this computer from the browser.
@@ -48,12 +48,12 @@ function downloads(lab) {
 
 // Playwright's own waitForFunction takes any promise for success, whatever its value.
 async function eventually(what, holds) {
-  for (const deadline = Date.now() + 30_000; !(await holds()); await setTimeout(50)) assert.ok(Date.now() < deadline, `not within 30 s: ${what}`);
+  for (const deadline = Date.now() + PATIENCE; !(await holds()); await setTimeout(50)) assert.ok(Date.now() < deadline, `not within ${PATIENCE / 1000} s: ${what}`);
 }
 
 test('the English version shows the button 中文 and loads only the small font for it', async () => {
   const lab = await fresh(on, { hash: '#/?paused' });
-  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
+  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true');
   await eventually('the button has its font', async () => (await chineseGlyphs(lab, 'button[lang="zh-CN"]')) === 2);
   assert.deepEqual(await downloads(lab), ['noto-sans-sc-button.woff2']);
 });
@@ -66,7 +66,7 @@ test('the Chinese version is readable, also without a network after the first vi
     await eventually('each character has the font', async () => (await chineseGlyphs(lab, '.head button')) === characters.length);
   };
   await readable();
-  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
+  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true');
   for (const font of ['noto-sans-sc-button.woff2', 'noto-sans-sc.woff2']) {
     await eventually(`${font} is kept`, () => lab.page.evaluate((name) => caches.match(`./fonts/${name}`).then(Boolean), font));
   }
@@ -78,11 +78,11 @@ test('the Chinese version is readable, also without a network after the first vi
 });
 
 test('the first picture waits neither for fonts nor for the other lessons', async () => {
-  const page = await on.browser.newPage({ serviceWorkers: 'block' });
+  const page = await newPage(on.browser, { serviceWorkers: 'block' });
   // These requests never get a response.
   await page.route(/\.(woff2|txt)$/, () => {});
   await page.goto(on.host.url, { waitUntil: 'commit' });
   await page.locator('.stage-svg .server').first().waitFor();
   assert.match(await page.getByTestId('note').textContent(), /^ZooKeeper keeps/);
-  await page.close();
+  await page.context().close();
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { committedOf, zxid } from './page.mjs';
-import { fresh, suite } from './suite.mjs';
+import { ELECTED, fresh, suite } from './suite.mjs';
 
 const on = suite();
 let lab;
@@ -67,9 +67,7 @@ test('a write on the minority side never commits, the majority goes on, and heal
 });
 
 test('a step back after a step gives the identical digest', async () => {
-  await lab.hurry();
-  await lab.leader();
-  await lab.pause();
+  await lab.go(ELECTED);
   const digests = [await lab.text('digest')];
   for (let step = 0; step < 12; step += 1) {
     await lab.press('Step');
@@ -86,6 +84,7 @@ test('a step back after a step gives the identical digest', async () => {
 });
 
 test('a paused lab stands still', async () => {
+  await lab.hurry();
   await lab.leader();
   await lab.pause();
   const digest = await lab.text('digest');
@@ -94,9 +93,7 @@ test('a paused lab stands still', async () => {
 });
 
 test('the keyboard alone plays, steps and goes back', async () => {
-  await lab.hurry();
-  await lab.leader();
-  await lab.pause();
+  await lab.go(ELECTED);
   await lab.page.evaluate(() => document.activeElement?.blur());
   const digest = await lab.text('digest');
   await lab.page.keyboard.press('ArrowRight');

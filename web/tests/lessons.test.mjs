@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
+import { PATIENCE } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -23,23 +24,25 @@ const said = (lab) => lab.page.evaluate(() => {
 
 // Waits until what the lesson says is as asked for.
 async function until(lab, what, holds) {
-  for (let tries = 0; tries < 600; tries += 1) {
+  for (const deadline = Date.now() + PATIENCE; Date.now() < deadline; ) {
     const now = await said(lab);
     if (holds(now)) return now;
     await lab.page.waitForTimeout(50);
   }
-  throw new Error(`not within 30 s: ${what}\n${JSON.stringify(await said(lab))}`);
+  throw new Error(`not within ${PATIENCE / 1000} s: ${what}\n${JSON.stringify(await said(lab))}`);
 }
 
-const next = async (lab) => {
-  await lab.press('Next');
-  await lab.page.waitForTimeout(60);
-};
+const next = (lab) => lab.press('Next');
+
+// Skips the rest of a passage. If that has just ended by itself, Next would start another one.
+const skip = (lab) => lab.button('Next').first().evaluate((button) => {
+  if (document.querySelector('[title^="Pause ("]')) button.click();
+});
 
 test('every lesson opens with what it is about and what to do, with servers that run', async () => {
   const lab = await fresh(on, { hash: '#/?paused' });
   for (const lesson of lessons) {
-    await lab.page.evaluate((hash) => { location.hash = hash; }, `#/s/${lesson.name}`);
+    await lab.go(`#/s/${lesson.name}`);
     const about = lesson.about.en || lesson.title.en;
     const now = await until(lab, `${lesson.name}: ${about}`, ({ note }) => note === about);
     assert.ok(now.hint.includes('Next'), `${lesson.name} doesn't say what to do`);
@@ -72,7 +75,7 @@ for (const name of ['leader-crash', '2pc-blocks', '3pc-does-not-block', 'paxos-f
         assert.deepEqual([now.note, now.question], ['', ''], 'while it plays there are only captions');
         // The first caption comes with the first event.
         await until(lab, 'a caption', ({ caption, playing }) => caption || !playing);
-        await next(lab);
+        await skip(lab);
       }
       now = await until(lab, step.note.en, ({ note, playing }) => note === step.note.en && !playing);
       assert.ok(now.events >= before);
@@ -93,7 +96,7 @@ test('an answer starts the passage, and its verdict comes at the end', async () 
   const wrong = asked.choices.findIndex((_, index) => index !== asked.answer);
   await lab.page.getByTestId('predict').getByRole('button', { name: asked.choices[wrong].en, exact: true }).dispatchEvent('click');
   await until(lab, 'it plays', ({ playing, question }) => playing && !question);
-  await next(lab);
+  await skip(lab);
   await until(lab, 'the verdict', ({ verdict }) => verdict === 'wrong');
 });
 
@@ -127,8 +130,8 @@ test('a confirmation disappears by itself, an error stays', async () => {
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press('b');
   await lab.page.getByTestId('notice').waitFor();
-  await lab.page.getByTestId('notice').waitFor({ state: 'detached', timeout: 15_000 });
-  await lab.page.evaluate(() => { location.hash = '#/nowhere'; });
+  await lab.page.getByTestId('notice').waitFor({ state: 'detached' });
+  await lab.go('#/nowhere');
   await lab.page.getByTestId('notice').waitFor();
   await lab.page.waitForTimeout(8000);
   assert.equal(await lab.page.getByTestId('notice').count(), 1);

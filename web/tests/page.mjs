@@ -57,15 +57,56 @@ export function folder(name) {
   return path;
 }
 
-const PATIENCE = 60_000;
+// Long enough that only a hang is caught.
+export const PATIENCE = 60_000;
+
+// Runs in the page. After 16 ms of work, Yew continues in a timer without delay, and input waits for that timer. On a
+// slow machine a test would then read the page before its key or click had any effect. This lets Yew continue at once,
+// as it does on a fast machine.
+function renderWithoutYielding() {
+  const later = window.setTimeout.bind(window);
+  window.setTimeout = (then, delay, ...rest) => {
+    if (delay !== 0 || !new Error().stack.includes('wasm-function')) return later(then, delay, ...rest);
+    queueMicrotask(then);
+    return 0;
+  };
+}
+
+// A page in a context of its own. With `synchronous`, each input is rendered before the test goes on; measurements
+// leave that off. ZEBU_CPU_SLOWDOWN=6 makes the page six times slower, to find races in tests.
+export async function newPage(browser, { synchronous = false, ...options } = {}) {
+  const context = await browser.newContext({ locale: 'en-GB', ...options });
+  context.setDefaultTimeout(PATIENCE);
+  if (synchronous) await context.addInitScript(renderWithoutYielding);
+  const page = await context.newPage();
+  if (process.env.ZEBU_CPU_SLOWDOWN) {
+    const devtools = await context.newCDPSession(page);
+    await devtools.send('Emulation.setCPUThrottlingRate', { rate: Number(process.env.ZEBU_CPU_SLOWDOWN) });
+  }
+  return page;
+}
+
+// Waits until the stage has its new size and its messages are painted, which takes three frames, and until `ms` of
+// animation have passed. The lab counts at most 100 ms for a frame, so that may take longer on a slow machine.
+export function painted(page, ms = 0) {
+  return page.evaluate(async (left) => {
+    const frame = () => new Promise((done) => requestAnimationFrame(done));
+    let last = await frame();
+    for (let frames = 1; frames < 3 || left > 0; frames += 1) {
+      const now = await frame();
+      left -= Math.min(now - last, 100);
+      last = now;
+    }
+    await document.fonts.ready;
+  }, ms);
+}
 
 // One page of the lab.
 export class Lab {
-  static async open(browser, url, { viewport = { width: 1600, height: 1000 }, colorScheme = 'light', hash = '#/?', reducedMotion = 'no-preference', before } = {}) {
-    const context = await browser.newContext({ viewport, colorScheme, reducedMotion, locale: 'en-GB' });
-    const page = await context.newPage();
+  static async open(browser, url, { viewport = { width: 1600, height: 1000 }, colorScheme = 'light', hash = '#/?', reducedMotion = 'no-preference', synchronous, before } = {}) {
+    const page = await newPage(browser, { viewport, colorScheme, reducedMotion, synchronous });
     if (before) await page.addInitScript(before);
-    const lab = new Lab(context, page);
+    const lab = new Lab(page.context(), page);
     page.on('console', (message) => {
       if (['error', 'warning'].includes(message.type())) lab.complaints.push(message.text());
     });
@@ -74,7 +115,7 @@ export class Lab {
       if (response.status() >= 400) lab.complaints.push(`${response.status()} ${response.url()}`);
     });
     await page.goto(url + hash);
-    await page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached', timeout: PATIENCE });
+    await page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });
     // A busy browser may drop keys that come before it has shown the page.
     await page.evaluate(() => new Promise((shown) => requestAnimationFrame(() => requestAnimationFrame(shown))));
     return lab;
@@ -97,6 +138,33 @@ export class Lab {
   // Presses a button as assistive technology does: by its name, wherever it lies on the screen.
   async press(name) {
     await this.button(name).first().dispatchEvent('click');
+    await this.arrived();
+  }
+
+  async key(name) {
+    await this.page.keyboard.press(name);
+    await this.arrived();
+  }
+
+  // Changes the address, and waits until the lab has followed.
+  async go(hash) {
+    await this.page.evaluate((to) => new Promise((done) => {
+      const before = location.href;
+      addEventListener('hashchange', () => done(), { once: true });
+      location.hash = to;
+      if (location.href === before) done();
+    }), hash);
+    await this.arrived();
+  }
+
+  // Waits for the end of a run to a distant moment, which takes several frames.
+  async arrived() {
+    await this.page.getByTestId('travel').waitFor({ state: 'detached' });
+  }
+
+  // Waits until the messages of a paused lab stand still. After a step they move for 280 ms.
+  still() {
+    return painted(this.page, 300);
   }
 
   // The text version of the stage: one entry for each server.
@@ -130,6 +198,17 @@ export class Lab {
       if (Date.now() > deadline) throw new Error(`not within ${patience / 1000} s: ${what}\n${JSON.stringify(servers)}`);
       await this.page.waitForTimeout(50);
     }
+  }
+
+  // Steps until the servers are as asked for, and returns them. Unlike playback, this always stops at the same event.
+  async stepUntil(what, condition) {
+    await this.page.evaluate(() => document.activeElement?.blur());
+    for (let step = 0; step < 1000; step += 1) {
+      const servers = await this.servers();
+      if (await condition(servers)) return servers;
+      await this.page.keyboard.press('ArrowRight');
+    }
+    throw new Error(`not within 1000 steps: ${what}\n${JSON.stringify(await this.servers())}`);
   }
 
   // Waits for one leader of a later epoch than `after` whom all others that run follow in that epoch; `of` limits it to

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
+import { painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -57,8 +58,6 @@ function faults(least) {
   return { found, count: texts.length };
 }
 
-const frames = (lab) => lab.page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => requestAnimationFrame(done)))));
-
 async function look(lab, size, least) {
   await lab.page.setViewportSize(size);
   // The picture is laid out for its size soon after that has changed.
@@ -66,7 +65,7 @@ async function look(lab, size, least) {
     const svg = document.querySelector('.stage-svg');
     return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2 && Math.abs(svg.viewBox.baseVal.height - svg.clientHeight) < 2;
   });
-  await frames(lab);
+  await painted(lab.page);
   const { found, count } = await lab.page.evaluate(faults, least);
   assert.ok(count >= 3, 'the servers have numbers');
   return found;
@@ -78,15 +77,14 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
   const chosen = lessons.filter((_, index) => index % (part * share) === 0);
   test(`in the ${mode}, the texts of ${chosen.length} lessons can be read`, async () => {
     const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${process.env.LAB_LANGUAGE ?? 'en'}')` });
-    // The other lessons are loaded after the page.
-    await lab.page.waitForFunction(() => window.zebuScenarios);
+    // The lowest speed, so that a slow machine doesn't play on to other pictures than a fast one.
+    for (let i = 0; i < 6; i += 1) await lab.key('[');
     if (mode === 'classroom') await lab.page.keyboard.press('s');
     const wrong = new Map();
     const steps = new Set();
     let turn = 0;
     for (const name of chosen) {
-      await lab.page.evaluate((hash) => { location.hash = hash; }, `#/s/${name}?paused`);
-      await frames(lab);
+      await lab.go(`#/s/${name}?paused`);
       const next = lab.page.locator('.next-row .primary');
       for (let over = false; !over; ) {
         over = await next.isDisabled();
@@ -100,6 +98,7 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
         const chapter = await lab.text('chapter');
         steps.add(`${name} ${chapter.split(' ·')[0]}`);
         if (!over) await next.dispatchEvent('click');
+        await lab.arrived();
       }
     }
     assert.ok(steps.size > chosen.length * 2, `${steps.size} steps in ${turn} pictures`);

@@ -11,7 +11,7 @@ let lab;
 before(async () => {
   host = await serveDist();
   browser = await launch();
-  lab = await Lab.open(browser, host.url);
+  lab = await Lab.open(browser, host.url, { synchronous: true });
   await lab.hurry();
   await lab.leader();
 });
@@ -34,7 +34,7 @@ async function run(kind, line) {
 }
 
 async function stands(client, state) {
-  await lab.page.locator(`[data-testid="recipe-${client}"][data-state="${state}"]`).waitFor({ state: 'attached', timeout: 60000 });
+  await lab.page.locator(`[data-testid="recipe-${client}"][data-state="${state}"]`).waitFor({ state: 'attached' });
 }
 
 test('a lock passes from one client to the next, and a paused holder loses it', async () => {
@@ -42,7 +42,7 @@ test('a lock passes from one client to the next, and a paused holder loses it', 
   await stands('A', 'holding');
   await run('queue-lock', '/locks');
   await stands('B', 'waiting');
-  assert.match(await lab.page.getByTestId('recipe-B').textContent(), /waits for lock-/);
+  await lab.page.getByTestId('recipe-B').filter({ hasText: /waits for lock-/ }).waitFor({ state: 'attached' });
   // On the stage too it is seen who has it.
   assert.deepEqual(await lab.page.locator('.client-node.holds text').allTextContents(), ['A']);
   assert.match(await lab.page.locator('.client-node.holds').getAttribute('aria-label'), /holds it/);
@@ -56,15 +56,18 @@ test('a lock passes from one client to the next, and a paused holder loses it', 
 });
 
 test('a client that is cut off is unsure, and is sure again when it is back', async () => {
+  // In steps, since the client is unsure only until its session may have expired.
+  await lab.pause();
   await lab.press('Cut client A off');
-  await stands('A', 'unsure');
+  await lab.stepUntil('A is unsure', () => lab.page.locator('[data-testid="recipe-A"][data-state="unsure"]').count());
   await lab.press('Reconnect client A');
+  await lab.play();
   await stands('A', 'holding');
 });
 
 test('a mistyped recipe is refused and leaves no client behind', async () => {
   const before = await lab.page.locator('[data-client]').count();
   await run('lock', 'nonsense');
-  await lab.page.getByText('This is not a path', { exact: false }).first().waitFor({ state: 'attached', timeout: 10000 });
+  await lab.page.getByText('This is not a path', { exact: false }).first().waitFor({ state: 'attached' });
   assert.equal(await lab.page.locator('[data-client]').count(), before);
 });

@@ -29,12 +29,11 @@ for (let from = 0; from < names.length; from += 10) {
   test(`played to their ends: ${some.join(', ')}`, async () => {
     const lab = await fresh(on, { hash: '#/?paused' });
     for (const name of some) {
-      await lab.page.evaluate((hash) => { location.hash = hash; }, `#/s/${name}?run=end`);
+      await lab.go(`#/s/${name}?run=end`);
       const scenario = JSON.parse(readFileSync(file(name), 'utf8'));
       await lab.page.waitForFunction(
         (title) => document.querySelector('.crumb')?.textContent.includes(title) && document.querySelector('[data-testid="trace-digest"]'),
         scenario.title.en,
-        { timeout: 60_000 },
       );
       assert.equal(await lab.text('trace-digest'), digests.get(name), name);
       const spoken = scenario.steps.filter((step) => step.note).length;

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { folder, midWrite, tools } from './page.mjs';
-import { fresh, suite } from './suite.mjs';
+import { folder, painted, tools } from './page.mjs';
+import { ELECTED, fresh, suite } from './suite.mjs';
 
 const axe = readFileSync(createRequire(join(tools, 'package.json')).resolve('axe-core/axe.min.js'), 'utf8');
 
@@ -15,25 +15,25 @@ const open = (options) => fresh(on, options);
 
 // A scenario at its nth step.
 async function passage(name, n, options = {}) {
-  const lab = await open({ hash: `#/s/${name}`, ...options });
+  const lab = await open({ hash: `#/s/${name}?paused`, ...options });
   for (let tries = 0; tries < 200; tries += 1) {
     const here = Number((await lab.text('chapter')).split('/')[0]);
     if (here >= n) break;
     await lab.press('Next');
-    await lab.page.waitForTimeout(40);
   }
   assert.match(await lab.text('chapter'), new RegExp(`^${n} / `));
+  await painted(lab.page);
   return lab;
 }
 
-const settle = (lab) => lab.page.waitForTimeout(150);
+const settle = (lab) => painted(lab.page);
 
 test('opening: a newcomer sees the classroom example, narrated and playing, and Free mode leaves it', async () => {
   const lab = await open({ hash: '' });
   await lab.page.getByText('Five servers, one after the other').first().waitFor();
   assert.match(await lab.text('note'), /^ZooKeeper keeps/);
   const before = Number(await lab.text('events'));
-  await lab.page.getByTestId('caption').waitFor({ timeout: 30_000 });
+  await lab.page.getByTestId('caption').waitFor();
   await lab.page.waitForFunction((n) => Number(document.querySelector('[data-testid="events"]').textContent) > n, before);
   await lab.press('Free mode');
   await lab.page.getByTestId('note').waitFor({ state: 'detached' });
@@ -93,12 +93,10 @@ test('the stage marks the server of which the caption speaks, while it stands', 
 });
 
 test('the log of a dead server stays, and votes for it no longer count', async () => {
-  const lab = await open({ hash: '#/?' });
-  await lab.hurry();
+  const lab = await open({ hash: ELECTED });
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
-  const before = (await lab.until('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
-  await lab.pause();
+  const before = (await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
   await lab.press(`Kill server ${leader.id}`);
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
@@ -136,18 +134,14 @@ test('the data view shows kinds, access lists and watches, and who waits for who
 });
 
 test('a znode that differs from the leader\'s is marked', async () => {
-  const lab = await open({ hash: '#/?' });
-  await lab.hurry();
+  const lab = await open({ hash: ELECTED });
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
-  await lab.until('it is everywhere', (all) => all.every((server) => server.committed === all[0].committed && server.committed !== '1:0'));
-  await lab.pause();
+  await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2'));
   const other = leader.id === 1 ? 2 : 1;
   await lab.press(`Pause server ${other}`);
   await lab.send('create /b 1', leader.id);
-  await lab.play();
-  await lab.until('the others have it', (all) => all.filter((s) => s.id !== other).every((s) => s.committed === all[leader.id - 1].committed && s.committed.endsWith(':3')));
-  await lab.pause();
+  await lab.stepUntil('the others have it', (all) => all.filter((s) => s.id !== other).every((s) => s.committed === all[leader.id - 1].committed && s.committed.endsWith(':3')));
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press(String(other));
   await lab.page.locator('.znode.missing[data-path="/b"]').waitFor({ state: 'attached' });
@@ -159,7 +153,7 @@ test('what happens is said in words, with the reason', async () => {
   const said = new Map();
   for (let i = 0; i < 60; i += 1) {
     await lab.page.evaluate(() => document.activeElement?.blur());
-    await lab.page.keyboard.press('Shift+ArrowRight');
+    await lab.key('Shift+ArrowRight');
     await settle(lab);
     said.set(await lab.text('caption'), await lab.text('why'));
     if ([...said.values()].some((why) => /same epoch/.test(why)) && said.size > 6) break;
@@ -189,7 +183,7 @@ test('meters, stamps, watches, disks and what only a leader knows', async () => 
   const lab = await passage('leader-in-minority', 3);
   const meter = lab.page.locator('[data-acks="2/3"]');
   for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
-  await meter.first().waitFor({ state: 'attached', timeout: 2000 });
+  await meter.first().waitFor({ state: 'attached' });
   assert.match(await lab.page.locator('[data-acks]').first().textContent(), /2 of 3 needed/);
   const stamps = await lab.page.locator('.ledger td.cell .sr').allTextContents();
   assert.ok(stamps.some((s) => /acknowledged/.test(s)) && stamps.some((s) => /applied/.test(s)), 'both in words');
@@ -235,7 +229,7 @@ test('nothing lies on what is written on a message', async () => {
     let messages = 0;
     for (let step = 0; step < 30; step += 1) {
       await lab.press('Step');
-      await settle(lab);
+      await lab.still();
       const { seen, covered } = await look();
       assert.deepEqual(covered, [], `${viewport.width}, step ${step}`);
       messages += seen;
@@ -326,7 +320,7 @@ test('geometries, and a server that is dragged', async () => {
 });
 
 test('keys go from passage to passage, and Next stays where it is', async () => {
-  const lab = await open({ hash: '#/s/one-after-the-other' });
+  const lab = await open({ hash: '#/s/one-after-the-other?paused' });
   await lab.page.evaluate(() => document.activeElement?.blur());
   const at = async () => Number((await lab.text('chapter')).split('/')[0]);
   const box = () => lab.button('Next').first().boundingBox();
@@ -335,16 +329,16 @@ test('keys go from passage to passage, and Next stays where it is', async () => 
   for (const key of ['Enter', 'PageDown', '.', 'ArrowDown']) {
     const before = await at();
     for (let i = 0; i < 4 && (await at()) === before; i += 1) {
-      await lab.page.keyboard.press(key);
+      await lab.key(key);
       await settle(lab);
     }
     assert.ok((await at()) > before || before === 5, `${key} goes on from ${before}`);
     assert.deepEqual(await box(), fixed, 'Next stays where it is');
   }
   const end = await at();
-  await lab.page.keyboard.press('PageUp');
+  await lab.key('PageUp');
   await settle(lab);
-  await lab.page.keyboard.press('ArrowUp');
+  await lab.key('ArrowUp');
   await settle(lab);
   assert.ok((await at()) < end);
 });
@@ -362,7 +356,7 @@ test('the challenge, its broken rule, and a search that finds a short run', asyn
   await lab.press('Try again');
   assert.match(await state.textContent(), /attempt 2/);
   await lab.press('Search for a run that violates an invariant');
-  await lab.page.getByTestId('notice').waitFor({ timeout: 30_000 });
+  await lab.page.getByTestId('notice').waitFor();
   const [, events] = (await lab.page.getByTestId('notice').textContent()).match(/(\d+) events are enough/);
   assert.ok(Number(events) <= 20, `${events} events`);
   for (let i = 0; i < Number(events); i += 1) await lab.press('Step');
@@ -374,7 +368,7 @@ test('classroom mode has words of 18 pixels and more, a black screen and a large
   const lab = await passage('leader-in-minority', 3, { viewport: { width: 1920, height: 1080 } });
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press('p');
-  await lab.page.waitForTimeout(400);
+  await lab.still();
   const small = await lab.page.evaluate(() => {
     const seen = [];
     for (const element of document.querySelectorAll('.app *')) {
@@ -483,12 +477,15 @@ test('roles and stages are told apart without colour', async () => {
 });
 
 test('with reduced motion a message stands in at most three places', async () => {
-  const lab = await open({ hash: '#/?', reducedMotion: 'reduce' });
+  const lab = await open({ hash: '#/?paused', reducedMotion: 'reduce' });
+  await lab.play();
+  // Time is counted as the lab does, with at most 100 ms for a frame.
   const places = await lab.page.evaluate(async () => {
     const seen = new Map();
-    const end = performance.now() + 4000;
-    while (performance.now() < end) {
-      await new Promise((done) => requestAnimationFrame(done));
+    for (let left = 4000, last = performance.now(); left > 0; ) {
+      const now = await new Promise((done) => requestAnimationFrame(done));
+      left -= Math.min(now - last, 100);
+      last = now;
       for (const packet of document.querySelectorAll('.packet:not([display="none"])')) {
         const name = `${packet.querySelector('text')?.textContent}`;
         const at = packet.getAttribute('transform');
@@ -499,12 +496,15 @@ test('with reduced motion a message stands in at most three places', async () =>
     }
     return [...seen.values()].map((s) => s.size);
   });
-  const gliding = await open({ hash: '#/?' });
+  await lab.pause();
+  const gliding = await open({ hash: '#/?paused' });
+  await gliding.play();
   const moved = await gliding.page.evaluate(async () => {
     const all = new Set();
-    const end = performance.now() + 2500;
-    while (performance.now() < end) {
-      await new Promise((done) => requestAnimationFrame(done));
+    for (let left = 2500, last = performance.now(); left > 0; ) {
+      const now = await new Promise((done) => requestAnimationFrame(done));
+      left -= Math.min(now - last, 100);
+      last = now;
       for (const p of document.querySelectorAll('.packet:not([display="none"])')) all.add(p.getAttribute('transform'));
     }
     return all.size;
@@ -554,8 +554,8 @@ for (const [name, options, act] of [
   test(`axe finds nothing serious: ${name}`, async () => {
     const lab = await passage('leader-in-minority', 3, options);
     await lab.page.evaluate(() => document.activeElement?.blur());
-    for (const key of act) await lab.page.keyboard.press(key);
-    await settle(lab);
+    for (const key of act) await lab.key(key);
+    await lab.still();
     await lab.page.evaluate(axe);
     const found = await lab.page.evaluate(() => window.axe.run(document, { resultTypes: ['violations'] }));
     const serious = found.violations.filter((v) => ['serious', 'critical'].includes(v.impact));

@@ -31,6 +31,7 @@ test('a lesson is played to its end, with its fonts and without a message on the
 
 test('in free mode a leader is elected; the run is saved and opened again, and its link works', async () => {
   const lab = await fresh(on, { address: opened('#/?seed=7') });
+  await lab.hurry();
   await lab.leader();
   await lab.pause();
   await lab.press('Share');

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, afterEach, before } from 'node:test';
-import { Lab, folder, launch, serveDist } from './page.mjs';
+import { Lab, folder, launch, painted, serveDist } from './page.mjs';
 
 // Call it once in a file; it gives what `fresh` needs.
 export function suite() {
@@ -32,9 +32,18 @@ export function suite() {
   return on;
 }
 
-// A new page; `address` is a whole one instead of a hash.
-export async function fresh(on, { address, ...options } = {}) {
-  const lab = await Lab.open(on.browser, address ?? on.host.url, address ? { ...options, hash: '' } : options);
+// Free mode, paused after the election. To play and then pause would give each machine another moment.
+export const ELECTED = '#/?step=300';
+
+// A new page; `address` is a whole one instead of a hash. Unless `wait` is false, it has what comes after the first
+// picture: the other lessons, the fonts, and the moment that the address asks for.
+export async function fresh(on, { address, wait = true, ...options } = {}) {
+  const lab = await Lab.open(on.browser, address ?? on.host.url, { synchronous: true, ...options, ...(address && { hash: '' }) });
   on.labs.push(lab);
+  if (wait) {
+    await lab.page.waitForFunction(() => Boolean(window.zebuScenarios));
+    await lab.arrived();
+    await painted(lab.page);
+  }
   return lab;
 }

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { fresh, suite } from './suite.mjs';
+import { painted } from './page.mjs';
+import { ELECTED, fresh, suite } from './suite.mjs';
 
 const on = suite();
 
@@ -12,29 +13,17 @@ const on = suite();
 const blur = (lab) => lab.page.evaluate(() => document.activeElement?.blur());
 const moment = async (lab) => Number(/event (\d+) of/.exec(await lab.page.locator('.status .mono').textContent())[1]);
 
-async function elected(options) {
-  const lab = await fresh(on, options);
-  await lab.hurry();
-  await lab.leader();
-  await lab.pause();
-  await blur(lab);
-  return lab;
-}
+const elected = () => fresh(on, { hash: ELECTED });
 
 async function opened(lab, summary) {
   await lab.page.locator('summary', { hasText: summary }).first().evaluate((element) => { element.parentElement.open = true; });
 }
 
 async function link(lab) {
-  await lab.page.waitForTimeout(300);
   await lab.press('Share');
   const address = await lab.page.getByTestId('share-link').inputValue();
   await lab.page.keyboard.press('Escape');
   return address;
-}
-
-async function settled(lab) {
-  await lab.page.waitForFunction(() => !document.querySelector('[data-testid="travel"]'), undefined, { timeout: 60_000 });
 }
 
 test('Space plays and pauses; paused, simulated time stands still for five seconds', async () => {
@@ -60,12 +49,11 @@ test('a step executes exactly one event, and it was named before', async () => {
 });
 
 test('Shift and the right arrow stop at important events, and name them', async () => {
-  const lab = await fresh(on);
-  await lab.pause();
+  const lab = await fresh(on, { hash: '#/?paused' });
   await blur(lab);
   const seen = new Set();
   for (let step = 0; step < 90 && !(seen.has('vote changed') && seen.has('leader elected') && seen.has('epoch agreed') && seen.has('sync sent')); step += 1) {
-    await lab.page.keyboard.press('Shift+ArrowRight');
+    await lab.key('Shift+ArrowRight');
     const text = await lab.text('stopped');
     for (const turn of text.replace('stopped at: ', '').split(', ')) seen.add(turn);
   }
@@ -73,7 +61,7 @@ test('Shift and the right arrow stop at important events, and name them', async 
   await lab.send('create /a 1', leader);
   await blur(lab);
   for (let step = 0; step < 60 && !seen.has('applied'); step += 1) {
-    await lab.page.keyboard.press('Shift+ArrowRight');
+    await lab.key('Shift+ArrowRight');
     const text = await lab.text('stopped');
     for (const turn of text.replace('stopped at: ', '').split(', ')) seen.add(turn);
   }
@@ -84,7 +72,7 @@ test('Alt and the right arrow stop when the next client request has its response
   const lab = await elected();
   await lab.send('create /a 1', 1);
   await blur(lab);
-  await lab.page.keyboard.press('Alt+ArrowRight');
+  await lab.key('Alt+ArrowRight');
   await lab.page.locator('.talk .answer', { hasText: '/a' }).first().waitFor({ state: 'attached' });
   assert.equal(await lab.page.locator('.talk .wait').count(), 0);
 });
@@ -107,16 +95,14 @@ test('the speed goes from 1/64 to 64 in doublings and is shown', async () => {
 
 test('quiet time is skipped and a badge says how much', async () => {
   const lab = await elected();
-  await lab.speed(0);
   await lab.play();
-  const badge = lab.page.getByTestId('skipped');
-  await badge.first().waitFor({ state: 'attached', timeout: 20_000 });
-  assert.match(await badge.first().textContent(), /\d/);
+  // The badge comes and goes, so it is read in the frame in which it is found.
+  const badge = await lab.page.waitForFunction(() => document.querySelector('[data-testid="skipped"]')?.textContent);
+  assert.match(await badge.jsonValue(), /\d/);
 });
 
 test('dragging over 10,000 events seeks at once', async () => {
   const lab = await fresh(on, { hash: '#/?step=10000' });
-  await settled(lab);
   assert.equal(await moment(lab), 10000);
   const times = await lab.page.evaluate(async () => {
     const slider = document.querySelector('.scrub');
@@ -156,8 +142,7 @@ test('two branches are compared from the list of branches, by keyboard; the firs
   const lab = await elected();
   await lab.send('create /x here', 1);
   await blur(lab);
-  await lab.page.keyboard.press('Alt+ArrowRight');
-  await settled(lab);
+  await lab.key('Alt+ArrowRight');
   for (let i = 0; i < 40; i += 1) await lab.page.keyboard.press('ArrowLeft');
   const parting = await moment(lab);
   await lab.press('Kill server 2');
@@ -204,7 +189,7 @@ test('the next events are listed with time and target; a press runs until one', 
   assert.ok(count >= 3 && count <= 8, `${count} events`);
   const before = await moment(lab);
   await coming.nth(2).dispatchEvent('click');
-  await settled(lab);
+  await lab.arrived();
   const now = await moment(lab);
   assert.ok(now > before && now <= before + 200, `${before} to ${now}`);
 });
@@ -215,7 +200,6 @@ test('run until a new leader, a zxid on a server, a violated invariant', async (
   await opened(lab, 'Run until');
   await lab.press(`Kill server ${leader.id}`);
   await lab.press('a new leader');
-  await settled(lab);
   const second = await lab.leader({ after: leader.epoch });
   await lab.pause();
   await lab.send('create /a 1', second.id);
@@ -223,7 +207,6 @@ test('run until a new leader, a zxid on a server, a violated invariant', async (
   await lab.page.getByLabel('zxid, like 1:4', { exact: true }).fill(`${second.epoch}:2`, { force: true });
   await lab.page.getByLabel('server', { exact: true }).selectOption(String(other), { force: true });
   await lab.press('Run');
-  await settled(lab);
   assert.equal((await lab.servers())[other - 1].committed, `${second.epoch}:2`);
   await lab.page.getByLabel('zxid, like 1:4', { exact: true }).fill('nonsense', { force: true });
   await lab.press('Run');
@@ -237,17 +220,15 @@ test('a link opens at the same digest, with branches and bookmarks', async () =>
   await lab.press('Kill server 2');
   await blur(lab);
   for (let i = 0; i < 15; i += 1) await lab.page.keyboard.press('ArrowRight');
-  await lab.page.waitForTimeout(300);
   const [digest, events] = [await lab.text('digest'), await lab.text('events')];
   const other = await fresh(on, { address: await link(lab) });
-  await settled(other);
   assert.deepEqual([await other.text('digest'), await other.text('events')], [digest, events]);
   assert.equal(await other.page.getByTestId('lines').locator('.line').count(), 2);
   await opened(other, 'Run until');
   assert.equal(await other.page.getByTestId('bookmarks').locator('li').count(), 1);
 });
 
-test('whatever stands in the address, there is a message and a stage within two seconds', async () => {
+test('whatever stands in the address, there is a message and a stage', async () => {
   const good = new URL(await link(await elected())).hash;
   const json = JSON.parse(Buffer.from(good.slice(4), 'base64url'));
   const run = (changes) => `#/r/${Buffer.from(JSON.stringify({ ...json, ...changes })).toString('base64url')}`;
@@ -258,8 +239,9 @@ test('whatever stands in the address, there is a message and a stage within two 
     run({ l: [{ e: 10, c: [[0, { kill: { server: 77 } }]] }], b: 0, m: 10 }), '#/s/no-such-scenario', '#/?servers=900', '#/nowhere',
   ]) {
     const begun = Date.now();
-    await lab.page.evaluate((to) => { location.hash = '#/?'; location.hash = to; }, hash);
-    await lab.page.getByTestId('notice').waitFor({ timeout: 8000 });
+    await lab.go('#/?');
+    await lab.go(hash);
+    await lab.page.getByTestId('notice').waitFor();
     assert.ok((await lab.servers()).length >= 3, hash.slice(0, 40));
     assert.ok((await lab.text('notice')).length > 20);
     console.log(`${hash.slice(0, 30)}: ${Date.now() - begun} ms: ${(await lab.text('notice')).slice(0, 90)}`);
@@ -267,10 +249,9 @@ test('whatever stands in the address, there is a message and a stage within two 
     await lab.page.getByTestId('notice').waitFor({ state: 'detached' });
   }
   // A long run is made in parts: the page stays responsive, and the run can be stopped.
-  const far = await fresh(on, { hash: '#/?step=200000' });
+  const far = await fresh(on, { hash: '#/?step=200000', wait: false });
   await far.page.getByTestId('travel').waitFor();
   await far.press('Stop here');
-  await settled(far);
   assert.ok((await moment(far)) < 200000);
 });
 
@@ -285,13 +266,12 @@ test('the geometry and dragged servers are in the link', async () => {
   const places = (page) => page.page.locator('.server').evaluateAll((all) => all.map((s) => s.getAttribute('transform').match(/[\d.]+/g).map((n) => Math.round(Number(n) / 4))));
   const address = await link(lab);
   const other = await fresh(on, { address });
-  await settled(other);
   assert.equal(await other.page.getByLabel('Server layout').inputValue(), 'row');
   assert.deepEqual(await places(other), await places(lab));
   const json = JSON.parse(Buffer.from(new URL(address).hash.slice(4), 'base64url'));
   assert.equal(json.p.length, 1);
   const wild = Buffer.from(JSON.stringify({ ...json, p: [[2, 4e9, 7]] })).toString('base64url');
-  await other.page.evaluate((to) => { location.hash = to; }, `#/r/${wild}`);
+  await other.go(`#/r/${wild}`);
   await other.page.getByTestId('notice').waitFor();
   assert.match(await other.text('notice'), /p\b/);
 });
@@ -301,7 +281,6 @@ test('a trace is saved and opened again as the same; ShiViz, Mermaid and picture
   await lab.press('Kill server 2');
   await blur(lab);
   for (let i = 0; i < 9; i += 1) await lab.page.keyboard.press('ArrowRight');
-  await lab.page.waitForTimeout(300);
   const digest = await lab.text('digest');
   const saved = async (page, name) => {
     const [download] = await Promise.all([page.page.waitForEvent('download'), page.press(name)]);
@@ -322,7 +301,7 @@ test('a trace is saved and opened again as the same; ShiViz, Mermaid and picture
   await other.press('Share');
   await other.page.getByLabel('From a file', { exact: true }).setInputFiles({ name: 'run.json', mimeType: 'application/json', buffer: Buffer.from(trace) });
   await other.page.locator('.dialog').waitFor({ state: 'detached' });
-  await settled(other);
+  await other.arrived();
   assert.equal(await other.text('digest'), digest);
   await other.press('Share');
   assert.equal(await saved(other, 'Trace (JSON)'), trace);
@@ -333,11 +312,11 @@ test('a trace is saved and opened again as the same; ShiViz, Mermaid and picture
 
 test('a film is WebM, as long as what it shows, and there is something on its pictures; it can be cut short or dropped', async () => {
   const lab = await elected();
+  await lab.hurry();
   const film = async (seconds) => {
     await lab.press('Share');
     await lab.page.getByLabel('Seconds').fill(String(seconds));
     await lab.press('Film (WebM)');
-    await lab.page.getByTestId('filming').waitFor();
   };
   const saved = async (act) => {
     const [download] = await Promise.all([lab.page.waitForEvent('download', { timeout: 120_000 }), act()]);
@@ -381,10 +360,16 @@ test('a film is WebM, as long as what it shows, and there is something on its pi
   assert.ok(new Set(played.pictures.map(({ sum }) => sum)).size > 1, 'something moves');
 
   await film(60);
-  await lab.page.waitForFunction(() => Number(document.querySelector('[data-testid="filming"] progress').value) >= 0.2);
-  const short = await saved(() => lab.press('Save now'));
+  // The page presses the button itself, since the film would grow until a press from here arrives.
+  const save = await lab.button('Save now').elementHandle();
+  const short = await saved(() => lab.page.waitForFunction((button) => {
+    if (document.querySelector('[data-testid="filming"] progress').value < 0.2) return false;
+    button.click();
+    return true;
+  }, save));
   assert.ok(short.length < whole.length);
   await film(60);
+  await lab.page.getByTestId('filming').waitFor();
   await lab.press('Cancel film');
   await lab.page.getByTestId('filming').waitFor({ state: 'detached' });
   // Without a video encoder, each frame is a WebP picture. A browser that can't write these either says so.
@@ -409,7 +394,8 @@ test('inside another page it plays, steps and seeks when asked, and leaves the f
   await lab.page.goto(`http://127.0.0.1:${around.address().port}/`);
   const frame = lab.page.frameLocator('iframe');
   await frame.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });
-  await lab.page.waitForTimeout(500);
+  await frame.getByTestId('travel').waitFor({ state: 'detached' });
+  await painted(lab.page, 500);
   assert.equal(await lab.page.evaluate(() => document.activeElement.id), 'own');
   const ask = (message) => lab.page.evaluate((m) => document.querySelector('iframe').contentWindow.postMessage(m, '*'), message);
   await ask({ zebu: 'pause' });
@@ -427,7 +413,7 @@ test('inside another page it plays, steps and seeks when asked, and leaves the f
 
 test('after one visit it works without a network', async () => {
   const lab = await fresh(on);
-  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true', undefined, { timeout: 20_000 });
+  await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true');
   await lab.context.setOffline(true);
   await lab.page.reload();
   await lab.page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });

@@ -52,8 +52,11 @@ test('a wait that can never end is told, whether it has a limit or none that any
   const open = async (scenario) => {
     await lab.press('Scenarios');
     await lab.page.locator('.dialog input[type="file"]').setInputFiles({ name: 'w.json', mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(scenario)) });
+    // The dialog closes when the file has been read. Until then the note may be that of the last scenario.
+    await lab.page.locator('.dialog').waitFor({ state: 'detached' });
     await lab.page.getByTestId('note').waitFor();
-    await lab.press('To the end');
+    // Not `press`, which would wait for the end.
+    await lab.button('To the end').first().dispatchEvent('click');
   };
   await open(wait(2000));
   await lab.page.locator('.outcome.ill').waitFor();
@@ -86,7 +89,7 @@ test('a pasted trace of another version, or of nothing, is told', async () => {
 
 test('a run that has used its memory stops with a word, can go back, and begins anew', async () => {
   const lab = await fresh(on, { hash: '#/?step=100000&memory=8' });
-  await lab.page.getByTestId('notice').filter({ hasText: 'memory limit of 8 MB' }).waitFor({ timeout: 60_000 });
+  await lab.page.getByTestId('notice').filter({ hasText: 'memory limit of 8 MB' }).waitFor();
   await lab.page.getByTestId('travel').waitFor({ state: 'detached' });
   const end = await lab.text('events');
   await lab.press('Close');
@@ -95,7 +98,7 @@ test('a run that has used its memory stops with a word, can go back, and begins 
   assert.equal(await lab.text('events'), end);
   await lab.press('Step back');
   await goesOn(lab);
-  await lab.page.evaluate(() => { location.hash = '#/?paused'; });
+  await lab.go('#/?paused');
   await lab.page.waitForFunction(() => document.querySelector('[data-testid="events"]').textContent === '0');
   await goesOn(lab);
 });
