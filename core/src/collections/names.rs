@@ -18,6 +18,7 @@ const BLOCK_BYTES: usize = 8 << 10;
 
 /// A sorted set of names.
 #[derive(Clone, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Names {
     /// In order, without empty blocks.
     blocks: Vec<Arc<Block>>,
@@ -27,6 +28,7 @@ pub struct Names {
 
 /// Consecutive names.
 #[derive(Clone, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Block {
     /// All names, without separators.
     text: String,

@@ -28,6 +28,7 @@ impl fmt::Debug for Secret {
 
 /// The hash algorithm for ids of the scheme `digest` (`DigestAuthenticationProvider.digestAlg`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum DigestAlgorithm {
     /// MD5
     Md5,
@@ -61,6 +62,7 @@ impl DigestAlgorithm {
 
 /// The rules of access of a server. The schemes `world`, `ip` and `super` always exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct AccessRules {
     /// Permit everything to everybody (`skipACL=yes`). ACLs must still be valid.
     pub skip_acl: bool,
@@ -68,6 +70,7 @@ pub struct AccessRules {
     /// (`DigestAuthenticationProvider.enabled=false`).
     pub digest: Option<DigestAlgorithm>,
     /// The superuser, as `user:hash` (`DigestAuthenticationProvider.superDigest`).
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub super_digest: Option<String>,
     /// Whether the scheme `x509` is enabled.
     pub x509: bool,
@@ -77,6 +80,7 @@ pub struct AccessRules {
     /// authenticate, but ACLs can't refer to them.
     pub sasl: bool,
     /// SASL users with their passwords. `None` if SASL is disabled.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub sasl_users: Option<BTreeMap<String, Secret>>,
     /// SASL users who are superusers (`superUser`, `superUser.<n>`).
     pub sasl_supers: BTreeSet<String>,

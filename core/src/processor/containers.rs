@@ -16,6 +16,7 @@ const AT_ONCE: usize = 10_000;
 
 /// The progress of the search. Exists as long as the server leads.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct ContainerScan {
     rules: ContainerRules,
     /// When this round started, or when the next one will.

@@ -16,6 +16,7 @@ use hashbrown::HashMap;
 
 /// The properties of a znode that are needed to prepare transactions.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct ChangeRecord {
     pub stat: StatPersisted,
     pub children: usize,
@@ -43,6 +44,7 @@ impl ChangeRecord {
 
 /// A znode as the transaction `zxid` leaves it. `None` if it is deleted.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Pending {
     zxid: Zxid,
     node: Option<ChangeRecord>,
@@ -50,6 +52,7 @@ struct Pending {
 
 /// The znodes and the session that one transaction changes.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Touched {
     zxid: Zxid,
     paths: Vec<Arc<str>>,
@@ -58,6 +61,7 @@ struct Touched {
 
 /// All changes in flight.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Overlay {
     /// A hash table for the same reasons as in the tree. It is never iterated.
     nodes: HashMap<Arc<str>, Pending, FixedState>,

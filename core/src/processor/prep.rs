@@ -61,6 +61,7 @@ pub enum PrepRequest {
 /// Prepares transactions, and remembers which are in flight. Created when a server starts to lead, after its tree has
 /// the whole history applied.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Prep {
     overlay: Overlay,
     extended_types: bool,
@@ -72,6 +73,7 @@ pub struct Prep {
 
 /// A request that exceeded a quota.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct OverQuota {
     /// The path with the quota.
     pub path: String,

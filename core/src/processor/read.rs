@@ -108,10 +108,12 @@ fn listed(names: &Names) -> Vec<String> {
 /// exclusive access, [`ReadState::find_shared`] doesn't. The events that `apply` fires must be in the connections'
 /// queues before the next read, so that a client never sees new data before the event for it.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct ReadState {
     /// The data tree.
     pub tree: Tree,
     /// The watches.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub watches: WatchRegistry,
 }
 

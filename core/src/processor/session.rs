@@ -10,6 +10,7 @@ use core::time::Duration;
 
 /// Makes the ids of sessions opened at one server. Created anew at each start.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct SessionIds {
     server: ServerId,
     next: i64,
@@ -67,6 +68,7 @@ pub fn negotiate(requested_ms: i32, min_ms: i32, max_ms: i32) -> i32 {
 
 /// Where a session's requests come from, as the leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum Owner {
     /// A client of the leader itself.
     Local,
@@ -75,6 +77,7 @@ pub enum Owner {
 }
 
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct TrackedSession {
     /// The timeout with which the session was opened.
     timeout_ms: i32,
@@ -98,6 +101,7 @@ struct TrackedSession {
 /// timeout gets that one. All servers remember the timeout with which the session was opened. A new leader starts with
 /// that, as Apache's does.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct SessionTracker {
     tick_ms: u64,
     sessions: BTreeMap<SessionId, TrackedSession>,

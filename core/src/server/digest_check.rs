@@ -30,6 +30,7 @@ const MAX_CANDIDATES: usize = 4096;
 
 /// The current error in the leader's digests, as far as the bug explains it.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct DigestTolerance {
     /// Whether a digest has matched since this tree was installed.
     had_match: bool,
@@ -39,6 +40,7 @@ pub(super) struct DigestTolerance {
 
 /// A znode that the leader assumes to have this owner.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct MistypedNode {
     path: String,
     owner: i64,

@@ -9,6 +9,7 @@ use core::time::Duration;
 
 /// Local sessions and the state of read-only service.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct LocalState {
     /// The local sessions of this server.
     pub sessions: SessionTracker,
@@ -26,6 +27,7 @@ pub(super) struct LocalState {
 
 /// Recently closed sessions.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Closed {
     at: BTreeMap<SessionId, Instant>,
     /// The same in the order of time. If a session was closed again, its earlier times are still here.

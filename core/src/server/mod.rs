@@ -79,6 +79,7 @@ impl Recovered {
 
 /// A ZooKeeper server without I/O.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Server<R> {
     peer: Peer,
     service: Service,

@@ -23,6 +23,7 @@ pub trait ReadStore {
 
 /// A store that is not shared between threads.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Unshared(pub ReadState);
 
 impl ReadStore for Unshared {

@@ -30,6 +30,7 @@ const QUOTA_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A client's write or sync that waits for its transaction, its SYNC packet, or the requests before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Waiting {
     pub conn: ClientConnId,
     pub xid: i32,
@@ -43,6 +44,7 @@ pub(super) struct Waiting {
 
 /// A sync of one of this server's own clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct OwnSync {
     pub session: SessionId,
     pub conn: ClientConnId,
@@ -52,6 +54,7 @@ pub(super) struct OwnSync {
 
 /// The sender of a sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) enum SyncFor {
     /// One of this server's own clients.
     Own(OwnSync),
@@ -61,6 +64,7 @@ pub(super) enum SyncFor {
 
 /// A sync that waits at the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct PendingSync {
     pub(super) by: SyncFor,
     /// The last proposal before the sync, if it was not committed yet.
@@ -71,6 +75,7 @@ pub(super) struct PendingSync {
 
 /// What the service keeps only while it leads.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct LeaderService {
     pub(super) prep: Prep,
     pub tracker: SessionTracker,
@@ -96,7 +101,9 @@ impl LeaderService {
 
 /// The part of a server that serves clients. See [`crate::server`].
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Service {
+    #[cfg_attr(feature = "checkpoint", serde(with = "crate::checkpoint"))]
     pub(super) config: Config,
     pub(super) rng: Rng,
     pub(super) ids: SessionIds,

@@ -8,6 +8,7 @@ use crate::tree::replay::Volume;
 
 /// Counts transactions until the next snapshot is due.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct SnapshotTrigger {
     snap_count: u32,
     /// In bytes. 0 means no limit.

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 pub use crate::wire::snapshot_body::OPEN_ACL_KEY as OPEN;
 
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Entry {
     list: Arc<[Acl]>,
     uses: u64,
@@ -16,6 +17,7 @@ struct Entry {
 
 /// All ACLs in use. Keys start at 1 and are never reused. An ACL that no node uses is dropped.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct AclTable {
     entries: BTreeMap<i64, Entry>,
     keys: BTreeMap<Arc<[Acl]>, i64>,

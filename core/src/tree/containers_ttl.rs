@@ -8,6 +8,7 @@ use core::ops::Bound;
 
 /// How many TTL nodes were created and deleted. As in Apache's server, the log that is read at startup counts too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct TtlCounts {
     /// Created.
     pub created: u64,

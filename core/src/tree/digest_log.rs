@@ -11,6 +11,7 @@ const LIMIT: usize = 1024;
 
 /// The recorded digests.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct DigestLog {
     kept: VecDeque<(Zxid, i64)>,
 }

@@ -65,6 +65,7 @@ pub struct Change {
 
 /// The data tree of a server, with its sessions.
 #[derive(Clone)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Tree {
     nodes: Nodes,
     rules: Arc<AccessRules>,

@@ -23,6 +23,7 @@ pub const MAX_TTL_MS: i64 = 0xff_ffff_ffff;
 
 /// How long a znode exists. This is encoded in its stored owner. (Apache: `EphemeralType`.)
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum NodeKind {
     /// Until it is deleted.
     Persistent,
@@ -111,6 +112,7 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
 
 /// A znode.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Node {
     data: Option<Bytes>,
     acl: i64,

@@ -26,6 +26,7 @@ pub const STATS: &str = "zookeeper_stats";
 
 /// The limits of a subtree. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Limits {
     /// Soft limit on znodes: only a warning.
     pub count: Option<i64>,
@@ -39,6 +40,7 @@ pub struct Limits {
 
 /// The size of a subtree, including its root.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Usage {
     /// Znodes.
     pub count: i64,
@@ -81,6 +83,7 @@ impl fmt::Display for Excess {
 
 /// An active quota.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Quota {
     /// The limits.
     pub limits: Limits,
@@ -136,6 +139,7 @@ impl Quota {
 
 /// The quotas of a tree, by the path of the limited subtree.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Quotas(BTreeMap<Box<str>, Quota>);
 
 /// The path whose quota a znode belongs to. There are no quotas in the server's own subtree.

@@ -21,6 +21,7 @@ pub const OPEN_ACL_KEY: i64 = -1;
 /// A znode's Stat as it is stored (60 bytes): without values that follow from its data and children, with the encoded
 /// owner, and with a `cversion` that only counts creations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct StatPersisted {
     /// The creating transaction.
     pub czxid: Zxid,

@@ -13,6 +13,7 @@ const OVERHEAD: usize = 64;
 
 /// What the disk has been asked to write and has not written yet.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct DiskLag {
     /// Bytes of transactions.
     bytes: usize,

@@ -18,6 +18,7 @@ const EARLY_MAX: usize = 100;
 
 /// The state of an election.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum Election {
     /// Not started. The vote contains the end of the log, so the log has to be durable first.
     Waiting {
@@ -32,6 +33,7 @@ pub enum Election {
 
 /// A notification from another server.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct ReceivedNotification {
     /// The sender.
     pub(super) from: ServerId,
@@ -43,6 +45,7 @@ pub struct ReceivedNotification {
 
 /// An election in progress.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Voting {
     own: Vote,
     proposal: Vote,
@@ -63,6 +66,7 @@ pub struct Voting {
 
 /// A vote as another server has shown it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Ballot {
     vote: Vote,
     round: i64,

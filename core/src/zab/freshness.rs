@@ -15,6 +15,7 @@ use crate::zab::{Peer, Role, StepContext};
 
 /// What was received on the election connections.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Freshness {
     /// Servers that have sent a notification on their current connection.
     heard: BTreeSet<ServerId>,

@@ -16,6 +16,7 @@ const HELD_BYTES: usize = 16 << 20;
 
 /// One transaction of the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Entry {
     /// Its place.
     pub zxid: Zxid,
@@ -34,6 +35,7 @@ impl Entry {
 
 /// What the disk has of the history, for learners that need more than what is in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct OnDisk {
     /// The log files have every transaction after this one.
     pub log_after: Zxid,
@@ -43,6 +45,7 @@ pub struct OnDisk {
 
 /// Whether the driver can send history from the disk ([`crate::effect::Effect::SendHistory`]).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 enum Disk {
     /// The driver doesn't offer this.
     Unused,
@@ -54,6 +57,7 @@ enum Disk {
 
 /// The transactions in memory. Once committed and durable, old ones are dropped.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct History {
     base: Zxid,
     entries: VecDeque<Entry>,

@@ -25,6 +25,7 @@ use supporters::Supporters;
 
 /// The role of a leader.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Leader {
     stage: Stage,
     learners: BTreeMap<ConnId, LearnerConn>,
@@ -47,6 +48,7 @@ pub struct Leader {
 }
 
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 enum Stage {
     /// Collecting the epochs that the other servers have accepted.
     Discovery { heard: BTreeMap<ServerId, Epoch> },

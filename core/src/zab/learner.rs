@@ -23,6 +23,7 @@ const RETRY: Duration = Duration::from_millis(100);
 
 /// The role of a follower or observer.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Learner {
     leader: ServerId,
     votes: bool,
@@ -51,6 +52,7 @@ pub struct Learner {
 }
 
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 enum Step {
     /// Waiting for `Connected` or `DialFailed`.
     Dialling,

@@ -60,6 +60,7 @@ const WAITING_MAX: usize = 64;
 
 /// The role a server plays.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum Role {
     /// In an election.
     Looking(Election),
@@ -71,6 +72,7 @@ pub enum Role {
 
 /// The consensus part of a server.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Peer {
     state: PeerState,
     role: Role,

@@ -55,6 +55,7 @@ pub trait StateMachine {
 
 /// What the service has to know or do. Collected during a step, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub enum PeerEvent {
     /// The initial history is committed and applied. This server leads, and may serve clients.
     Established,
@@ -82,8 +83,10 @@ pub(super) const EPOCHS_AHEAD: i64 = 1 << 24;
 
 /// The state that a server keeps when its role changes: what is on disk, and its copy in memory.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct PeerState {
     /// The configuration from the start of the process.
+    #[cfg_attr(feature = "checkpoint", serde(with = "crate::checkpoint"))]
     pub config: Config,
     /// The committed and the proposed members of the ensemble.
     pub members: Membership,

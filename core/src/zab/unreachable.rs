@@ -17,6 +17,7 @@ use core::time::Duration;
 
 /// The leaders that this server could not connect to, and until when it does not vote for them.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Unreachable {
     until: BTreeMap<ServerId, Instant>,
 }

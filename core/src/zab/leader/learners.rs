@@ -12,6 +12,7 @@ use crate::zab::sync::{HistoryFault, HistoryRequest, Plan, from_disk, plan};
 use alloc::vec::Vec;
 
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct LearnerConn {
     pub(super) server: ServerId,
     /// Whether it joined as a follower, which gets proposals and acknowledges them. The configuration decides whether
@@ -26,6 +27,7 @@ pub(super) struct LearnerConn {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) enum LearnerStep {
     /// FOLLOWERINFO or OBSERVERINFO was received.
     InfoReceived,

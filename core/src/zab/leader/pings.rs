@@ -24,6 +24,7 @@ const UNANSWERED_MAX: usize = 64;
 
 /// The rounds of pings that an established leader has sent, and how far each learner has answered them.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Pings {
     /// The number of the latest round.
     round: u64,
@@ -38,6 +39,7 @@ pub(super) struct Pings {
 
 /// A learner that serves clients.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct PingedLearner {
     server: ServerId,
     follows: bool,

@@ -13,6 +13,7 @@ use core::time::Duration;
 
 /// The voters' answers, and when to ask them next.
 #[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Supporters {
     /// Voters that lead, or follow another leader.
     elsewhere: BTreeSet<ServerId>,
