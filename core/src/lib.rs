@@ -9,6 +9,8 @@ extern crate alloc;
 extern crate std;
 
 pub mod auth;
+#[cfg(feature = "checkpoint")]
+mod checkpoint;
 pub mod client;
 pub mod client_conn;
 pub mod collections;

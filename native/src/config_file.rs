@@ -11,6 +11,7 @@ mod members;
 mod membership;
 mod observation;
 mod properties;
+mod recording;
 mod security;
 mod service;
 #[cfg(test)]
@@ -25,6 +26,7 @@ pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
 pub use membership::{MembershipFiles, lines};
 pub use observation::{Admin, Prometheus};
+pub use recording::RecordingCfg;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -103,6 +105,8 @@ pub struct ZooCfg {
     pub admin: Option<Admin>,
     /// The port for Prometheus, if it is configured.
     pub prometheus: Option<Prometheus>,
+    /// Where the server records its inputs, if it does.
+    pub recording: Option<RecordingCfg>,
     /// The file's `key=value` lines for operators, without passwords.
     pub shown: String,
     /// The entries that are system properties in Apache's server.
@@ -298,6 +302,7 @@ impl ZooCfg {
             whitelist: observation::whitelist(&mut keys, &mut remarks)?,
             admin: observation::admin(&mut keys)?,
             prometheus: observation::prometheus(&mut keys)?,
+            recording: recording::settings(file, &mut keys)?,
             shown: observation::shown(&entries),
             properties: observation::as_properties(&entries),
             force_sync: keys.word("forceSync", &["no", "yes"])? != Some(0),

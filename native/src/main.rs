@@ -22,6 +22,7 @@ mod metrics;
 mod net;
 mod output;
 mod prometheus_http;
+mod recording;
 mod replica;
 mod shared_tree;
 mod store;
@@ -60,6 +61,8 @@ enum Command {
     Sim(cmd::sim::Args),
     /// Run a scenario and check its expected outcome.
     Scenario(cmd::scenario::Args),
+    /// Replay the recording of a server, and show its state at any point.
+    Replay(cmd::replay::Args),
     /// Show the role and state of each server of an ensemble.
     Status(cmd::status::Args),
     /// Open a shell for a ZooKeeper server, or run a single command.
@@ -90,6 +93,7 @@ fn main() -> ExitCode {
         Command::Demo(args) => cmd::demo::run(args),
         Command::Sim(args) => cmd::sim::run(args),
         Command::Scenario(args) => cmd::scenario::run(args),
+        Command::Replay(args) => cmd::replay::run(&args),
         Command::Status(args) => cmd::status::run(args),
         Command::Cli(args) => cmd::cli::run(*args),
         Command::Recipe(args) => cmd::recipe::run(*args),

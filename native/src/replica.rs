@@ -9,6 +9,7 @@ use crate::mailbox::OwnerMessage;
 use crate::metrics::Metrics;
 use crate::net::election::Election;
 use crate::net::quorum::Quorum;
+use crate::recording::Recorder;
 use crate::shared_tree::SharedTree;
 use crate::store::thread::Storage;
 use crate::trace_mask::{self, TraceMask};
@@ -23,6 +24,7 @@ use zebu_core::id::ServerId;
 use zebu_core::input::Input;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::Server;
+use zebu_core::time::Now;
 use zebu_core::wire::notification::ServerState;
 use zebu_core::wire::peer::PeerMsg;
 use zebu_core::zab::sync::HistoryFault;
@@ -78,6 +80,7 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
+    let mut recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
     let mut messages = Vec::with_capacity(BATCH);
     let mut latency = LatencyTracker::new(clock.now());
     let mut leaderless = Leaderless::default();
@@ -96,7 +99,7 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
                         context.last_snapshot.written(upto);
                     }
                     let begun = latency.is_write(&input).then(Instant::now);
-                    server.step(now, input, &mut fx);
+                    step(&mut server, now, input, &mut fx, &mut recorder);
                     prepared.extend(begun.map(|begun| begun.elapsed()));
                 }
                 OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => inspect(&server),
@@ -104,8 +107,11 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
             }
         }
         if deadline.is_some_and(|at| at <= now.mono) {
-            server.step(now, Input::Tick, &mut fx);
+            step(&mut server, now, Input::Tick, &mut fx, &mut recorder);
             leaderless.check(server.peer(), now.mono);
+        }
+        if let Some(recorder) = &mut recorder {
+            recorder.end_batch(&server, now, fx.as_slice());
         }
         if !prepared.is_empty() {
             let mut group = context.metrics.owner.lock();
@@ -116,6 +122,14 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
     context.conns.close_all(&CloseReason::NotServing);
     *context.serving.lock() = None;
     halted
+}
+
+/// Passes an input to the core. Every input must go through here, or a recording can't be replayed.
+fn step(server: &mut Server<SharedTree>, now: Now, input: Input, fx: &mut Effects, recorder: &mut Option<Recorder>) {
+    if let Some(recorder) = recorder {
+        recorder.input(now, &input);
+    }
+    server.step(now, input, fx);
 }
 
 fn measure_inputs(

@@ -11,6 +11,8 @@
 //! }
 //! ```
 
+#[cfg(feature = "checkpoint")]
+mod checkpoint;
 mod digest_check;
 mod liveness;
 mod local;

@@ -7,6 +7,7 @@ pub mod disk;
 pub mod init;
 pub mod manual;
 pub mod recipe;
+pub mod replay;
 pub mod scenario;
 pub mod serve;
 pub mod sim;

@@ -1,0 +1,27 @@
+//! Replaces the recorder in builds without the feature `recording`. Such builds refuse `recording.dir`.
+
+use crate::config_file::ZooCfg;
+use zebu_core::effect::Effect;
+use zebu_core::input::Input;
+use zebu_core::server::Server;
+use zebu_core::time::Now;
+
+/// A recorder that can't exist.
+pub enum Recorder {}
+
+impl Recorder {
+    /// Always `None`.
+    pub fn start<R>(_: &ZooCfg, _: &Server<R>, _: Now, _: &[Effect]) -> Option<Recorder> {
+        None
+    }
+
+    /// Can't be called.
+    pub fn input(&mut self, _: Now, _: &Input) {
+        match *self {}
+    }
+
+    /// Can't be called.
+    pub fn end_batch<R>(&mut self, _: &Server<R>, _: Now, _: &[Effect]) {
+        match *self {}
+    }
+}

@@ -1,0 +1,37 @@
+//! Records the inputs of a server's core, and replays them. See `docs/replay.md`.
+//!
+//! The owner thread (`recorder`) puts encoded inputs into a bounded `queue`. Another thread (`writer`) appends them to
+//! a `file`. Each file starts with a checkpoint. A third thread (`rotation`) computes the next checkpoint by replaying
+//! the current file, so the owner thread only copies its state at the start and after a gap.
+
+#[cfg(feature = "recording")]
+pub mod digest;
+#[cfg(not(feature = "recording"))]
+mod disabled;
+#[cfg(feature = "recording")]
+mod error;
+#[cfg(feature = "recording")]
+mod file;
+#[cfg(feature = "recording")]
+mod folder;
+#[cfg(feature = "recording")]
+mod format;
+#[cfg(feature = "recording")]
+pub mod player;
+#[cfg(feature = "recording")]
+mod queue;
+#[cfg(feature = "recording")]
+mod reader;
+#[cfg(feature = "recording")]
+mod recorder;
+#[cfg(feature = "recording")]
+pub mod replay;
+#[cfg(feature = "recording")]
+mod rotation;
+#[cfg(feature = "recording")]
+mod writer;
+
+#[cfg(not(feature = "recording"))]
+pub use disabled::Recorder;
+#[cfg(feature = "recording")]
+pub use recorder::Recorder;

@@ -1,0 +1,124 @@
+//! The bounded queue from the owner thread to the thread that writes the recording. Its lock is never held during I/O.
+
+use super::format::Position;
+use parking_lot::{Condvar, Mutex};
+use std::mem;
+use std::time::Duration;
+use zebu_core::server::{Server, Unshared};
+
+/// The most bytes that wait to be written.
+pub const CAPACITY: usize = 32 << 20;
+
+/// A copy of the server's state.
+pub type Checkpoint = Box<(Position, Server<Unshared>)>;
+
+/// Whether the queue takes entries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Mode {
+    /// It does.
+    #[default]
+    Open,
+    /// It doesn't: some were lost, so later ones are of no use.
+    Interrupted,
+    /// It will after a checkpoint.
+    NeedsCheckpoint,
+}
+
+/// What the writer has to do next.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Work {
+    /// Write these entries. They are whole batches.
+    Entries(Vec<u8>),
+    /// Mark a gap.
+    Overflow,
+    /// End, because the server has stopped.
+    Stop,
+}
+
+#[derive(Default)]
+struct State {
+    mode: Mode,
+    entries: Vec<u8>,
+    checkpoint: Option<Checkpoint>,
+    is_closed: bool,
+    is_written: bool,
+}
+
+/// The queue.
+#[derive(Default)]
+pub struct Queue {
+    state: Mutex<State>,
+    changed: Condvar,
+}
+
+/// The side of the owner thread.
+impl Queue {
+    /// Adds a batch, if there is room. `None` stands for a batch that was not encoded.
+    pub fn push(&self, batch: Option<&[u8]>) -> Mode {
+        let mut state = self.state.lock();
+        if state.mode == Mode::Open {
+            match batch.filter(|batch| state.entries.len() + batch.len() <= CAPACITY) {
+                Some(batch) => state.entries.extend_from_slice(batch),
+                None => state.mode = Mode::Interrupted,
+            }
+            self.changed.notify_all();
+        }
+        state.mode
+    }
+
+    /// Answers [`Mode::NeedsCheckpoint`].
+    pub fn resume(&self, checkpoint: Checkpoint) {
+        let mut state = self.state.lock();
+        (state.checkpoint, state.mode) = (Some(checkpoint), Mode::Open);
+        self.changed.notify_all();
+    }
+
+    /// Tells the writer to end, and waits for it. Returns false after the timeout.
+    pub fn close(&self, timeout: Duration) -> bool {
+        let mut state = self.state.lock();
+        state.is_closed = true;
+        self.changed.notify_all();
+        self.changed.wait_while_for(&mut state, |state| !state.is_written, timeout);
+        state.is_written
+    }
+}
+
+/// The side of the writer.
+impl Queue {
+    /// Waits for something to do.
+    pub fn take(&self) -> Work {
+        let mut state = self.state.lock();
+        loop {
+            if !state.entries.is_empty() {
+                return Work::Entries(mem::take(&mut state.entries));
+            } else if state.mode != Mode::Open {
+                return Work::Overflow;
+            } else if state.is_closed {
+                return Work::Stop;
+            }
+            self.changed.wait(&mut state);
+        }
+    }
+
+    /// Drops all entries, takes no more, and waits for `time`. Returns false if the server has stopped.
+    pub fn pause(&self, time: Duration) -> bool {
+        let mut state = self.state.lock();
+        (state.entries, state.mode) = (Vec::new(), Mode::Interrupted);
+        self.changed.wait_while_for(&mut state, |state| !state.is_closed, time);
+        !state.is_closed
+    }
+
+    /// Asks the owner thread for a checkpoint after a pause, and waits for it; `None` if the server has stopped.
+    pub fn request_checkpoint(&self) -> Option<Checkpoint> {
+        let mut state = self.state.lock();
+        state.mode = Mode::NeedsCheckpoint;
+        self.changed.wait_while(&mut state, |state| state.checkpoint.is_none() && !state.is_closed);
+        state.checkpoint.take()
+    }
+
+    /// Reports that nothing more will be written.
+    pub fn written(&self) {
+        self.state.lock().is_written = true;
+        self.changed.notify_all();
+    }
+}

@@ -1,0 +1,124 @@
+//! The owner thread's part of a recording: encodes inputs and computes digests. It does no I/O.
+
+use super::digest::Digest;
+use super::format::{Entry, Position, Process};
+use super::queue::{CAPACITY, Mode, Queue};
+use super::writer::Writer;
+use crate::config_file::ZooCfg;
+use std::borrow::Cow;
+use std::io::{self, Write};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+use tracing::{info, warn};
+use zebu_core::effect::Effect;
+use zebu_core::input::Input;
+use zebu_core::server::{ReadStore, Server};
+use zebu_core::time::Now;
+
+/// How long a server that has stopped waits for the end of its recording.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The memory that is kept from one batch to the next, in bytes.
+const BATCH_KEPT: usize = 1 << 20;
+
+/// Records the inputs of a server until it is dropped.
+pub struct Recorder {
+    queue: Arc<Queue>,
+    position: Position,
+    /// `None` during a gap.
+    batch: Option<Batch>,
+}
+
+/// Encoded entries, no more than fit into the queue.
+#[derive(Default)]
+struct Batch(Vec<u8>);
+
+impl Recorder {
+    /// Starts to record a server that has just started with `effects`; `None` if it doesn't record.
+    pub fn start<R: ReadStore>(cfg: &ZooCfg, server: &Server<R>, now: Now, effects: &[Effect]) -> Option<Recorder> {
+        let queue = Arc::new(Queue::default());
+        let data_dirs = vec![cfg.data_dir.clone(), cfg.data_log_dir.clone()];
+        let writer = Writer { cfg: cfg.recording.clone()?, data_dirs, queue: queue.clone() };
+        let process = Process { server: cfg.id, started: now.mono };
+        let position = Position { process, inputs: 0, now, digest: Digest::default() };
+        let (first, effects) = (Box::new((position, server.checkpoint())), effects.to_vec());
+        if let Err(error) =
+            thread::Builder::new().name("zebu-recording".into()).spawn(move || writer.run(first, effects))
+        {
+            warn!("can't create the thread for the recording: {error}; the server continues without recording");
+            return None;
+        }
+        Some(Recorder { queue, position, batch: Some(Batch::default()) })
+    }
+
+    /// Records an input. This comes before the core's step, so that an input that causes a panic is recorded too.
+    pub fn input(&mut self, now: Now, input: &Input) {
+        if now != self.position.now {
+            self.position.now = now;
+            self.add(&Entry::Time(now));
+        }
+        self.position.inputs += 1;
+        self.add(&Entry::Input(Cow::Borrowed(input)));
+    }
+
+    /// Passes the inputs since the last call to the writer. `effects` are all effects of these inputs.
+    pub fn end_batch<R: ReadStore>(&mut self, server: &Server<R>, now: Now, effects: &[Effect]) {
+        if let Some(batch) = &self.batch {
+            if batch.0.is_empty() {
+                return;
+            }
+            self.position.digest.add_effects(effects);
+            self.position.digest.add_state(server);
+            self.add(&Entry::Digest(self.position.digest));
+        }
+        match self.push() {
+            Mode::Open => {}
+            Mode::Interrupted => self.batch = None,
+            Mode::NeedsCheckpoint => {
+                self.position.now = now;
+                self.queue.resume(Box::new((self.position, server.checkpoint())));
+                self.batch = Some(Batch::default());
+            }
+        }
+    }
+
+    fn add(&mut self, entry: &Entry<'_>) {
+        // This only fails if the batch is full. The writer then reports the gap.
+        self.batch.take_if(|batch| rmp_serde::encode::write(batch, entry).is_err());
+    }
+
+    fn push(&mut self) -> Mode {
+        let mode = self.queue.push(self.batch.as_ref().map(|batch| &batch.0[..]));
+        if let Some(Batch(bytes)) = &mut self.batch {
+            bytes.clear();
+            bytes.shrink_to(BATCH_KEPT);
+        }
+        mode
+    }
+}
+
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        // After a panic of the core, the batch ends with the input that caused it.
+        let mode = self.push();
+        if !self.queue.close(CLOSE_TIMEOUT) {
+            warn!("the recording's disk is too slow; stopping without recording the last inputs");
+        } else if mode == Mode::Open {
+            info!("recording ends with digest {}", self.position.digest);
+        }
+    }
+}
+
+impl Write for Batch {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.0.len() + bytes.len() > CAPACITY {
+            return Err(io::ErrorKind::OutOfMemory.into());
+        }
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,37 @@
+//! Lets other commands follow the replay of a whole recording.
+#![allow(dead_code, reason = "for `zebu lab --recording`")]
+
+pub use super::error::ReplayError;
+use super::player::{Event, Until, play};
+use std::path::Path;
+use zebu_core::effect::Effect;
+use zebu_core::input::Input;
+use zebu_core::server::{Server, Unshared};
+use zebu_core::time::Now;
+
+/// Sees everything that a replayed server does.
+pub trait Watcher {
+    /// The replay continues with this server. `start_effects` is `Some` if its process started here, and `None` for the
+    /// first checkpoint or one after a gap.
+    fn begin(&mut self, server: &Server<Unshared>, now: Now, start_effects: Option<&[Effect]>);
+
+    /// The server is about to process an input. [`Watcher::stepped`] follows, unless the core panics.
+    fn input(&mut self, now: Now, input: &Input);
+
+    /// The server has processed the input, with these effects.
+    fn stepped(&mut self, server: &Server<Unshared>, now: Now, effects: &[Effect]);
+}
+
+/// Replays one server's file or directory. Returns warnings for the user.
+///
+/// # Errors
+/// Nothing can be replayed.
+pub fn watch(path: &Path, watcher: &mut dyn Watcher) -> Result<Vec<String>, ReplayError> {
+    let (_, report) = play(path, Until::End, &mut |_, now, event| match event {
+        Event::Begin(server, effects) => watcher.begin(server, now, effects),
+        Event::Input(input) => watcher.input(now, input),
+        Event::Stepped(server, effects) => watcher.stepped(server, now, effects),
+        Event::Skipped(_) => {}
+    })?;
+    Ok(report.warnings)
+}

@@ -1,0 +1,92 @@
+//! The thread that writes the recording. After an error it pauses, and then starts a new file.
+
+use super::error::RecordError;
+use super::file::RecordingFile;
+use super::folder::Folder;
+use super::format::{Entry, Head, Origin};
+use super::queue::{Checkpoint, Queue, Work};
+use super::rotation::Rotation;
+use crate::config_file::RecordingCfg;
+use parking_lot::Mutex;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+use tracing::{info, warn};
+use zebu_core::effect::Effect;
+
+/// The time between two writes. Meanwhile the owner thread has nobody to wake up, and larger pieces compress better.
+const WRITE_INTERVAL: Duration = Duration::from_millis(2);
+
+/// The pause after an error. It doubles while errors continue, because resuming takes time from the owner thread.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(300);
+
+/// What the thread needs.
+pub struct Writer {
+    /// Where to write.
+    pub cfg: RecordingCfg,
+    /// The server's own directories, whose disks must not become full.
+    pub data_dirs: Vec<PathBuf>,
+    /// What to write.
+    pub queue: Arc<Queue>,
+}
+
+impl Writer {
+    /// Records until the server stops. `first` and `effects` are the result of the server's start.
+    pub fn run(&self, first: Checkpoint, effects: Vec<Effect>) {
+        let (mut first, mut origin) = (Some(first), Origin::Start(effects));
+        let mut pause = PAUSE_MIN;
+        loop {
+            let begun = Instant::now();
+            let Err(error) = self.record(first.take(), origin) else { break };
+            if begun.elapsed() > PAUSE_MAX {
+                pause = PAUSE_MIN;
+            }
+            let (dir, seconds) = (self.cfg.dir.display(), pause.as_secs());
+            warn!("recording to {dir} is interrupted: {error}; the server continues, retrying in {seconds} s");
+            if !self.queue.pause(pause) {
+                break;
+            }
+            origin = Origin::Gap(error.to_string());
+            pause = PAUSE_MAX.min(2 * pause);
+        }
+        self.queue.written();
+    }
+
+    /// Records until the server stops or there is a gap.
+    fn record(&self, first: Option<Checkpoint>, origin: Origin) -> Result<(), RecordError> {
+        let folder = Arc::new(Mutex::new(Folder::open(&self.cfg, &self.data_dirs)?));
+        // This comes first, so that the owner thread doesn't copy its state for a disk that still fails.
+        let mut file = RecordingFile::create(&folder)?;
+        let Some(checkpoint) = first.or_else(|| self.queue.request_checkpoint()) else { return Ok(()) };
+        let (position, server) = *checkpoint;
+        file.write_checkpoint(&Head { position, origin }, &server)?;
+        file.publish()?;
+        drop(server);
+        info!("recording inputs to {}, at most {} MiB", self.cfg.dir.display(), self.cfg.max_size >> 20);
+        thread::scope(|scope| {
+            let mut rotation: Option<Rotation<'_>> = None;
+            loop {
+                match self.queue.take() {
+                    Work::Entries(entries) => file.append(&entries)?,
+                    Work::Overflow => {
+                        file.append(&rmp_serde::to_vec(&Entry::Overflow)?)?;
+                        return Err(RecordError::Overflow);
+                    }
+                    Work::Stop => {
+                        // The current file has everything, so the server doesn't have to wait for a rotation.
+                        self.queue.written();
+                        return Ok(());
+                    }
+                }
+                if let Some(ready) = rotation.take_if(|rotation| rotation.is_ready()) {
+                    file = ready.finish(file)?;
+                } else if rotation.is_none() && file.is_full() {
+                    rotation = Some(Rotation::start(scope, &file, &folder)?);
+                }
+                thread::sleep(WRITE_INTERVAL);
+            }
+        })
+    }
+}
