@@ -18,17 +18,27 @@ pub(crate) struct Clock {
     runs: Instant,
     /// The time it shows at that moment.
     shown: Instant,
+    /// The wall clock when the world starts, milliseconds since 1970.
+    #[serde(skip)]
+    beginning_ms: i64,
 }
 
 impl Clock {
     /// A clock that is right when the world starts.
     pub fn new(ppm: i32) -> Clock {
-        Clock { ppm, set: Instant::ZERO, runs: Instant::ZERO, shown: Instant::ZERO }
+        Clock { ppm, set: Instant::ZERO, runs: Instant::ZERO, shown: Instant::ZERO, beginning_ms: BEGINNING_MS }
+    }
+
+    /// Makes the wall clock begin a second after `wall_ms`, so that TTLs continue and session ids are new.
+    pub fn begin_after(&mut self, wall_ms: i64) {
+        if (1..i64::MAX / 4).contains(&wall_ms) {
+            self.beginning_ms = wall_ms + 1000;
+        }
     }
 
     /// Sets the clock to `local`.
     pub fn show(&mut self, at: Instant, local: Instant) {
-        *self = Clock { ppm: self.ppm, set: at, runs: at, shown: local };
+        *self = Clock { set: at, runs: at, shown: local, ..*self };
     }
 
     /// Sets the clock ahead, or makes it stand still for that long: a clock for deadlines never goes back.
@@ -38,14 +48,14 @@ impl Clock {
         if millis >= 0 {
             self.show(at, local + by);
         } else {
-            *self = Clock { ppm: self.ppm, set: at, runs: self.runs.max(at) + by, shown: local };
+            *self = Clock { set: at, runs: self.runs.max(at) + by, shown: local, ..*self };
         }
     }
 
     /// Sets its speed.
     pub fn set_rate(&mut self, at: Instant, percent: u32) {
         let ppm = i32::try_from(i64::from(percent) * 10_000 - 1_000_000).unwrap_or(0).max(-900_000);
-        *self = Clock { ppm, set: at, runs: self.runs.max(at), shown: self.local(at) };
+        *self = Clock { ppm, set: at, runs: self.runs.max(at), shown: self.local(at), ..*self };
     }
 
     /// How far it is ahead of the world.
@@ -61,7 +71,7 @@ impl Clock {
     /// The time it shows at a moment of the world.
     pub fn now(self, at: Instant) -> Now {
         let mono = self.local(at);
-        Now { mono, wall_ms: BEGINNING_MS + i64::try_from(mono.millis()).unwrap_or(i64::MAX / 2) }
+        Now { mono, wall_ms: self.beginning_ms + i64::try_from(mono.millis()).unwrap_or(i64::MAX / 2) }
     }
 
     /// The time it shows, as an instant.

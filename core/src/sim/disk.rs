@@ -22,6 +22,7 @@ pub(crate) struct Media {
     pub accepted: Epoch,
     pub current: Epoch,
     /// The newest snapshot: its zxid and its content.
+    #[serde(serialize_with = "beginning")]
     pub snapshot: Option<(Zxid, Bytes)>,
     /// The transactions after it.
     pub entries: VecDeque<(Zxid, Bytes)>,
@@ -38,8 +39,16 @@ pub(crate) struct Media {
 #[derive(Clone, Debug, Serialize)]
 struct Older {
     /// `None` for the beginning of the log, before the first snapshot.
+    #[serde(serialize_with = "beginning")]
     snapshot: Option<(Zxid, Bytes)>,
     entries: VecDeque<(Zxid, Bytes)>,
+}
+
+/// The bytes of a snapshot that count in a digest. Hashing all data of a real ensemble would take too long.
+const HASHED_BYTES: usize = 256 << 10;
+
+fn beginning<S: serde::Serializer>(snapshot: &Option<(Zxid, Bytes)>, to: S) -> Result<S::Ok, S::Error> {
+    snapshot.as_ref().map(|(zxid, body)| (*zxid, body.slice(..body.len().min(HASHED_BYTES)))).serialize(to)
 }
 
 /// The number of snapshots that are kept. Apache's purge keeps at least three, too.

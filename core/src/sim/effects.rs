@@ -72,7 +72,7 @@ impl World {
             return Ok(Recovered { accepted, current, integrity, ..Recovered::empty() });
         }
         let tree = match &media.snapshot {
-            Some((zxid, body)) => Tree::read_body(body.clone(), *zxid).map_err(|e| e.to_string())?,
+            Some((zxid, body)) => self.read_snapshot(*zxid, body).map_err(|e| e.to_string())?,
             None => Tree::new(),
         };
         Ok(Recovered {
@@ -236,6 +236,7 @@ impl World {
     pub(super) fn on_server_timer(&mut self, index: usize) -> bool {
         use crate::status::Deadline;
         let reason = self.processes[index].server.as_ref().and_then(Server::next_deadline).map(|(_, reason)| reason);
+        self.touch_inherited_sessions(index);
         self.drive(index, Input::Tick);
         self.check_stuck_peers(index);
         matches!(

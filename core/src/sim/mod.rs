@@ -25,6 +25,7 @@ pub mod label;
 mod messages;
 pub mod model;
 mod net;
+pub mod origin;
 mod process;
 mod queue;
 mod rule;
@@ -57,8 +58,11 @@ use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use crate::state_hash::StateHash;
 use crate::time::Instant;
+use crate::tree::Tree;
 use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
+use bytes::Bytes;
 use core::time::Duration;
 
 /// A simulated ensemble with its clients.
@@ -81,6 +85,8 @@ pub struct World {
     random_faults: Option<Box<(u64, RandomFaults)>>,
     /// The reference model that checks all answers to clients, if wanted.
     model: Option<Box<Model>>,
+    /// The snapshot of the real ensemble that the world started from, and its tree.
+    origin: Option<Arc<(Bytes, Tree)>>,
     records: Vec<TraceRecord>,
     fx: Effects,
 }
@@ -135,6 +141,7 @@ impl World {
             rules: Vec::new(),
             random_faults: None,
             model: None,
+            origin: None,
             processes,
             clients: BTreeMap::new(),
             rng: root.fork(3),

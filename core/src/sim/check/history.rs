@@ -6,13 +6,14 @@ use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::sim::disk::Media;
 use crate::sim::process::Process;
 use crate::sim::rule::Rule;
-use crate::tree::Tree;
+use crate::tree::{NodeKind, Tree};
 use crate::wire::op::OpCode;
 use crate::wire::record::Acl;
 use crate::wire::txn::{Txn, TxnBody, TxnHeader};
 use crate::zab::history::History as ServerHistory;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::Serialize;
@@ -69,6 +70,22 @@ pub(super) struct History {
     asked: BTreeMap<SessionId, i32>,
     /// The initial configuration, and each later one with its zxid.
     members: Vec<(Zxid, Ensemble)>,
+    #[serde(skip)]
+    inherited: Option<Arc<Inherited>>,
+}
+
+/// What a world has from a real ensemble.
+#[derive(Debug, Default)]
+struct Inherited {
+    /// The last transaction on any disk. Transactions up to here needn't match the tree, which may be filtered.
+    upto: Zxid,
+    /// The zxid of the tree that the other fields are from.
+    adopted: Option<Zxid>,
+    sessions: Vec<SessionId>,
+    /// Owners of ephemeral znodes that have no session. The first leader deletes their znodes.
+    orphans: BTreeSet<SessionId>,
+    /// Paths with a restricted access list.
+    restricted: BTreeSet<String>,
 }
 
 impl History {
@@ -81,7 +98,54 @@ impl History {
             restricted: BTreeSet::new(),
             asked: BTreeMap::new(),
             members: Vec::from([(Zxid::ZERO, members)]),
+            inherited: None,
         }
+    }
+
+    /// Begins with the disks of a real ensemble. Their transactions after `committed` count as proposed.
+    pub fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
+        let snapshot = (base > Zxid::ZERO).then_some((base, Bytes::new()));
+        for (zxid, txn) in snapshot.iter().chain(committed).cloned() {
+            let by = ServerId(disks.iter().position(|media| media.last() >= zxid).unwrap_or(0) as i64 + 1);
+            self.order.push(CommittedTxn { zxid, txn, session: SessionId(0), cxid: 0, digest: None, by });
+        }
+        let mut upto = self.last();
+        for (zxid, txn) in disks.iter().flat_map(|media| &media.entries) {
+            if *zxid > self.last() {
+                self.proposed.insert(*zxid, txn.clone());
+                upto = upto.max(*zxid);
+            }
+        }
+        self.inherited = Some(Arc::new(Inherited { upto, ..Inherited::default() }));
+    }
+
+    /// Takes sessions, ephemeral znodes and access lists from the first tree that is served in a world with an origin.
+    /// Only then is it known which inherited transactions are committed.
+    pub fn adopt(&mut self, tree: &Tree) {
+        let Some(&Inherited { upto, adopted, .. }) = self.inherited.as_deref() else { return };
+        let at = tree.applied();
+        if at > upto || at < self.last() || adopted == Some(at) {
+            return;
+        }
+        let mut inherited = Inherited { upto, adopted: Some(at), ..Inherited::default() };
+        inherited.sessions.extend(tree.sessions().keys());
+        inherited.orphans.extend(tree.orphaned_sessions());
+        self.sessions = inherited.sessions.iter().copied().collect();
+        self.ephemerals.clear();
+        let open = Acl::open();
+        for (path, node) in tree.walk() {
+            if let NodeKind::Ephemeral(session) = node.kind() {
+                self.ephemerals.insert(path.into(), session);
+            }
+            if tree.acl_of(node).is_none_or(|acl| **acl != *open) {
+                inherited.restricted.insert(path.into());
+            }
+        }
+        self.inherited = Some(Arc::new(inherited));
+    }
+
+    pub fn inherited_sessions(&self) -> &[SessionId] {
+        self.inherited.as_ref().map_or(&[], |inherited| &inherited.sessions)
     }
 
     pub fn len(&self) -> usize {
@@ -254,7 +318,9 @@ impl History {
         }
         let (session, cxid) = match Txn::decode(txn.clone()) {
             Ok(decoded) => {
-                self.follow_sessions(&decoded)?;
+                if self.inherited.as_ref().is_none_or(|inherited| zxid > inherited.upto) {
+                    self.follow_sessions(&decoded)?;
+                }
                 (decoded.header.session, decoded.header.cxid)
             }
             Err(e) => {
@@ -355,7 +421,7 @@ impl History {
 
     /// Whether access rules may have suppressed events for this path.
     pub fn is_restricted(&self, path: &str) -> bool {
-        self.restricted.contains(path)
+        self.restricted.contains(path) || self.inherited.as_ref().is_some_and(|i| i.restricted.contains(path))
     }
 
     fn follow_body(&mut self, session: SessionId, body: &TxnBody) {
@@ -394,6 +460,11 @@ impl History {
             return Err(format!("there are {there} ephemeral znodes, expected {}", self.ephemerals.len()));
         }
         for (session, paths) in tree.ephemerals() {
+            // A real ensemble may have too many to compare after each commit, so they are only counted.
+            let owns = |i: &Inherited| i.orphans.contains(session) || i.sessions.binary_search(session).is_ok();
+            if self.inherited.as_deref().is_some_and(owns) {
+                continue;
+            }
             for path in paths {
                 match self.ephemerals.get(&**path) {
                     Some(owner) if owner == session && self.sessions.contains(session) => {}

@@ -11,7 +11,7 @@ mod real_time;
 use crate::collections::BTreeMap;
 use crate::config::Ensemble;
 use crate::effect::{HaltReason, Record, Serving};
-use crate::id::{Epoch, ServerId, Zxid};
+use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::server::Recovered;
 use crate::sim::check::ledger::Ledger;
 use crate::sim::disk::Media;
@@ -102,6 +102,16 @@ impl Checks {
     /// Sets the initial configuration.
     pub(crate) fn begins_with(&mut self, members: Ensemble) {
         self.history = History::new(members);
+    }
+
+    /// Begins with the disks of a real ensemble. The snapshot at `base` and the transactions `committed` are committed.
+    pub(crate) fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
+        self.history.inherit(base, committed, disks);
+    }
+
+    /// The sessions of the real ensemble, once there has been a leader.
+    pub(crate) fn inherited_sessions(&self) -> &[SessionId] {
+        self.history.inherited_sessions()
     }
 
     /// Adds a server.
@@ -386,6 +396,7 @@ impl Checks {
         }
         let own = &server.peer().state().history;
         let (before, now) = (self.servers[index].committed, own.committed());
+        self.history.adopt(&server.store().0.tree);
         if now == before {
             return;
         }

@@ -1,10 +1,9 @@
 //! Builds the view of a world.
 
-use crate::client::command_line;
 use crate::collections::{BTreeMap, order};
 use crate::config::{Ensemble, MemberKind, Membership};
 use crate::disk::txn_log::{HEADER_SIZE, RECORD_OVERHEAD, padded_size};
-use crate::id::{ServerId, SessionId, Zxid};
+use crate::id::{ServerId, Zxid};
 use crate::server::{Server, Unshared};
 use crate::sim::command::ClientId;
 use crate::sim::fault::Upcoming;
@@ -14,7 +13,7 @@ use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::view::{
     CheckView, ConfigView, DiskView, DisplayState, Flight, LinkView, LogCell, MembersView, NextEvent, Place,
-    ServerDetails, ServerView, SessionView, WorldView, ZnodeView,
+    ServerDetails, ServerView, SessionView, WorldView, data,
 };
 use crate::sim::{Next, World, label};
 use crate::status::{Deadline, Timer};
@@ -391,27 +390,21 @@ impl World {
             server.next_deadline().map(|(at, reason)| (process.clock.world(at) + process.stretched(), reason));
         let state = &server.store().0;
         view.tree_digest = state.tree.digest();
-        view.tree = state
-            .tree
-            .walk()
-            .map(|(path, node)| {
-                let stat = node.stat();
-                let path = if path.is_empty() { "/" } else { path };
-                ZnodeView {
-                    path: path.into(),
-                    data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 40),
-                    version: stat.version,
-                    owner: (stat.ephemeral_owner != 0).then_some(SessionId(stat.ephemeral_owner)),
-                    watches: state.watches.count(path),
-                    mzxid: stat.mzxid,
-                }
-            })
-            .collect();
+        let watches = |path: &str| state.watches.count(path);
+        let most = if self.origin.is_some() {
+            view.tree = data::views(&state.tree, &watches);
+            data::LISTED_MAX
+        } else {
+            // The conditions of a scenario need everything.
+            view.tree = data::views_upto(&state.tree, usize::MAX, &watches);
+            usize::MAX
+        };
         let expires = |id| server.service().expires(id).map(|at| process.clock.world(at));
         view.sessions = state
             .tree
             .sessions()
             .iter()
+            .take(most)
             .map(|(id, timeout)| SessionView { id: *id, timeout_ms: *timeout, expires: expires(*id) })
             .collect();
     }

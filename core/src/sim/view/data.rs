@@ -6,10 +6,15 @@
 use crate::client::{access, command_line};
 use crate::id::{ServerId, SessionId, Zxid};
 use crate::sim::World;
+use crate::sim::view::{ZnodeView, selection};
+use crate::tree::Tree;
 use crate::tree::node::NodeKind;
 use crate::wire::client::WatchType;
 use alloc::string::String;
 use alloc::vec::Vec;
+
+/// The most znodes or sessions that are listed for a server.
+pub const LISTED_MAX: usize = 2_000;
 
 /// A znode and all that its server knows about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +51,7 @@ const TYPES: [WatchType; 4] =
     [WatchType::Data, WatchType::Children, WatchType::Persistent, WatchType::PersistentRecursive];
 
 impl World {
-    /// The znodes of a server in path order; none while it is down.
+    /// The znodes of a server in path order, at most [`LISTED_MAX`]; none while it is down.
     pub fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
         let Some(process) = self.processes.iter().find(|p| p.id == server) else { return Vec::new() };
         let Some(running) = &process.server else { return Vec::new() };
@@ -62,29 +67,48 @@ impl World {
             });
             each.collect()
         };
-        state
-            .tree
-            .walk()
-            .map(|(path, node)| {
-                let stat = node.stat();
-                let path = if path.is_empty() { "/" } else { path };
-                ZnodeDetails {
-                    path: path.into(),
-                    data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 80),
-                    kind: node.kind(),
-                    version: stat.version,
-                    created: stat.czxid,
-                    changed: stat.mzxid,
-                    acl: state
-                        .tree
-                        .acl_of(node)
-                        .map(|list| list.iter().map(access::text).collect())
-                        .unwrap_or_default(),
-                    watches: watches(path),
-                }
-            })
-            .collect()
+        details(&state.tree, &watches)
     }
+}
+
+/// The details of at most [`LISTED_MAX`] znodes, in path order.
+pub(crate) fn details(tree: &Tree, watches: &dyn Fn(&str) -> Vec<WatchDetails>) -> Vec<ZnodeDetails> {
+    let mut all = Vec::new();
+    selection::visit(tree, LISTED_MAX, &mut |path, node| {
+        let stat = node.stat();
+        all.push(ZnodeDetails {
+            path: path.into(),
+            data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 80),
+            kind: node.kind(),
+            version: stat.version,
+            created: stat.czxid,
+            changed: stat.mzxid,
+            acl: tree.acl_of(node).map(|list| list.iter().map(access::text).collect()).unwrap_or_default(),
+            watches: watches(path),
+        });
+    });
+    all
+}
+
+/// The views of at most [`LISTED_MAX`] znodes, in path order.
+pub(crate) fn views(tree: &Tree, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {
+    views_upto(tree, LISTED_MAX, watches)
+}
+
+pub(super) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {
+    let mut all = Vec::new();
+    selection::visit(tree, most, &mut |path, node| {
+        let stat = node.stat();
+        all.push(ZnodeView {
+            path: path.into(),
+            data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 40),
+            version: stat.version,
+            owner: (stat.ephemeral_owner != 0).then_some(SessionId(stat.ephemeral_owner)),
+            watches: watches(path),
+            mzxid: stat.mzxid,
+        });
+    });
+    all
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 mod build;
 pub mod data;
 pub mod protocol;
+mod selection;
 
 use crate::config::MemberKind;
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
