@@ -10,8 +10,8 @@ mod limits;
 mod members;
 mod membership;
 mod observation;
-mod properties;
 mod recording;
+pub mod properties;
 mod security;
 mod service;
 #[cfg(test)]

@@ -1,0 +1,41 @@
+//! Why data directories can't be the origin of a simulation.
+
+use crate::config_file::ConfigError;
+use crate::files::FileError;
+use crate::store::inspect::NoData;
+use crate::store::recovery::RecoveryError;
+use std::path::PathBuf;
+use zebu_core::config::TextError;
+use zebu_core::id::ServerId;
+
+/// Why data directories can't be read as an ensemble.
+#[derive(Debug, thiserror::Error)]
+pub enum DataFolderError {
+    /// The list is empty.
+    #[error("no data directory is given; specify a data directory or a zoo.cfg")]
+    NoFolder,
+    /// A path is not a data directory.
+    #[error(transparent)]
+    NoData(#[from] NoData),
+    /// A file can't be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// A configuration file has a syntax error.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// A setting is missing or invalid.
+    #[error("{file}: {key} must be {expected}", file = file.display())]
+    Setting { file: PathBuf, key: &'static str, expected: &'static str },
+    /// The server lines are invalid.
+    #[error("{file}: can't read the members: {error}", file = file.display())]
+    Members { file: PathBuf, error: TextError },
+    /// Snapshots, logs or epochs can't be read.
+    #[error("{}. Check the directory with `zebu data verify`, or use that of another server", .0.fact())]
+    Data(Box<RecoveryError>),
+    /// A directory belongs to no member.
+    #[error("{}: this server is not a member of the ensemble; check its myid, or leave it out", .0.display())]
+    NoMember(PathBuf),
+    /// Two directories belong to the same member.
+    #[error("{first} and {second} both belong to server {id}; specify each server once", first = first.display(), second = second.display())]
+    SameId { id: ServerId, first: PathBuf, second: PathBuf },
+}
