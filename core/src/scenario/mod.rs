@@ -2,6 +2,7 @@
 //! native test.
 
 mod condition;
+pub mod failed_run;
 mod fault;
 mod player;
 mod recipes;

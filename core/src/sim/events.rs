@@ -27,6 +27,11 @@ impl World {
                 self.on_random_fault();
                 (Place::Server(ServerId(1)), true)
             }
+            Next::Sweep => {
+                // Like the commands that it gives, it has no number of its own in the trace.
+                self.on_sweep_timer();
+                return Some(Stepped { at, place: Place::Server(ServerId(1)), quiet: true });
+            }
             Next::Queued(due) => self.on_due(due)?,
         };
         self.executed += 1;

@@ -54,6 +54,7 @@ use crate::sim::net::Net;
 use crate::sim::process::Process;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::StartMode;
+use crate::sim::sweep::driver::SweepDriver;
 use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use crate::state_hash::StateHash;
@@ -85,6 +86,8 @@ pub struct World {
     random_faults: Option<Box<(u64, RandomFaults)>>,
     /// The reference model that checks all answers to clients, if wanted.
     model: Option<Box<Model>>,
+    /// The faults and clients of a sweep, until the seed ends.
+    sweep: Option<Box<SweepDriver>>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     origin: Option<Arc<(Bytes, Tree)>>,
     records: Vec<TraceRecord>,
@@ -109,6 +112,7 @@ enum Next {
     ServerTimer(usize),
     ClientTimer(ClientId),
     RandomFault,
+    Sweep,
 }
 
 impl World {
@@ -131,7 +135,7 @@ impl World {
                 queue.push(Instant::ZERO + Duration::from_millis(gap), Due::Start { server: process.id });
             }
         }
-        World {
+        let mut world = World {
             now: Instant::ZERO,
             executed: 0,
             queue,
@@ -141,6 +145,7 @@ impl World {
             rules: Vec::new(),
             random_faults: None,
             model: None,
+            sweep: None,
             origin: None,
             processes,
             clients: BTreeMap::new(),
@@ -148,7 +153,14 @@ impl World {
             records: Vec::new(),
             fx: if spec.trace { Effects::new() } else { Effects::quiet() },
             spec,
-        }
+        };
+        world.begin_sweep();
+        world
+    }
+
+    /// Whether it is a seed of a sweep that hasn't ended.
+    pub fn is_sweeping(&self) -> bool {
+        self.sweep.is_some()
     }
 
     /// The options of this world.
@@ -244,6 +256,7 @@ impl World {
                 self.queue.pop();
             }
             if let Some(stepped) = self.execute(next) {
+                self.after_sweep_step();
                 return Some(stepped);
             }
         }
@@ -277,6 +290,7 @@ impl World {
             offer(actor.timer(), Next::ClientTimer(*id));
         }
         offer(self.random_faults.as_ref().map(|faults| faults.1.next_at().max(self.now)), Next::RandomFault);
+        offer(self.sweep.as_ref().and_then(|driver| driver.next_at()), Next::Sweep);
         best
     }
 

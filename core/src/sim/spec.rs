@@ -6,7 +6,9 @@ use crate::config::{
 };
 use crate::id::ServerId;
 use crate::rng::Rng;
+use alloc::boxed::Box;
 use alloc::format;
+use alloc::string::String;
 use alloc::sync::Arc;
 use core::fmt;
 use core::time::Duration;
@@ -229,6 +231,25 @@ impl Hazards {
     }
 }
 
+/// The options of a world that is a seed of a sweep. See [`crate::sim::sweep::SweepOptions`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SweepSpec {
+    /// The number of voters is given, not drawn.
+    pub(crate) fixed_size: bool,
+    pub(crate) model: bool,
+    pub(crate) local_sessions: bool,
+    pub(crate) bare: bool,
+    /// The allowed failure modes, one bit each.
+    pub(crate) failures: u32,
+    /// The step at which `zebu sim --model` found a violation, or 0. The lab has no model to find it again.
+    pub(crate) found_at: u64,
+    /// The name of that invariant.
+    pub(crate) found_rule: String,
+    /// How it was violated.
+    pub(crate) found_why: String,
+}
+
 /// The options of a world. Equal options and equal commands at equal moments give equal runs, on every target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -295,6 +316,9 @@ pub struct WorldSpec {
     /// it gets a snapshot at once, as the lab's scenarios explain it.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub history_from_disk: bool,
+    /// The world gets the faults and clients of its seed in a sweep, until a violation or a command from outside.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sweep: Option<Box<SweepSpec>>,
 }
 
 impl Default for WorldSpec {
@@ -329,6 +353,7 @@ impl Default for WorldSpec {
             first_vote: FirstVote::Old,
             hazards: Hazards::default(),
             history_from_disk: false,
+            sweep: None,
         }
     }
 }

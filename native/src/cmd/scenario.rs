@@ -4,8 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
+use crate::lab_link;
 use crate::output::{say, say_error};
 use rust_embed::RustEmbed;
+use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::scenario::{Player, Progress, Scenario};
 
 /// The bundled scenarios.
@@ -41,7 +43,7 @@ enum Action {
 /// Runs the command. The exit code is 1 if a scenario can't be read or has another outcome than expected.
 pub fn run(args: Args) -> ExitCode {
     let done = match args.action {
-        Action::Run { which, trace, seed } => read(&which).and_then(|scenario| play(scenario, trace, seed)),
+        Action::Run { which, trace, seed } => run_one(&which, trace, seed),
         Action::List => list(),
     };
     match done {
@@ -81,10 +83,19 @@ fn list() -> Result<(), String> {
     Ok(())
 }
 
-fn play(mut scenario: Scenario, trace: bool, seed: Option<u64>) -> Result<(), String> {
+fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
+    let mut scenario = read(which)?;
     if let Some(seed) = seed {
         scenario.world.seed = seed;
     }
+    let is_bundled = names().iter().any(|name| name == which);
+    play(scenario.clone(), trace).map_err(|why| match FailedRun::of_scenario(&scenario, is_bundled) {
+        Some(run) => format!("{why}\n{}", lab_link::instructions(&run)),
+        None => why,
+    })
+}
+
+fn play(scenario: Scenario, trace: bool) -> Result<(), String> {
     let mut player = Player::new(scenario);
     loop {
         let step = player.position();

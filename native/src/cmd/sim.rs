@@ -7,9 +7,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::lab_link;
 use crate::output::{say, say_error};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use zebu_core::config::BrokenRule;
+use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::model::Counts;
 use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions, log_digest};
@@ -171,7 +173,7 @@ fn one(seed: u64, sweep: &Sweep, args: &Args) -> ExitCode {
             ExitCode::SUCCESS
         }
         failed => {
-            report(seed, failed, args);
+            report(seed, failed, sweep, args);
             ExitCode::FAILURE
         }
     }
@@ -224,7 +226,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
         }
         Some((seed, outcome)) => {
             say!("found in seed {seed}, the {} of this sweep", nth(seed - args.from + 1));
-            report(*seed, outcome, args);
+            report(*seed, outcome, sweep, args);
             ExitCode::FAILURE
         }
     }
@@ -313,8 +315,15 @@ fn nth(n: u64) -> String {
     }
 }
 
-/// Prints which rule a seed broke and the command that reproduces it.
-fn report(seed: u64, outcome: &SeedResult, args: &Args) {
+/// Repeats a seed to find the step at which it violates an invariant or panics.
+fn failed_run(seed: u64, sweep: &Sweep) -> Option<FailedRun> {
+    let mut steps = 0;
+    let run = catch_unwind(AssertUnwindSafe(|| FailedRun::of_seed(sweep, seed, &mut steps)));
+    run.unwrap_or_else(|_| (steps > 0).then(|| FailedRun::of_step(sweep, seed, steps)))
+}
+
+/// Prints which rule a seed broke, its link to the lab, and the command that reproduces it.
+fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     match outcome {
         Ok(Outcome { violation: Some((rule, why)), .. }) => {
             say!("seed {seed} breaks a rule: {}", rule.text());
@@ -322,6 +331,9 @@ fn report(seed: u64, outcome: &SeedResult, args: &Args) {
         }
         Ok(_) => {}
         Err(panic) => say!("seed {seed} panicked: {panic}"),
+    }
+    if let Some(run) = failed_run(seed, sweep) {
+        say!("{}", lab_link::instructions(&run));
     }
     let servers = args.servers.map(|n| format!(" --servers {n}")).unwrap_or_default();
     let broken = args.broken.map(|b| format!(" --break {}", b.name())).unwrap_or_default();

@@ -12,6 +12,7 @@ use zebu_core::scenario::Scenario;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Span;
+use zebu_core::sim::sweep;
 
 /// The format version.
 pub const FORMAT: u32 = 1;
@@ -203,7 +204,7 @@ impl Run {
         }
         let broken = |e: serde_json::Error| RunError::Broken(e.to_string().chars().take(120).collect());
         let written: Written = from_value(value).map_err(broken)?;
-        let mut spec: WorldSpec = from_value(written.w.into()).map_err(broken)?;
+        let mut spec = sweep::draw(from_value(written.w.into()).map_err(broken)?);
         spec.trace = true;
         check_spec(&spec)?;
         if written.f.as_ref().is_some_and(|file| check_spec(&file.world).is_err()) {

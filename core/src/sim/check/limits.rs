@@ -49,7 +49,11 @@ impl World {
             if !living.contains(session) {
                 abandoned.insert(*session);
                 // Clients of the model may change the timeout of a session.
-                longest = longest.max(if self.has_model() { self.spec.longest_session_ms() } else { *timeout_ms });
+                longest = longest.max(if self.checks.model_checks_watches {
+                    self.spec.longest_session_ms()
+                } else {
+                    *timeout_ms
+                });
             }
         }
         let tick = Duration::from_millis(self.spec.tick_ms.into());

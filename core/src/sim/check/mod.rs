@@ -114,15 +114,21 @@ impl Checks {
         self.history.inherited_sessions()
     }
 
+    /// Ends the checks that only hold with the faults and clients of a sweep.
+    pub(crate) fn end_sweep(&mut self) {
+        self.real_time = None;
+        self.ledger = None;
+    }
+
     /// Adds a server.
     pub(crate) fn new_server(&mut self) {
         self.servers.push(ServerRecord::default());
     }
 
-    /// All invariants except those that only a sweep checks, with the reason if they are violated.
+    /// The invariants, with the reason if they are violated. Those that only a sweep checks are listed only then.
     pub fn all(&self) -> impl Iterator<Item = (Rule, Option<&str>)> {
         // The last ones are only checked in a sweep, the first two of them by the model.
-        let looked_at = |rule: &&Rule| **rule < Rule::AnswersAreRight;
+        let looked_at = |rule: &&Rule| **rule < Rule::AnswersAreRight || self.broken.contains_key(*rule);
         Rule::ALL.iter().filter(looked_at).map(|rule| (*rule, self.broken.get(rule).map(String::as_str)))
     }
 

@@ -23,6 +23,10 @@ impl World {
     /// Why it was refused; the world is then as it was.
     pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
         self.validate(command)?;
+        // The checks of a sweep assume that it knows all faults. (Its driver isn't in the world while it acts.)
+        if self.sweep.take().is_some() {
+            self.checks.end_sweep();
+        }
         self.record(|| TraceEvent::Command { command: command.clone() });
         if matches!(
             command,

@@ -14,6 +14,7 @@ use crate::time::Instant;
 use alloc::vec::Vec;
 
 /// The wiped disks of one seed.
+#[derive(Clone)]
 pub(crate) struct DiskWipes {
     rng: Rng,
     gap: Span,

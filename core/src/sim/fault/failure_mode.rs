@@ -63,6 +63,15 @@ impl FailureModes {
     /// None of them.
     pub const NONE: FailureModes = FailureModes(0);
 
+    /// The form in links to the lab. So new failure modes must be added after the others.
+    pub(crate) const fn bits(self) -> u32 {
+        self.0
+    }
+
+    pub(crate) const fn from_bits(bits: u32) -> FailureModes {
+        FailureModes(bits)
+    }
+
     /// Adds one.
     #[must_use]
     pub const fn with(self, mode: FailureMode) -> FailureModes {

@@ -14,8 +14,7 @@ use core::time::Duration;
 const LONGEST_START: Instant = Instant(Duration::from_secs(10).as_micros() as u64);
 
 impl World {
-    /// The last voter is new, and the others don't have it in their configuration yet. They have served for a while,
-    /// because a new server among others with empty disks would be a first start.
+    /// The last voter is new, and the others don't have it in their configuration yet.
     ///
     /// The old ensemble must have an odd number of voters. Then every quorum of the new configuration contains one of
     /// the old, and any two quorums have a server in common, whichever configuration they belong to.
@@ -30,12 +29,13 @@ impl World {
         for process in self.processes.iter_mut().filter(|process| process.id != new) {
             process.own_config = Some(before.clone());
         }
-        self.checks.begins_with(before.clone());
-        while self.command(&Command::Kill { server: new }).is_err() && self.step().is_some() {}
-        while self.now < LONGEST_START && !before.voters().all(|voter| self.has_history(voter)) {
-            self.step();
-        }
-        let _ = self.command(&Command::Restart { server: new });
+        self.checks.begins_with(before);
+    }
+
+    /// Whether the old voters have served for a while. A new server among others with empty disks would be a first
+    /// start.
+    pub(in crate::sim) fn may_grow(&self) -> bool {
+        self.now >= LONGEST_START || (1..self.spec.servers).all(|id| self.has_history(ServerId(id.into())))
     }
 
     /// Stops a server that has the old configuration. It will restart with the new one.

@@ -51,6 +51,7 @@ enum End {
 }
 
 /// The scheduled failures of one seed.
+#[derive(Clone)]
 pub(crate) struct FaultSchedule {
     rng: Rng,
     kinds: Vec<FailureMode>,

@@ -11,7 +11,9 @@ impl World {
     /// From now on, checks all responses and events against the model. To be called before the first event.
     pub fn enable_model(&mut self) {
         self.checks.model_checks_watches = true;
-        self.model = Some(Box::new(Model::new(&self.spec.config(ServerId(1)))));
+        if cfg!(not(target_arch = "wasm32")) {
+            self.model = Some(Box::new(Model::new(&self.spec.config(ServerId(1)))));
+        }
     }
 
     #[deprecated(note = "renamed to `enable_model`")]

@@ -1,28 +1,19 @@
 //! Runs one seed of a sweep: a world has faults under load for some time, then all faults end, and the world has to
 //! recover.
 
+pub(super) mod driver;
 mod reconfig;
 
-use crate::collections::BTreeSet;
 use crate::config::{BrokenRule, ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
-use crate::id::ServerId;
 use crate::sim::World;
-use crate::sim::command::{ClientId, Command};
-use crate::sim::fault::disk_wipe::DiskWipes;
-use crate::sim::fault::schedule::{self, FaultSchedule};
-use crate::sim::fault::{FailureMode, FailureModes, RandomFaults, bound, draw_spec};
+use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
 use crate::sim::model::Counts;
 use crate::sim::rule::Rule;
-use crate::sim::spec::{FirstVote, WorldSpec};
-use crate::sim::sweep::reconfig::RandomReconfig;
+use crate::sim::spec::{FirstVote, SweepSpec, WorldSpec};
 use crate::sim::trace::TraceRecord;
-use crate::sim::workload::ClientPool;
-use crate::sim::workload::model::ModelWorkload;
-use crate::sim::workload::objects;
-use crate::sim::workload::plain::PlainWorkload;
 use crate::state_hash::StateHash;
 use crate::time::Instant;
-use crate::wire::client::Request;
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -62,14 +53,42 @@ impl Sweep {
         Sweep { options: *options, failures: FailureModes::NONE }
     }
 
+    /// The options that determine a seed's world. [`draw`] adds the others.
+    pub fn spec(&self, seed: u64) -> WorldSpec {
+        let SweepOptions { servers, broken, model, local_sessions, reconfig, bare } = self.options;
+        let (fixed_size, failures) = (servers.is_some(), self.failures.bits());
+        let sweep = SweepSpec { fixed_size, model, local_sessions, bare, failures, ..SweepSpec::default() };
+        let usual = WorldSpec::default();
+        let servers = servers.unwrap_or(usual.servers);
+        WorldSpec { seed, servers, broken, reconfig, sweep: Some(Box::new(sweep)), ..usual }
+    }
+
+    fn finish(&self, seed: u64, trace: bool, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+        let mut world = World::new(draw(WorldSpec { trace, ..self.spec(seed) }));
+        while world.is_sweeping() && world.step().is_some() {
+            world.records.iter().for_each(&mut *show);
+            world.records.clear();
+        }
+        let checks = world.checks();
+        Outcome {
+            seed,
+            violation: checks.first().map(|(rule, why)| (rule, why.into())),
+            events: world.events(),
+            simulated: world.now().since(Instant::ZERO),
+            committed: checks.committed(),
+            answered_writes: checks.answered_writes(),
+            model: world.model_counts(),
+        }
+    }
+
     /// Runs a seed without a trace.
     pub fn run(&self, seed: u64) -> Outcome {
-        Run::new(seed, self, false).finish(&mut |_| {})
+        self.finish(seed, false, &mut |_| {})
     }
 
     /// Runs a seed like [`Sweep::run`] and passes every trace record to `show`.
     pub fn watch(&self, seed: u64, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
-        Run::new(seed, self, true).finish(show)
+        self.finish(seed, true, show)
     }
 
     /// Runs a seed and returns its trace, for tests.
@@ -98,12 +117,6 @@ pub struct Outcome {
     /// What the model has checked.
     pub model: Counts,
 }
-
-/// With this many bytes, a value fills several sectors of a disk.
-const LONG_VALUE: u64 = 1500;
-
-/// The client that checks whether the world has recovered.
-const PROBE: ClientId = ClientId(1_000_000);
 
 /// Runs a seed without a trace.
 pub fn run_seed(seed: u64, options: &SweepOptions) -> Outcome {
@@ -135,12 +148,15 @@ fn draw_rules(seed: u64) -> ServiceRules {
     }
 }
 
-/// The world of a seed with these options.
-fn drawn(seed: u64, options: &SweepOptions, modes: FailureModes, trace: bool) -> WorldSpec {
-    let mut spec = draw_spec(seed, options.servers);
-    spec.broken = options.broken;
-    spec.trace = trace;
-    spec.reconfig = options.reconfig;
+/// Completes a [`Sweep::spec`] with the options that its seed draws. Those of any other world stay as they are.
+pub fn draw(given: WorldSpec) -> WorldSpec {
+    let Some(options) = given.sweep else { return given };
+    let seed = given.seed;
+    let modes = schedule::draw(seed, FailureModes::from_bits(options.failures));
+    let mut spec = draw_spec(seed, options.fixed_size.then_some(given.servers));
+    spec.broken = given.broken;
+    spec.trace = given.trace;
+    spec.reconfig = given.reconfig;
     spec.settles_early = !options.bare && crate::rng::Rng::new(seed).fork(84).below(2) == 0;
     if !options.bare {
         spec.first_vote =
@@ -151,6 +167,16 @@ fn drawn(seed: u64, options: &SweepOptions, modes: FailureModes, trace: bool) ->
         spec.service.local_sessions = LocalSessions::Upgrading;
     }
     spec.hazards = schedule::hazards(seed, modes, &spec);
+    if options.model {
+        // Observers serve clients like followers do: half of the seeds have some.
+        spec.observers = (seed % 4).saturating_sub(1) as u32;
+        spec.service = ServiceRules { local_sessions: spec.service.local_sessions, ..draw_rules(seed) };
+    }
+    // An ensemble grows from an odd number of voters (see `begin_to_grow`).
+    if modes.has(FailureMode::MixedLists) && !spec.reconfig && !options.fixed_size {
+        spec.servers = 4;
+    }
+    spec.sweep = Some(options);
     spec
 }
 
@@ -184,253 +210,4 @@ pub fn log_digest(seed: u64) -> LogDigest {
         digest.bytes(line.as_bytes());
     });
     LogDigest { digest: digest.finish(), ..log }
-}
-
-struct Run {
-    seed: u64,
-    world: World,
-    faults: RandomFaults,
-    load: ClientPool,
-    changes: Option<RandomReconfig>,
-    wipes: Option<DiskWipes>,
-    schedule: Option<FaultSchedule>,
-    modes: FailureModes,
-    checks_limits: bool,
-    faults_end: Instant,
-}
-
-impl Run {
-    fn new(seed: u64, sweep: &Sweep, trace: bool) -> Run {
-        let Sweep { options, failures } = sweep;
-        let modes = schedule::draw(seed, *failures);
-        let mut spec = drawn(seed, options, modes, trace);
-        if options.model {
-            // Observers serve clients like followers do: half of the seeds have some.
-            spec.observers = (seed % 4).saturating_sub(1) as u32;
-            spec.service = ServiceRules { local_sessions: spec.service.local_sessions, ..draw_rules(seed) };
-        }
-        // An ensemble grows from an odd number of voters (see `begin_to_grow`).
-        let grows = modes.has(FailureMode::MixedLists) && !options.reconfig;
-        if grows && options.servers.is_none() {
-            spec.servers = 4;
-        }
-        let mut world = World::new(spec);
-        if grows && world.spec().servers.is_multiple_of(2) {
-            world.begin_to_grow();
-        }
-        let load = if options.model {
-            world.enable_model();
-            ModelWorkload::draw(seed)
-        } else if *failures != FailureModes::NONE && seed.is_multiple_of(4) {
-            world.enable_ledger();
-            objects::draw(seed)
-        } else {
-            PlainWorkload::draw(seed, if modes.has(FailureMode::PowerCut) { LONG_VALUE } else { 0 })
-        };
-        let checks_limits = *failures != FailureModes::NONE;
-        if checks_limits {
-            world.enable_limit_checks();
-        }
-        let mut rng = crate::rng::Rng::new(seed).fork(80);
-        let faults_end = world.now() + Duration::from_millis(rng.between(2_000, 15_000));
-        Run {
-            seed,
-            faults: RandomFaults::draw(seed),
-            load: load.from(schedule::first_client(seed, modes)),
-            changes: world.spec().reconfig.then(|| RandomReconfig::draw(seed, world.server_ids().count())),
-            // While the configuration changes, it isn't known which disks may be wiped.
-            wipes: if options.bare || options.reconfig { None } else { DiskWipes::draw(seed) },
-            schedule: FaultSchedule::draw(seed, modes),
-            modes,
-            checks_limits,
-            faults_end,
-            world,
-        }
-    }
-
-    fn finish(mut self, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
-        self.inject_faults(show);
-        if !self.is_broken() && self.modes.has(FailureMode::PartialRepair) {
-            self.partial_recovery(show);
-        }
-        if !self.is_broken() {
-            RandomFaults::mend(&mut self.world);
-            self.recovery(None, show);
-        }
-        if !self.is_broken() {
-            self.world.check_ledger();
-            self.final_check(show);
-        }
-        match self.seed % 4 {
-            1 if self.checks_limits && !self.is_broken() => self.expiry(show),
-            // Old transactions are removed from memory with the next write.
-            2 if self.checks_limits && !self.is_broken() => {
-                self.recovery(None, show);
-                self.world.check_log_sizes();
-            }
-            _ => {}
-        }
-        self.show(show);
-        let checks = self.world.checks();
-        Outcome {
-            seed: self.seed,
-            violation: checks.first().map(|(rule, why)| (rule, why.into())),
-            events: self.world.events(),
-            simulated: self.world.now().since(Instant::ZERO),
-            committed: checks.committed(),
-            answered_writes: checks.answered_writes(),
-            model: self.world.model_counts(),
-        }
-    }
-
-    fn is_broken(&self) -> bool {
-        self.world.checks().first().is_some()
-    }
-
-    fn show(&mut self, show: &mut dyn FnMut(&TraceRecord)) {
-        self.world.trace().iter().for_each(show);
-    }
-
-    /// Runs up to `at`. Returns whether an invariant was violated.
-    fn run_until(&mut self, at: Instant, show: &mut dyn FnMut(&TraceRecord)) -> bool {
-        while self.world.step_within(Some(at)).is_some() {
-            if self.is_broken() {
-                return true;
-            }
-        }
-        self.world.run_until(at);
-        self.show(show);
-        self.is_broken()
-    }
-
-    fn inject_faults(&mut self, show: &mut dyn FnMut(&TraceRecord)) {
-        while self.world.now() < self.faults_end {
-            let change_at = self.changes.as_ref().map_or(self.faults_end, RandomReconfig::next_at);
-            let wipe_at = self.wipes.as_ref().map_or(self.faults_end, DiskWipes::next_at);
-            let scheduled_at = self.schedule.as_ref().map_or(self.faults_end, FaultSchedule::next_at);
-            let next = self.faults.next_at().min(self.load.next_at()).min(change_at).min(wipe_at).min(scheduled_at);
-            let next = next.min(self.faults_end);
-            if self.run_until(next.max(self.world.now()), show) {
-                return;
-            }
-            if self.faults.next_at() <= self.world.now() {
-                self.faults.act(&mut self.world);
-            }
-            if self.load.next_at() <= self.world.now() {
-                self.load.act(&mut self.world);
-            }
-            if let Some(changes) = self.changes.as_mut().filter(|changes| changes.next_at() <= self.world.now()) {
-                changes.act(&mut self.world);
-            }
-            if let Some(wipes) = self.wipes.as_mut().filter(|wipes| wipes.next_at() <= self.world.now()) {
-                wipes.act(&mut self.world);
-            }
-            if let Some(schedule) = self.schedule.as_mut().filter(|i| i.next_at() <= self.world.now()) {
-                schedule.act(&mut self.world);
-            }
-            if self.is_broken() {
-                return;
-            }
-        }
-    }
-
-    /// Repairs only a quorum and leaves all other faults in place for good. A write must succeed in time nevertheless.
-    fn partial_recovery(&mut self, show: &mut dyn FnMut(&TraceRecord)) {
-        let spec = self.world.spec();
-        // While the configuration changes, it isn't known what a quorum is.
-        if spec.reconfig {
-            return;
-        }
-        let mut rng = crate::rng::Rng::new(self.seed).fork(90);
-        let ensemble = spec.ensemble();
-        let mut left: Vec<ServerId> = ensemble.voters().filter(|id| self.world.is_complete(*id)).collect();
-        let mut quorum = BTreeSet::new();
-        while !ensemble.has_quorum(&quorum) {
-            if left.is_empty() {
-                return;
-            }
-            quorum.insert(left.swap_remove(rng.below(left.len() as u64) as usize));
-        }
-        self.world.mend_only(&quorum, &mut rng);
-        self.recovery(Some(&quorum), show);
-    }
-
-    /// A new client's write must succeed in time, and all servers must agree. If only a quorum was repaired, the write
-    /// is enough.
-    fn recovery(&mut self, repaired: Option<&BTreeSet<ServerId>>, show: &mut dyn FnMut(&TraceRecord)) {
-        let within = bound(self.world.spec());
-        let end = self.world.now() + within;
-        let any = ServerId(1 + (self.seed % u64::from(self.world.spec().servers)) as i64);
-        let server = repaired.and_then(|quorum| quorum.first().copied()).unwrap_or(any);
-        let _ = self.world.command(&Command::Connect { client: PROBE, server });
-        let mut probe = 0;
-        self.ask_probe(probe);
-        let step = Duration::from_millis(50);
-        while self.world.now() < end {
-            if self.run_until(self.world.now() + step, show) {
-                return;
-            }
-            if let Some(quorum) = repaired {
-                self.world.keep_client_at(PROBE, quorum);
-            }
-            match self.world.last_answer(PROBE) {
-                Some(true) if repaired.is_some() || self.world.is_agreed() => return,
-                // The server may have lost its leader: repeat a write that failed.
-                Some(false) => {
-                    probe += 1;
-                    self.ask_probe(probe);
-                }
-                _ => {}
-            }
-        }
-        let state = self.world.summary();
-        let answered = match self.world.last_answer(PROBE) {
-            Some(true) => "a write was answered, but the servers do not agree",
-            _ => "no write was answered",
-        };
-        let what = repaired.map_or_else(|| String::from("everything"), |quorum| format!("a quorum ({quorum:?})"));
-        let why = format!("{} ms after {what} was repaired, {answered}: {state}", within.as_millis());
-        self.world.violate(Rule::Progress, why);
-    }
-
-    /// The sessions of clients that are gone must expire in time.
-    fn expiry(&mut self, show: &mut dyn FnMut(&TraceRecord)) {
-        let (leader, (abandoned, end)) = (self.world.leader(), self.world.abandoned_sessions());
-        if abandoned.is_empty() || self.run_until(end, show) || self.world.leader() != leader {
-            return;
-        }
-        let (left, _) = self.world.abandoned_sessions();
-        if let Some(session) = left.intersection(&abandoned).next() {
-            self.world
-                .violate(Rule::SessionsEnd, format!("session {session} has not expired, though its client is gone"));
-        }
-    }
-
-    /// Every client of the model makes one more read, before which it must get all pending events. Then all trees are
-    /// compared.
-    fn final_check(&mut self, show: &mut dyn FnMut(&TraceRecord)) {
-        if !self.world.has_model() {
-            return;
-        }
-        let clients: Vec<ClientId> = self.load.clients().filter(|id| !self.world.client_is_over(*id)).collect();
-        for client in &clients {
-            self.world.request(*client, Request::Exists { path: "/".into(), watch: false }, None);
-        }
-        let end = self.world.now() + bound(self.world.spec());
-        while self.world.now() < end && clients.iter().any(|client| self.world.open_requests(*client) > 0) {
-            if self.run_until(self.world.now() + Duration::from_millis(50), show) {
-                return;
-            }
-        }
-        self.world.compare_with_model();
-    }
-
-    fn ask_probe(&mut self, number: u32) {
-        let ask = Command::Ask { client: PROBE, line: format!("create /recovered-{number} yes"), via: None };
-        if self.world.command(&ask).is_err() {
-            // Its session has expired, or was a local one of another server: connect a new client.
-            let _ = self.world.command(&Command::Connect { client: PROBE, server: ServerId(1) });
-            let _ = self.world.command(&ask);
-        }
-    }
 }

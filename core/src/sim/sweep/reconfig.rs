@@ -18,6 +18,7 @@ const OPERATOR: ClientId = ClientId(1_000_001);
 const NEW_SERVERS: usize = 3;
 
 /// The reconfigurations of one seed.
+#[derive(Clone)]
 pub(crate) struct RandomReconfig {
     rng: Rng,
     gap: Span,

@@ -182,6 +182,7 @@ impl World {
             }
             Next::ClientTimer(id) => (Place::Client(id), format!("client {id} sends a ping"), true),
             Next::RandomFault => (Place::Server(ServerId(1)), "a random fault begins or ends".into(), true),
+            Next::Sweep => (Place::Server(ServerId(1)), "the next request, fault or check of the seed".into(), true),
             Next::Queued(due) => self.due_text(due, 0)?,
         };
         Some(NextEvent { at, place, what, quiet })

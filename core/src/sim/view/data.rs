@@ -7,8 +7,8 @@ use crate::client::{access, command_line};
 use crate::id::{ServerId, SessionId, Zxid};
 use crate::sim::World;
 use crate::sim::view::{ZnodeView, selection};
-use crate::tree::Tree;
 use crate::tree::node::NodeKind;
+use crate::tree::{Node, Tree};
 use crate::wire::client::WatchType;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -78,7 +78,7 @@ pub(crate) fn details(tree: &Tree, watches: &dyn Fn(&str) -> Vec<WatchDetails>) 
         let stat = node.stat();
         all.push(ZnodeDetails {
             path: path.into(),
-            data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 80),
+            data: text(node, 80),
             kind: node.kind(),
             version: stat.version,
             created: stat.czxid,
@@ -101,7 +101,7 @@ pub(super) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usi
         let stat = node.stat();
         all.push(ZnodeView {
             path: path.into(),
-            data: command_line::text(node.data().map(|d| &d[..]).unwrap_or_default(), 40),
+            data: text(node, 40),
             version: stat.version,
             owner: (stat.ephemeral_owner != 0).then_some(SessionId(stat.ephemeral_owner)),
             watches: watches(path),
@@ -109,6 +109,12 @@ pub(super) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usi
         });
     });
     all
+}
+
+/// The first characters of a znode's data. A character has at most four bytes, so the rest needn't be decoded.
+fn text(node: &Node, characters: usize) -> String {
+    let data = node.data().map(|data| &data[..]).unwrap_or_default();
+    command_line::text(data.get(..=characters * 4).unwrap_or(data), characters)
 }
 
 #[cfg(test)]

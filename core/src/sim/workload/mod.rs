@@ -14,12 +14,16 @@ use crate::sim::spec::Span;
 use crate::time::Instant;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::panic::{RefUnwindSafe, UnwindSafe};
 
 /// The largest number of pending requests of a client.
 const OPEN_MAX: usize = 6;
 
 /// Generates the requests of clients.
-pub(crate) trait Workload {
+pub(crate) trait Workload: Send + Sync + UnwindSafe + RefUnwindSafe {
+    /// A clone, for a clone of the world.
+    fn boxed_clone(&self) -> Box<dyn Workload>;
+
     /// The source of all random numbers.
     fn rng(&mut self) -> &mut Rng;
 
@@ -30,7 +34,14 @@ pub(crate) trait Workload {
     fn ask(&mut self, world: &mut World, client: ClientId, via: Option<ServerId>);
 }
 
+impl Clone for Box<dyn Workload> {
+    fn clone(&self) -> Box<dyn Workload> {
+        self.boxed_clone()
+    }
+}
+
 /// The clients of one seed.
+#[derive(Clone)]
 pub(crate) struct ClientPool {
     workload: Box<dyn Workload>,
     /// The clients, each with the time of its next request.

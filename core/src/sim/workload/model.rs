@@ -11,12 +11,14 @@ use crate::sim::workload::{ClientPool, Workload, draw_gap, draw_leaves_and_moves
 use crate::wire::client::{AddWatchMode, Request, WatchType};
 use crate::wire::op::OpCode;
 use crate::wire::record::{Acl, Id, perms};
+use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use alloc::{format, vec};
 use bytes::Bytes;
 
 /// Generates these requests.
+#[derive(Clone)]
 pub(crate) struct ModelWorkload {
     rng: Rng,
     /// For the session timeouts that clients request.
@@ -30,6 +32,10 @@ pub(crate) struct ModelWorkload {
 }
 
 impl Workload for ModelWorkload {
+    fn boxed_clone(&self) -> Box<dyn Workload> {
+        Box::new(self.clone())
+    }
+
     fn rng(&mut self) -> &mut Rng {
         &mut self.rng
     }

@@ -10,6 +10,7 @@ use crate::sim::workload::{ClientPool, Workload, draw_gap, draw_leaves_and_moves
 use crate::wire::client::Request;
 use crate::wire::op::{CreateMode, OpCode};
 use crate::wire::record::Acl;
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
 use bytes::Bytes;
@@ -17,6 +18,7 @@ use bytes::Bytes;
 const PARENTS: [&str; 3] = [QUEUE, SET, COUNTER];
 
 /// Generates these requests.
+#[derive(Clone)]
 struct ObjectWorkload {
     rng: Rng,
     count: u32,
@@ -35,6 +37,10 @@ fn create(path: String, mode: CreateMode) -> Request {
 }
 
 impl Workload for ObjectWorkload {
+    fn boxed_clone(&self) -> Box<dyn Workload> {
+        Box::new(self.clone())
+    }
+
     fn rng(&mut self) -> &mut Rng {
         &mut self.rng
     }

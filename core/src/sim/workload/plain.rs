@@ -5,10 +5,12 @@ use crate::rng::Rng;
 use crate::sim::World;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::workload::{ClientPool, Workload, draw_gap, draw_leaves_and_moves};
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
 /// Generates these requests.
+#[derive(Clone)]
 pub(crate) struct PlainWorkload {
     rng: Rng,
     /// How many of ten requests are writes.
@@ -21,6 +23,10 @@ pub(crate) struct PlainWorkload {
 }
 
 impl Workload for PlainWorkload {
+    fn boxed_clone(&self) -> Box<dyn Workload> {
+        Box::new(self.clone())
+    }
+
     fn rng(&mut self) -> &mut Rng {
         &mut self.rng
     }

@@ -1,0 +1,110 @@
+//! A run up to the step before its failure, in the format of the lab's links and files.
+
+use crate::scenario::{Player, Progress, Scenario};
+use crate::sim::sweep::{self, Sweep};
+use crate::sim::{World, WorldSpec};
+use alloc::format;
+use alloc::string::String;
+use base64ct::{Base64UrlUnpadded, Encoding};
+use serde::Serialize;
+
+/// The last moment that the lab opens.
+pub const LAST_MOMENT: u64 = 200_000;
+
+/// A run that fails in its next step. Its JSON is what the lab reads as a saved run.
+#[derive(Clone, Debug, Serialize)]
+pub struct FailedRun {
+    #[serde(rename = "v")]
+    version: u32,
+    #[serde(rename = "s", skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    #[serde(rename = "f", skip_serializing_if = "Option::is_none")]
+    file: Option<Scenario>,
+    #[serde(rename = "w")]
+    spec: WorldSpec,
+    #[serde(rename = "l")]
+    branches: [Branch; 1],
+    #[serde(rename = "m")]
+    moment: u64,
+    /// With it, a lab of another build notices that its run differs.
+    #[serde(rename = "d")]
+    digest: String,
+    #[serde(skip)]
+    step: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Branch {
+    #[serde(rename = "e")]
+    end: u64,
+}
+
+impl FailedRun {
+    fn new(spec: WorldSpec, step: u64, digest_at: impl FnOnce(u64) -> u64) -> FailedRun {
+        let moment = step.saturating_sub(1).min(LAST_MOMENT);
+        let digest = format!("{:017x}", digest_at(moment));
+        FailedRun { version: 1, name: None, file: None, spec, branches: [Branch { end: moment }], moment, digest, step }
+    }
+
+    /// The run of a seed; `None` if it violates nothing. `steps` counts the steps that have begun, so that a caller
+    /// who catches a panic can use [`FailedRun::of_step`].
+    pub fn of_seed(sweep: &Sweep, seed: u64, steps: &mut u64) -> Option<FailedRun> {
+        let mut world = World::new(WorldSpec { trace: false, ..sweep::draw(sweep.spec(seed)) });
+        *steps = 0;
+        while world.is_sweeping() {
+            *steps += 1;
+            world.step()?;
+        }
+        let (rule, why) = world.checks().first()?;
+        let mut run = FailedRun::of_step(sweep, seed, *steps);
+        if let Some(spec) = run.spec.sweep.as_mut().filter(|spec| spec.model) {
+            (spec.found_at, spec.found_rule, spec.found_why) = (*steps, rule.name().into(), why.into());
+        }
+        Some(run)
+    }
+
+    /// The run of a seed that fails in this step, counted from 1.
+    pub fn of_step(sweep: &Sweep, seed: u64, step: u64) -> FailedRun {
+        FailedRun::new(sweep.spec(seed), step, |moment| {
+            let mut world = World::new(WorldSpec { trace: false, ..sweep::draw(sweep.spec(seed)) });
+            for _ in 0..moment {
+                world.step();
+            }
+            world.view().digest()
+        })
+    }
+
+    /// The run of a scenario up to its first failed step or unexpected violation; `None` if it passes. The lab knows a
+    /// bundled scenario by its name.
+    pub fn of_scenario(scenario: &Scenario, is_bundled: bool) -> Option<FailedRun> {
+        let (mut player, mut step) = (Player::new(scenario.clone()), 0);
+        let may_violate = scenario.breaks_a_rule();
+        while may_violate || player.world().violated().is_none() {
+            step += 1;
+            match player.advance() {
+                Ok(Progress::Event(_) | Progress::StepDone(_)) => drop(player.trace()),
+                Ok(Progress::Finished) => return None,
+                Err(_) => break,
+            }
+        }
+        let run = FailedRun::new(scenario.world.clone(), step, |mut moment| {
+            let mut player = Player::new(scenario.clone());
+            while moment > 0 && player.advance().is_ok() {
+                player.trace();
+                moment -= 1;
+            }
+            player.world().view().digest()
+        });
+        Some(FailedRun { name: Some(scenario.name.clone()), file: (!is_bundled).then(|| scenario.clone()), ..run })
+    }
+
+    /// The number of steps from where the lab opens to the failure: 1, unless that is after [`LAST_MOMENT`].
+    pub fn steps_left(&self) -> u64 {
+        self.step - self.moment
+    }
+}
+
+/// The end of the lab's address, from `#` on, for the JSON of a [`FailedRun`].
+pub fn fragment(json: &str) -> String {
+    format!("#/r/{}", Base64UrlUnpadded::encode_string(json.as_bytes()))
+}

@@ -1,0 +1,24 @@
+// The link that `zebu sim` prints opens the run one step before its violation.
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { test } from 'node:test';
+import { fresh, suite } from './suite.mjs';
+
+const on = suite();
+
+for (const options of ['commit-without-quorum', 'old-quorum-only --reconfig --model']) {
+  test(`the link of zebu sim --break ${options} opens one step before the violation`, async () => {
+    assert.ok(process.env.ZEBU, 'ZEBU names the native program');
+    const { stdout } = spawnSync(process.env.ZEBU, ['sim', '--break', ...options.split(' ')], { encoding: 'utf8' });
+    const [, why] = /breaks a rule: .*\n +(.*)/.exec(stdout);
+    const [hash, run] = /#\/r\/(\S+)/.exec(stdout);
+    const moment = JSON.parse(Buffer.from(run, 'base64url')).m;
+    const lab = await fresh(on, { hash });
+    const status = lab.page.locator('.status .mono', { hasText: `event ${moment} of` });
+    await status.waitFor({ state: 'attached', timeout: 60_000 });
+    assert.equal(await lab.page.locator('[data-broken]').count(), 0);
+    await lab.press('Step');
+    await lab.page.locator('[data-broken]', { hasText: why }).waitFor();
+  });
+}
