@@ -45,7 +45,7 @@ impl Disks {
         let tree = read_tree(newest, base)?;
         let latest_ms = tree.walk().map(|(_, node)| node.persisted().mtime).max().unwrap_or(0);
         let mut txns = Transactions { known: BTreeMap::new(), latest_ms };
-        let committed = txns.unify(longest.id, committed)?;
+        let committed = txns.unify(longest.id, base, committed)?;
 
         // What is committed was on a quorum, and a quorum has accepted every epoch that a server is in. If the states
         // say otherwise, some of them were taken too early.
@@ -70,7 +70,7 @@ impl Disks {
                 media.snapshot = Some((server.snapshot, server.body.clone()));
             }
             if last(server) > media.last() {
-                let rest = txns.unify(server.id, log_after(server, media.last()))?;
+                let rest = txns.unify(server.id, media.last(), log_after(server, media.last()))?;
                 media.entries.extend(rest);
             }
             media.current = server.current.max(media.last().epoch());
@@ -83,12 +83,13 @@ impl Disks {
 
 /// One version of each transaction for all servers.
 struct Transactions {
-    known: BTreeMap<Zxid, Bytes>,
+    /// Each with the zxid before it.
+    known: BTreeMap<Zxid, (Zxid, Bytes)>,
     latest_ms: i64,
 }
 
 impl Transactions {
-    fn unify(&mut self, server: ServerId, entries: &[Entry]) -> Result<Vec<Entry>, OriginError> {
+    fn unify(&mut self, server: ServerId, mut after: Zxid, entries: &[Entry]) -> Result<Vec<Entry>, OriginError> {
         let mut unified = Vec::new();
         for entry in entries {
             let mut txn = decode(server, entry)?;
@@ -97,7 +98,13 @@ impl Transactions {
                 *reconfig = false;
             }
             self.latest_ms = self.latest_ms.max(txn.header.time_ms);
-            unified.push((entry.0, self.known.entry(entry.0).or_insert_with(|| txn.encode()).clone()));
+            let (before, bytes) = self.known.entry(entry.0).or_insert_with(|| (after, txn.encode()));
+            // One of two logs has a gap at the end of an epoch, where the zxids don't show it.
+            if *before != after {
+                break;
+            }
+            unified.push((entry.0, bytes.clone()));
+            after = entry.0;
         }
         Ok(unified)
     }
