@@ -32,6 +32,7 @@ pub mod server;
 pub mod sim;
 pub mod state_hash;
 pub mod status;
+pub mod stream;
 pub mod time;
 pub mod tree;
 pub mod wire;

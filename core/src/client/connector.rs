@@ -516,6 +516,15 @@ impl Connector {
         }
         probes.next = now + probes.wait;
     }
+
+    /// Continues the session at another server of the list. Requests that were sent get no response.
+    pub fn move_to(&mut self, now: Instant, host: &HostPort, out: &mut Vec<ConnectorOutput>) {
+        if self.state().is_alive() && self.host() != Some(host) {
+            self.leave(now, out);
+            self.rotation.turn_to(host);
+            self.dial(now, out);
+        }
+    }
 }
 
 fn done(request_id: RequestId, answer: Answer) -> ConnectorOutput {

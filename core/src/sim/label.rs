@@ -7,6 +7,7 @@ use crate::error::ZkError;
 use crate::id::{Epoch, Zxid};
 use crate::sim::net::Payload;
 use crate::wire::client::{ReplyHeader, Request, RequestHeader, WatcherEvent, xid};
+use crate::wire::notification::Notification;
 use crate::wire::op::OpCode;
 use crate::wire::peer::PeerMsg;
 use crate::wire::txn::{Txn, TxnBody};
@@ -96,12 +97,7 @@ pub(crate) fn record(record: &Record) -> String {
 /// Describes a message between servers.
 pub(crate) fn between_servers(payload: &Payload) -> Described {
     match payload {
-        Payload::Notification(note) => Described {
-            kind: "VOTE".into(),
-            label: format!("{} ({})", note.vote.leader, note.vote.zxid),
-            epoch: Some(note.vote.epoch),
-            ..Described::default()
-        },
+        Payload::Notification(note) => vote(note),
         Payload::Packet(msg) => packet(msg),
         Payload::Syn => Described { kind: "CONNECT".into(), ..Described::default() },
         Payload::Fin => Described { kind: "CLOSE".into(), ..Described::default() },
@@ -109,7 +105,18 @@ pub(crate) fn between_servers(payload: &Payload) -> Described {
     }
 }
 
-fn packet(msg: &PeerMsg) -> Described {
+/// Describes a notification.
+pub(crate) fn vote(note: &Notification) -> Described {
+    Described {
+        kind: "VOTE".into(),
+        label: format!("{} ({})", note.vote.leader, note.vote.zxid),
+        epoch: Some(note.vote.epoch),
+        ..Described::default()
+    }
+}
+
+/// Describes a packet of a quorum connection.
+pub(crate) fn packet(msg: &PeerMsg) -> Described {
     let zxid = msg.zxid();
     let shown = zxid.map(|z| z.to_string()).unwrap_or_default();
     let (label, reply, heartbeat) = match msg {

@@ -112,6 +112,11 @@ impl Leader {
         self.learners.contains_key(&conn)
     }
 
+    /// The connections of its learners.
+    pub fn learner_connections(&self) -> impl Iterator<Item = (ConnId, ServerId)> + '_ {
+        self.learners.iter().map(|(conn, learner)| (*conn, learner.server))
+    }
+
     /// Proposals that are not committed yet, with the servers that have acknowledged them.
     pub fn outstanding(&self) -> impl DoubleEndedIterator<Item = (Zxid, &BTreeSet<ServerId>)> {
         self.outstanding.iter().map(|(z, s)| (*z, s))
