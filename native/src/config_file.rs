@@ -10,8 +10,8 @@ mod limits;
 mod members;
 mod membership;
 mod observation;
-mod recording;
 pub mod properties;
+mod recording;
 mod security;
 mod service;
 #[cfg(test)]

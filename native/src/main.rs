@@ -10,12 +10,14 @@ mod clock;
 mod cmd;
 mod config_file;
 mod context;
+mod cut_links;
 mod data_folder;
 mod entropy;
 mod files;
 mod four_letter;
 mod introspection;
-mod lab_http;
+mod lab;
+#[cfg(feature = "tools")]
 mod lab_link;
 mod latency;
 mod leaderless;
@@ -28,6 +30,7 @@ mod recording;
 mod replica;
 mod shared_tree;
 mod store;
+mod stream;
 mod tls;
 mod trace_mask;
 
@@ -59,9 +62,13 @@ enum Command {
     Serve(cmd::serve::Args),
     /// Run a local ensemble of three servers and the web lab.
     Demo(cmd::demo::Args),
+    /// Serve the web lab, and show running servers, a recording or a data directory in it.
+    Lab(Box<cmd::lab::Args>),
     /// Simulate ensembles under random faults and check the protocol's invariants after every event.
+    #[cfg(feature = "tools")]
     Sim(cmd::sim::Args),
     /// Run a scenario and check its expected outcome.
+    #[cfg(feature = "tools")]
     Scenario(cmd::scenario::Args),
     /// Replay the recording of a server, and show its state at any point.
     Replay(cmd::replay::Args),
@@ -70,6 +77,7 @@ enum Command {
     /// Open a shell for a ZooKeeper server, or run a single command.
     Cli(Box<cmd::cli::Args>),
     /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
+    #[cfg(feature = "tools")]
     Recipe(Box<cmd::recipe::Args>),
     /// Print, check or truncate transaction logs.
     Log(cmd::disk::log::Args),
@@ -80,10 +88,13 @@ enum Command {
     /// Delete old snapshots, and logs that are no longer needed.
     Purge(cmd::disk::purge::Args),
     /// Benchmark Zebu or any other ZooKeeper server.
+    #[cfg(feature = "tools")]
     Bench(Box<cmd::bench::Args>),
     /// Print the completions for a shell.
+    #[cfg(feature = "tools")]
     Completions(cmd::manual::CompletionsArgs),
     /// Write the manual pages into a directory.
+    #[cfg(feature = "tools")]
     Man(cmd::manual::ManArgs),
 }
 
@@ -93,18 +104,25 @@ fn main() -> ExitCode {
         Command::Init(args) => cmd::init::run(args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
         Command::Demo(args) => cmd::demo::run(args),
+        Command::Lab(args) => cmd::lab::run(*args),
+        #[cfg(feature = "tools")]
         Command::Sim(args) => cmd::sim::run(args),
+        #[cfg(feature = "tools")]
         Command::Scenario(args) => cmd::scenario::run(args),
         Command::Replay(args) => cmd::replay::run(&args),
         Command::Status(args) => cmd::status::run(args),
         Command::Cli(args) => cmd::cli::run(*args),
+        #[cfg(feature = "tools")]
         Command::Recipe(args) => cmd::recipe::run(*args),
         Command::Log(args) => cmd::disk::log::run(args),
         Command::Snapshot(args) => cmd::disk::snapshot::run(args),
         Command::Data(args) => cmd::disk::data::run(args),
         Command::Purge(args) => cmd::disk::purge::run(args),
+        #[cfg(feature = "tools")]
         Command::Bench(args) => cmd::bench::run(*args),
+        #[cfg(feature = "tools")]
         Command::Completions(args) => cmd::manual::completions(&args, Cli::command()),
+        #[cfg(feature = "tools")]
         Command::Man(args) => cmd::manual::man(&args, Cli::command()),
     }
 }

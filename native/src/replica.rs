@@ -3,6 +3,7 @@
 
 use crate::config_file::ServerLine;
 use crate::context::{OwnerRequest, ServerContext, role};
+use crate::cut_links::CutLinks;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
 use crate::mailbox::OwnerMessage;
@@ -12,11 +13,12 @@ use crate::net::quorum::Quorum;
 use crate::recording::Recorder;
 use crate::shared_tree::SharedTree;
 use crate::store::thread::Storage;
+use crate::stream::Readers;
 use crate::trace_mask::{self, TraceMask};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tracing::{debug, info, trace, warn};
 use zebu_core::config::Membership;
 use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
@@ -31,6 +33,9 @@ use zebu_core::zab::sync::HistoryFault;
 
 /// How many inputs are processed before their effects are executed.
 const BATCH: usize = 1024;
+
+/// How long a server of the demo waits for the lab, which would otherwise miss its first election.
+const WAIT_FOR_LAB: Duration = Duration::from_secs(1);
 
 /// Where the core's effects go.
 pub struct Outputs {
@@ -75,12 +80,22 @@ impl Outputs {
     }
 }
 
-/// Runs the server until a shutdown is requested (`None`) or the core stops with an error.
-pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -> Option<HaltReason> {
+/// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
+/// `cut_links`.
+pub fn run(
+    mut server: Server<SharedTree>,
+    mut fx: Effects,
+    outputs: &Outputs,
+    mut readers: Readers,
+    mut cut_links: Option<CutLinks>,
+) -> Option<HaltReason> {
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
     let mut recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
+    if cut_links.is_some() {
+        readers.await_first(WAIT_FOR_LAB, &server, || clock.now().mono, fx.as_slice());
+    }
     let mut messages = Vec::with_capacity(BATCH);
     let mut latency = LatencyTracker::new(clock.now());
     let mut leaderless = Leaderless::default();
@@ -88,7 +103,11 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
     let mut stopped = false;
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
-        let waiting = context.owner.take(deadline.map(|at| clock.std_instant(at)), BATCH, &mut messages);
+        let wake_at = deadline.into_iter().chain(readers.deadline()).min();
+        let waiting = context.owner.take(wake_at.map(|at| clock.std_instant(at)), BATCH, &mut messages);
+        if let Some(cut_links) = &mut cut_links {
+            cut_links.apply(&mut messages);
+        }
         let now = clock.now();
         let mut prepared = Vec::new();
         measure_inputs(&messages, waiting, &mut latency, &context.metrics);
@@ -99,7 +118,7 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
                         context.last_snapshot.written(upto);
                     }
                     let begun = latency.is_write(&input).then(Instant::now);
-                    step(&mut server, now, input, &mut fx, &mut recorder);
+                    step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
                     prepared.extend(begun.map(|begun| begun.elapsed()));
                 }
                 OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => inspect(&server),
@@ -107,7 +126,7 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
             }
         }
         if deadline.is_some_and(|at| at <= now.mono) {
-            step(&mut server, now, Input::Tick, &mut fx, &mut recorder);
+            step(&mut server, now, Input::Tick, &mut fx, &mut recorder, &mut readers);
             leaderless.check(server.peer(), now.mono);
         }
         if let Some(recorder) = &mut recorder {
@@ -118,6 +137,7 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
         }
         halted = carry_out(&mut fx, outputs, &mut latency);
+        readers.flush(&server, now.mono);
     }
     context.conns.close_all(&CloseReason::NotServing);
     *context.serving.lock() = None;
@@ -125,11 +145,21 @@ pub fn run(mut server: Server<SharedTree>, mut fx: Effects, outputs: &Outputs) -
 }
 
 /// Passes an input to the core. Every input must go through here, or a recording can't be replayed.
-fn step(server: &mut Server<SharedTree>, now: Now, input: Input, fx: &mut Effects, recorder: &mut Option<Recorder>) {
+fn step(
+    server: &mut Server<SharedTree>,
+    now: Now,
+    input: Input,
+    fx: &mut Effects,
+    recorder: &mut Option<Recorder>,
+    readers: &mut Readers,
+) {
     if let Some(recorder) = recorder {
         recorder.input(now, &input);
     }
+    readers.input(&input);
+    let earlier = fx.as_slice().len();
     server.step(now, input, fx);
+    readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
 }
 
 fn measure_inputs(

@@ -6,6 +6,7 @@
 mod auth;
 mod clients;
 mod commands;
+mod events;
 mod json;
 mod quorum;
 mod response;
@@ -16,11 +17,13 @@ use crate::config_file::Admin;
 use crate::context::ServerContext;
 use crate::net::http;
 use crate::net::listen::listen;
+use crate::stream::Subscriptions;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{ConnectInfo, Query, Request};
 use axum::http::{Method, Response, StatusCode, header};
 use commands::{COMMANDS, Call, Commands};
+use events::Events;
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -31,7 +34,7 @@ const BODY_MAX: usize = 64 << 10;
 
 /// Serves the commands forever. If the port can't be opened, the server logs that and runs without AdminServer, like
 /// Apache's.
-pub async fn run(cfg: Admin, context: Arc<ServerContext>) {
+pub async fn run(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscriptions) {
     let key = "admin.serverPort or admin.serverAddress";
     let listener = match listen(cfg.host.as_deref(), cfg.port, None, "AdminServer", key).await {
         Ok(listener) => listener,
@@ -44,19 +47,20 @@ pub async fn run(cfg: Admin, context: Arc<ServerContext>) {
         info!("AdminServer: listening on http://{address}{}", cfg.base);
     }
     let idle = cfg.idle;
-    http::serve(listener, router(cfg, context), idle, "AdminServer").await;
+    http::serve(listener, router(cfg, context, subscriptions), idle, "AdminServer").await;
 }
 
-fn router(cfg: Admin, context: Arc<ServerContext>) -> Router {
+fn router(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscriptions) -> Router {
+    let events = Arc::new(Events { context: context.clone(), subscriptions, is_enabled: cfg.snapshots });
     let commands = Arc::new(Commands::new(&cfg, context));
     let base = cfg.base;
     Router::new().fallback(move |request: Request| {
-        let (commands, base) = (commands.clone(), base.clone());
-        async move { respond(&base, &commands, request).await }
+        let (commands, events, base) = (commands.clone(), events.clone(), base.clone());
+        async move { respond(&base, &commands, &events, request).await }
     })
 }
 
-async fn respond(base: &str, commands: &Commands, request: Request) -> Response<Body> {
+async fn respond(base: &str, commands: &Commands, events: &Events, request: Request) -> Response<Body> {
     let path = request.uri().path();
     let name = match path.strip_prefix(base) {
         Some("" | "/") => return links(base),
@@ -75,6 +79,9 @@ async fn respond(base: &str, commands: &Commands, request: Request) -> Response<
         return plain(StatusCode::PAYLOAD_TOO_LARGE, "the request is too long\n");
     };
     let remote = remote.unwrap_or(IpAddr::from([0, 0, 0, 0])).to_canonical();
+    if name == events::NAME {
+        return events.respond(&query, authorization, remote).await;
+    }
     commands.run(Call { name, is_post, query, remote, authorization, body }).await
 }
 

@@ -4,7 +4,7 @@ use super::run;
 use super::status::{Command, Options, Status};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
-use zebu_core::client::{Answer, ClientEvent, ClientState, Credential, Ending, RequestError};
+use zebu_core::client::{Answer, ClientEvent, ClientState, Credential, Ending, HostPort, RequestError};
 use zebu_core::wire::client::{Request, WatchType};
 
 /// A handle to a running client. Clones share the session. When the last one is dropped, the client ends, and its session
@@ -25,6 +25,7 @@ pub fn start(options: Options) -> (Handle, Events) {
     let (sender, events) = mpsc::unbounded_channel();
     let first = Status {
         state: ClientState::Connecting,
+        host: None,
         session: None,
         connect_errors: Vec::new(),
         trusted_until: Instant::now(),
@@ -76,6 +77,12 @@ impl Handle {
     pub fn forget_watches(&self, path: String, kind: WatchType) {
         // A client that has ended has no watches.
         let _ = self.commands.send(Command::Forget { path, kind });
+    }
+
+    /// Continues the session at another server of the connection string.
+    pub fn move_to(&self, host: HostPort) {
+        // A client that has ended has no session.
+        let _ = self.commands.send(Command::Move(host));
     }
 
     /// The current status.

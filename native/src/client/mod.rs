@@ -13,6 +13,6 @@ mod status;
 #[cfg(test)]
 mod tests;
 
-pub use dial::four_letter_word;
+pub use dial::{Stream, dial, four_letter_word};
 pub use handle::{Events, Handle, start};
 pub use status::Options;

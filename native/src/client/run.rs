@@ -164,6 +164,7 @@ impl Runner {
         let session = self.connector.client().session();
         let status = Status {
             state: self.connector.state(),
+            host: self.connector.host().cloned(),
             session,
             trusted_until: self.clock.std_instant(self.connector.client().trusted_until()),
             connect_errors: self.connect_errors.iter().map(|(host, why)| format!("{host}: {why}")).collect(),
@@ -237,6 +238,7 @@ impl Runner {
                 self.asked.insert(request_id, reply);
                 self.step(|_, _, out| out.append(&mut early));
             }
+            Command::Move(host) => self.step(|connector, now, out| connector.move_to(now, &host, out)),
             Command::Authenticate { credential, reply } => {
                 let ahead = self.connector.client().proofs_pending();
                 let mut kept = Ok(());

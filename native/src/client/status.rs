@@ -3,7 +3,7 @@
 use crate::tls::ClientTls;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
-use zebu_core::client::{Answer, ClientState, ConnectString, Credential, RequestError, SaslUser};
+use zebu_core::client::{Answer, ClientState, ConnectString, Credential, HostPort, RequestError, SaslUser};
 use zebu_core::id::SessionId;
 use zebu_core::wire::client::{Request, WatchType};
 
@@ -29,6 +29,8 @@ pub struct Options {
 pub struct Status {
     /// The state of the connection.
     pub state: ClientState,
+    /// The server that it uses or tries to reach.
+    pub host: Option<HostPort>,
     /// The session, once there was one.
     pub session: Option<SessionId>,
     /// Why servers could not be used, for example `127.0.0.1:2181: connection refused`. Empty while connected.
@@ -44,6 +46,8 @@ pub enum Command {
     Ask { request: Request, beside: bool, reply: oneshot::Sender<Answer> },
     /// Authenticate on this and all later connections.
     Authenticate { credential: Credential, reply: oneshot::Sender<Result<(), RequestError>> },
+    /// Continue the session at another server.
+    Move(HostPort),
     /// Forget the watches on a path.
     Forget { path: String, kind: WatchType },
 }

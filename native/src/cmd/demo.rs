@@ -1,6 +1,8 @@
 //! `zebu demo`: runs three servers as child processes and the web lab until Ctrl-C.
 
 mod children;
+mod clients;
+mod controls;
 mod plan;
 mod watch;
 
@@ -13,10 +15,17 @@ use std::time::Duration;
 use nix::unistd::Pid;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::mpsc;
 
-use crate::lab_http::{self, LabFiles};
+use crate::lab::collector::Collector;
+use crate::lab::files::LabFiles;
+use crate::lab::routes::{self, Live, Order};
+use crate::lab::source::Source;
 use crate::output::say_error;
+use crate::stream::Filter;
 use children::Children;
+use controls::Controls;
+pub use plan::explain_port;
 use plan::{FirstPorts, Plan, PortRange};
 use watch::{Change, Leader};
 
@@ -77,6 +86,8 @@ fn print(line: &str) {
 struct Demo {
     plan: Plan,
     children: Children,
+    controls: Controls,
+    orders: mpsc::Receiver<Order>,
     interrupt: Signal,
     terminate: Signal,
     hangup: Signal,
@@ -87,14 +98,7 @@ struct Demo {
 /// Checks everything that can be checked, then starts the lab and the servers.
 async fn start(args: Args) -> Result<Demo, String> {
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
-    if let Some(lab) = &args.lab
-        && !lab.join("index.html").is_file()
-    {
-        return Err(format!(
-            "--lab {}: there is no index.html; `cargo xtask lab` builds the lab into dist/",
-            lab.display()
-        ));
-    }
+    let files = LabFiles::choose(args.lab)?;
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     plan.write()?;
@@ -104,20 +108,49 @@ async fn start(args: Args) -> Result<Demo, String> {
     let (interrupt, terminate) = (handler(SignalKind::interrupt())?, handler(SignalKind::terminate())?);
     let hangup = handler(SignalKind::hangup())?;
 
-    let files = args.lab.map_or(LabFiles::Embedded, LabFiles::Folder);
+    let collector = collect_events(&plan);
+    let (sender, orders) = mpsc::channel(16);
+    let live = Live::Servers { capture: collector.capture(), orders: Some(sender) };
     tokio::spawn(async move {
-        if let Err(error) = axum::serve(listener, lab_http::router(files)).await {
+        if let Err(error) = routes::serve(listener, files, live).await {
             say_error!("the web server of the lab failed: {error}");
         }
     });
     let children = Children::spawn(&plan)?;
 
     print(&format!("lab      http://{}/", plan.http));
+    print(&format!("live     http://{}/#/live shows these servers; you can kill and restart them there", plan.http));
     print(&format!("servers  {}", plan.connect_string()));
     print(&format!("admin    {}", plan.admin_pages()));
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
     print("Press Ctrl-C to stop the servers. The data is kept.");
-    Ok(Demo { plan, children, interrupt, terminate, hangup, is_introduced: false })
+    let controls = Controls::new(&plan, collector);
+    Ok(Demo { plan, children, controls, orders, interrupt, terminate, hangup, is_introduced: false })
+}
+
+/// Starts to read the event streams of the servers, before they run.
+fn collect_events(plan: &Plan) -> Collector {
+    let collector = Collector::start();
+    for server in &plan.servers {
+        match server.free_admin_address() {
+            Ok(address) => {
+                let (command_url, authorization) = ("/commands".into(), "ip".into());
+                let source = Source {
+                    address,
+                    command_url,
+                    authorization,
+                    tls: None,
+                    filter: Filter::default(),
+                    is_in_demo: true,
+                };
+                tokio::spawn(source.follow(collector.clone()));
+            }
+            Err(why) => {
+                collector.set_warning(&format!("Server {} can't be shown", server.id), Some(&why));
+            }
+        }
+    }
+    collector
 }
 
 /// What to try while the demo runs.
@@ -141,9 +174,14 @@ impl Demo {
                 // The terminal was closed.
                 _ = self.hangup.recv() => return self.stop().await,
                 change = leader.next_change() => self.report(change),
+                Some((command, reply)) = self.orders.recv() => {
+                    let result = self.controls.execute(command, &self.plan, &mut self.children).await;
+                    // The page may have been closed.
+                    let _ = reply.send(result.map_err(|error| error.to_string()));
+                }
                 ended = self.children.next_end() => {
                     print(&ended.line);
-                    if ended.left == 0 {
+                    if ended.ends_demo {
                         return fail("all servers have exited; see the lines above for the reasons");
                     }
                 }

@@ -1,14 +1,20 @@
 //! The subcommands of `zebu`.
 
+#[cfg(feature = "tools")]
 pub mod bench;
 pub mod cli;
 pub mod demo;
 pub mod disk;
 pub mod init;
+pub mod lab;
+#[cfg(feature = "tools")]
 pub mod manual;
+#[cfg(feature = "tools")]
 pub mod recipe;
 pub mod replay;
+#[cfg(feature = "tools")]
 pub mod scenario;
 pub mod serve;
+#[cfg(feature = "tools")]
 pub mod sim;
 pub mod status;

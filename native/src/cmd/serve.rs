@@ -5,6 +5,7 @@ use crate::client_port::listener::ClientListener;
 use crate::client_port::port::{ClientPort, ListenerMode};
 use crate::config_file::{ConfigError, MembershipFiles, ServerLine, ZooCfg};
 use crate::context::{OwnerRequest, ServerContext};
+use crate::cut_links::CutLinks;
 use crate::entropy;
 use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
@@ -20,6 +21,7 @@ use crate::store::purge::purge;
 use crate::store::recovery::{RecoveryError, ServerMode, recover};
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::{Settings, Storage};
+use crate::stream::Readers;
 use crate::tls::{Tls, TlsError};
 use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
@@ -43,6 +45,9 @@ use zebu_core::server::Server;
 pub struct Args {
     /// The configuration file, in the format of Apache's zoo.cfg.
     pub config: PathBuf,
+    /// Set by `zebu demo`: wait briefly for the lab, and let it cut links.
+    #[arg(long, hide = true)]
+    pub in_demo: bool,
 }
 
 /// Why a server could not start or had to stop.
@@ -177,6 +182,9 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         }
     });
 
+    let (readers, subscriptions) = Readers::new();
+    let mailbox = context.owner.clone();
+    let cut_links = args.in_demo.then(|| CutLinks::from_stdin(move || mailbox.push(Input::Tick))).transpose()?;
     let (ended, end) = oneshot::channel();
     let (core, shared) = (cfg.core(), context.clone());
     let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
@@ -184,7 +192,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         let (tree, now) = (outputs.context.tree.clone(), outputs.context.clock.now());
         let mut fx = Effects::new();
         let server = Server::start(core, entropy::seed(), recovered, tree, now, &mut fx);
-        let halted = replica::run(server, fx, &outputs);
+        let halted = replica::run(server, fx, &outputs, readers, cut_links);
         outputs.storage.stop();
         // If there is no receiver, the process is already ending.
         let _ = ended.send(halted);
@@ -198,7 +206,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         runtime.spawn(prometheus_http::serve(listener, context.clone()));
     }
     if let Some(admin) = cfg.admin.clone() {
-        runtime.spawn(admin::run(admin, context.clone()));
+        runtime.spawn(admin::run(admin, context.clone(), subscriptions));
     }
     peer_runtime.spawn(relieve_memory(context.clone()));
     // On a thread of the peers, so that busy clients can't delay it and let sessions expire.

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use tokio::process::{Child, Command};
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -21,8 +22,8 @@ use crate::cmd::init::shell_word;
 pub struct Ended {
     /// What happened, as a line for the user.
     pub line: String,
-    /// How many servers still run.
-    pub left: usize,
+    /// Whether it was the last one, and was not killed in the lab, where it can be restarted.
+    pub ends_demo: bool,
 }
 
 /// The running servers.
@@ -30,7 +31,9 @@ pub struct Ended {
 /// Each runs in its own process group, so that a Ctrl-C in the terminal reaches only the demo, which then stops them.
 #[derive(Debug)]
 pub struct Children {
+    program: PathBuf,
     running: Vec<Running>,
+    report: mpsc::Sender<(u16, Option<ExitStatus>)>,
     ends: mpsc::Receiver<(u16, Option<ExitStatus>)>,
     waiters: JoinSet<()>,
 }
@@ -41,6 +44,8 @@ struct Running {
     pid: Pid,
     log: PathBuf,
     config: PathBuf,
+    input: Option<ChildStdin>,
+    is_killed_in_lab: bool,
 }
 
 impl Children {
@@ -52,20 +57,42 @@ impl Children {
         let program =
             std::env::current_exe().map_err(|error| format!("can't find the path of this program: {error}"))?;
         let (report, ends) = mpsc::channel(plan.servers.len());
-        let mut children = Self { running: Vec::new(), ends, waiters: JoinSet::new() };
-        for server in &plan.servers {
-            let (running, child) = spawn_one(&program, server)?;
-            let id = running.id;
-            children.running.push(running);
-            let report = report.clone();
-            children.waiters.spawn(async move {
-                let mut child = child;
-                let status = child.wait().await.ok();
-                // Fails if the demo itself is ending.
-                let _ = report.send((id, status)).await;
-            });
-        }
+        let mut children = Self { program, running: Vec::new(), report, ends, waiters: JoinSet::new() };
+        plan.servers.iter().try_for_each(|server| children.start(server))?;
         Ok(children)
+    }
+
+    /// Starts one server.
+    ///
+    /// # Errors
+    /// As [`Children::spawn`].
+    pub fn start(&mut self, server: &ServerPlan) -> Result<(), String> {
+        let (running, mut child) = spawn_one(&self.program, server)?;
+        let (id, report) = (running.id, self.report.clone());
+        self.running.push(running);
+        self.waiters.spawn(async move {
+            let status = child.wait().await.ok();
+            // Fails if the demo itself is ending.
+            let _ = report.send((id, status)).await;
+        });
+        Ok(())
+    }
+
+    /// Sends a signal to a server for the lab. Returns false if the server doesn't run.
+    pub fn signal_one(&mut self, id: u16, signal: Signal) -> bool {
+        let Some(server) = self.running.iter_mut().find(|server| server.id == id) else { return false };
+        server.is_killed_in_lab |= signal == Signal::SIGKILL;
+        kill(server.pid, signal).is_ok()
+    }
+
+    /// Writes a line to a server's standard input, if the server runs.
+    pub async fn write_line(&mut self, id: u16, line: String) {
+        if let Some(input) =
+            self.running.iter_mut().find(|server| server.id == id).and_then(|server| server.input.as_mut())
+        {
+            // Fails if the server has just ended.
+            let _ = input.write_all((line + "\n").as_bytes()).await;
+        }
     }
 
     /// The process of a server, if it still runs.
@@ -85,8 +112,14 @@ impl Children {
             None => "has exited".to_owned(),
         };
         let line = match ended {
+            Some(server) if server.is_killed_in_lab => {
+                return Ended {
+                    line: format!("server {id} (pid {}) was killed in the lab", server.pid),
+                    ends_demo: false,
+                };
+            }
             Some(server) => format!(
-                "server {id} (pid {}) {how}{}; restart it with: {} serve {}",
+                "server {id} (pid {}) {how}{}; restart it in the lab, or with: {} serve {}",
                 server.pid,
                 last_line(&server.log).map(|line| format!(", last line of its log: {line}")).unwrap_or_default(),
                 program(),
@@ -94,12 +127,14 @@ impl Children {
             ),
             None => format!("server {id} {how}"),
         };
-        Ended { line, left: self.running.len() }
+        Ended { line, ends_demo: self.running.is_empty() }
     }
 
     /// Sends SIGTERM to all servers and kills those that haven't ended in time. Returns the ids of the killed ones.
     pub async fn stop(&mut self, grace: Duration) -> Vec<u16> {
         self.signal(Signal::SIGTERM);
+        // A paused server would not notice it.
+        self.signal(Signal::SIGCONT);
         let all_ended = async {
             while !self.running.is_empty() {
                 let Some((id, _)) = self.ends.recv().await else { return };
@@ -144,10 +179,11 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
     let path = server.log_file();
     let log = File::options().create(true).append(true).open(&path).map_err(|error| explain_file(&path, &error))?;
     let errors = log.try_clone().map_err(|error| explain_file(&path, &error))?;
-    let child = Command::new(program)
+    let mut child = Command::new(program)
         .arg("serve")
         .arg(server.config_file())
-        .stdin(Stdio::null())
+        .arg("--in-demo")
+        .stdin(Stdio::piped())
         .stdout(log)
         .stderr(errors)
         .process_group(0)
@@ -156,7 +192,17 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
         .map_err(|error| format!("can't start server {}: {error}", server.id))?;
     let pid = child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw);
     let pid = pid.ok_or_else(|| format!("server {} exited immediately; see {}", server.id, path.display()))?;
-    Ok((Running { id: server.id, pid, log: path, config: server.config_file() }, child))
+    Ok((
+        Running {
+            id: server.id,
+            pid,
+            log: path,
+            config: server.config_file(),
+            input: child.stdin.take(),
+            is_killed_in_lab: false,
+        },
+        child,
+    ))
 }
 
 fn describe(status: ExitStatus) -> String {

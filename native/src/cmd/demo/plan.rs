@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use nix::sys::statvfs::statvfs;
+use zebu_core::client::HostPort;
+use zebu_core::id::ServerId;
 
 /// Free space that each server needs for its log and snapshots.
 const MIB_FOR_EACH_SERVER: u64 = 128;
@@ -52,6 +54,24 @@ pub struct ServerPlan {
 }
 
 impl ServerPlan {
+    pub fn server_id(&self) -> ServerId {
+        ServerId(self.id.into())
+    }
+
+    pub fn client_address(&self) -> HostPort {
+        HostPort { host: self.client.ip().to_string(), port: self.client.port() }
+    }
+
+    /// The address of its AdminServer.
+    ///
+    /// # Errors
+    /// A message if another program has the port.
+    pub fn free_admin_address(&self) -> Result<HostPort, String> {
+        let address = local(self.admin_port);
+        TcpListener::bind(address).map_err(|error| explain_port(address, "--admin-port", &error))?;
+        Ok(HostPort { port: self.admin_port, ..self.client_address() })
+    }
+
     pub fn config_file(&self) -> PathBuf {
         self.dir.join("zoo.cfg")
     }

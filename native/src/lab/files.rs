@@ -28,6 +28,21 @@ pub enum LabFiles {
 }
 
 impl LabFiles {
+    /// The files of the option `--lab`, or else the embedded ones.
+    ///
+    /// # Errors
+    /// A message if the folder has no lab.
+    pub fn choose(folder: Option<PathBuf>) -> Result<LabFiles, String> {
+        match folder {
+            None => Ok(LabFiles::Embedded),
+            Some(folder) if folder.join(PAGE).is_file() => Ok(LabFiles::Folder(folder)),
+            Some(folder) => Err(format!(
+                "--lab {}: there is no index.html; `cargo xtask lab` builds the lab into dist/",
+                folder.display()
+            )),
+        }
+    }
+
     fn get(&self, name: &str) -> Option<EmbeddedFile> {
         match self {
             LabFiles::Embedded => Dist::get(name),

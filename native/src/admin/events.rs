@@ -1,0 +1,74 @@
+//! `events`: the event stream. It shows the data of all znodes, so it has the access rules of `snapshot`.
+
+use super::auth::{self, Refusal};
+use super::response::failure;
+use crate::context::ServerContext;
+use crate::stream::{Filter, Refused, Subscription, Subscriptions};
+use axum::body::Body;
+use axum::http::{HeaderValue, Response, StatusCode, header};
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+use zebu_core::input::Input;
+
+/// The name of the command.
+pub const NAME: &str = "events";
+
+/// Opens event streams.
+pub struct Events {
+    /// The server.
+    pub context: Arc<ServerContext>,
+    /// Where new readers go.
+    pub subscriptions: Subscriptions,
+    /// `admin.snapshot.enabled`.
+    pub is_enabled: bool,
+}
+
+impl Events {
+    /// Responds with a stream that has no end.
+    pub async fn respond(
+        &self,
+        query: &HashMap<String, String>,
+        authorization: Option<String>,
+        remote: IpAddr,
+    ) -> Response<Body> {
+        match self.subscribe(query, authorization, remote).await {
+            Ok(subscription) => {
+                let mut response = Response::new(Body::from_stream(subscription));
+                response
+                    .headers_mut()
+                    .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
+                response
+            }
+            Err((status, why)) => failure(NAME, status, &why),
+        }
+    }
+
+    async fn subscribe(
+        &self,
+        query: &HashMap<String, String>,
+        authorization: Option<String>,
+        remote: IpAddr,
+    ) -> Result<Subscription, (StatusCode, String)> {
+        let context = self.context.clone();
+        let check = move || auth::check(&context, authorization.as_deref(), remote);
+        check().map_err(|refusal| match refusal {
+            Refusal::Missing => (refusal.status(), format!("Auth info is missing for command: {NAME}")),
+            Refusal::NotAuthenticated | Refusal::NotAuthorized => (refusal.status(), refusal.text(NAME).into()),
+        })?;
+        if !self.is_enabled {
+            return Err((
+                StatusCode::SERVICE_UNAVAILABLE,
+                "the event stream is disabled by admin.snapshot.enabled=false".into(),
+            ));
+        }
+        let filter = Filter::from_query(query).map_err(|why| (StatusCode::BAD_REQUEST, why))?;
+        let added = self.subscriptions.add(filter, Box::new(move || check().is_ok()));
+        // Wakes the owner thread.
+        self.context.owner.push(Input::Tick);
+        added.await.map_err(|refused| match refused {
+            Refused::TooMany | Refused::TooOften => (StatusCode::TOO_MANY_REQUESTS, refused.to_string()),
+            Refused::ShuttingDown => (StatusCode::SERVICE_UNAVAILABLE, refused.to_string()),
+        })
+    }
+}

@@ -1,0 +1,115 @@
+//! Carries out the lab's commands on the real processes of the demo.
+
+use super::children::Children;
+use super::clients::Clients;
+use super::plan::Plan;
+use crate::lab::collector::Collector;
+use nix::sys::signal::Signal;
+use std::collections::BTreeSet;
+use zebu_core::id::ServerId;
+use zebu_core::sim::CommandError;
+use zebu_core::sim::command::Command;
+use zebu_core::stream::Item;
+
+/// Why a command is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum ControlError {
+    #[error(transparent)]
+    Command(#[from] CommandError),
+    #[error("server {0} is down, or was not started by the demo")]
+    NoProcess(ServerId),
+    #[error("this only works in a simulation")]
+    OnlySimulated,
+    #[error("{0}")]
+    Start(String),
+}
+
+/// What the lab has done to the demo.
+#[derive(Debug)]
+pub struct Controls {
+    collector: Collector,
+    clients: Clients,
+    /// The cut links, by direction.
+    cut: BTreeSet<(ServerId, ServerId)>,
+}
+
+impl Controls {
+    /// Nothing yet.
+    pub fn new(plan: &Plan, collector: Collector) -> Controls {
+        let servers = plan.servers.iter().map(|server| (server.server_id(), server.client_address())).collect();
+        Controls { clients: Clients::new(servers, collector.clone()), collector, cut: BTreeSet::new() }
+    }
+
+    /// Carries out a command.
+    ///
+    /// # Errors
+    /// The command is refused.
+    pub async fn execute(
+        &mut self,
+        command: Command,
+        plan: &Plan,
+        children: &mut Children,
+    ) -> Result<(), ControlError> {
+        let find = |server: ServerId| {
+            let found = plan.servers.iter().find(|planned| planned.server_id() == server);
+            found.ok_or(CommandError::NoSuchServer { server, servers: plan.servers.len() })
+        };
+        let mut signal = |server, signal| {
+            children.signal_one(find(server)?.id, signal).then_some(()).ok_or(ControlError::NoProcess(server))
+        };
+        match &command {
+            Command::Kill { server } => return signal(*server, Signal::SIGKILL),
+            Command::Pause { server } | Command::Resume { server } => {
+                let pauses = matches!(command, Command::Pause { .. });
+                signal(*server, if pauses { Signal::SIGSTOP } else { Signal::SIGCONT })?;
+                self.collector.report(*server, vec![Item::Paused(pauses)]);
+                return Ok(());
+            }
+            Command::Restart { server } => {
+                let planned = find(*server)?;
+                if children.pid(planned.id).is_some() {
+                    return Err(CommandError::Running(*server).into());
+                }
+                children.start(planned).map_err(ControlError::Start)?;
+                self.send_cuts(plan, children).await;
+                return Ok(());
+            }
+            Command::Ask { client, line, via } => {
+                via.map(find).transpose()?;
+                return Ok(self.clients.ask(*client, line.clone(), *via)?);
+            }
+            Command::CloseSession { client } => return Ok(self.clients.ask(*client, "close".into(), None)?),
+            Command::KillClient { client } => return Ok(self.clients.kill(*client)?),
+            Command::Cut { from, to, .. } if from == to => return Err(CommandError::LinkToItself(*from).into()),
+            Command::Cut { from, to, both } => {
+                find(*from).and(find(*to))?;
+                self.cut.extend([(*from, *to)].into_iter().chain(both.then_some((*to, *from))));
+            }
+            Command::Heal { from, to, both } => {
+                self.cut.retain(|link| *link != (*from, *to) && !(*both && *link == (*to, *from)))
+            }
+            Command::Partition { groups } => {
+                groups.iter().flatten().try_for_each(|server| find(*server).map(drop))?;
+                let group = |server| groups.iter().position(|group| group.contains(&server));
+                let ids = || plan.servers.iter().map(|server| server.server_id());
+                let links = ids().flat_map(|from| ids().map(move |to| (from, to)));
+                self.cut.extend(links.filter(|(from, to)| group(*from) != group(*to)));
+            }
+            Command::HealAll => self.cut.clear(),
+            _ => return Err(ControlError::OnlySimulated),
+        }
+        let links =
+            Item::Links { cut: self.cut.iter().copied().collect(), command: serde_json::json!(command).to_string() };
+        self.collector.report(ServerId::NONE, vec![links]);
+        self.send_cuts(plan, children).await;
+        Ok(())
+    }
+
+    /// Tells each server from which servers nothing arrives, see [`crate::cut_links`].
+    async fn send_cuts(&self, plan: &Plan, children: &mut Children) {
+        for server in &plan.servers {
+            let senders = self.cut.iter().filter(|(_, to)| *to == server.server_id()).map(|(from, _)| from.to_string());
+            children.write_line(server.id, senders.collect::<Vec<_>>().join(" ")).await;
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! `zebu lab`: serves the lab, with running servers, recordings or a data folder in its live mode.
+
+use crate::cmd::cli::access::TlsAccess;
+use crate::cmd::demo::explain_port;
+use crate::data_folder;
+use crate::lab::collector::Collector;
+use crate::lab::files::LabFiles;
+use crate::lab::routes::{self, Live};
+use crate::lab::source::Source;
+use crate::output::{say, say_error};
+use crate::stream::Filter;
+use std::error::Error;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use tokio::net::TcpListener;
+use zebu_core::client::HostPort;
+use zebu_core::stream::{self, Decoder};
+
+/// The default of `admin.serverPort`.
+const ADMIN_PORT: u16 = 8080;
+
+/// Arguments of `zebu lab`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// Open a file that was saved in the lab or written by `zebu sim`.
+    #[arg(group = "source")]
+    file: Option<PathBuf>,
+    /// Watch running servers. These are the addresses of their AdminServers (default port 8080).
+    #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
+    servers: Vec<HostPort>,
+    /// Open a server's recording: a file, or its recording.dir. Repeat this for each server.
+    #[arg(long, group = "source", value_name = "PATH")]
+    recording: Vec<PathBuf>,
+    /// Open the recordings at this time, for example 2026-03-01T14:03:59Z.
+    #[arg(long, requires = "recording", value_name = "TIME")]
+    at: Option<jiff::Timestamp>,
+    /// Start a simulation from a data directory or a zoo.cfg, without changing it. Can be repeated for other servers.
+    #[arg(long, group = "source", value_name = "PATH")]
+    data: Vec<PathBuf>,
+    /// Leave out the data of all znodes.
+    #[arg(long, conflicts_with_all = ["file", "data_bytes"])]
+    no_contents: bool,
+    /// Address of the web lab. Everybody who can reach it sees the znodes and session ids [default: 127.0.0.1:8080; port
+    /// 8000 with --servers or --data]
+    #[arg(long, value_name = "ADDRESS")]
+    http: Option<SocketAddr>,
+    /// Serve the web lab from this directory instead of the built-in copy.
+    #[arg(long, value_name = "DIR")]
+    lab: Option<PathBuf>,
+    /// A user with all permissions on /, for example digest:user:password.
+    #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
+    auth: String,
+    /// The servers' admin.commandURL.
+    #[arg(long, value_name = "PATH", default_value = "/commands", value_parser = one_line)]
+    command_url: String,
+    #[command(flatten)]
+    access: TlsAccess,
+    #[command(flatten, next_help_heading = "Filter for servers and recordings")]
+    filter: Filter,
+}
+
+fn admin_address(text: &str) -> Result<HostPort, String> {
+    let text = text.trim().trim_start_matches("http://").trim_end_matches('/');
+    let address: HostPort = text.parse().map_err(|error| format!("{error}"))?;
+    let has_port = text.ends_with(&format!(":{}", address.port));
+    Ok(if has_port { address } else { HostPort { port: ADMIN_PORT, ..address } })
+}
+
+fn one_line(text: &str) -> Result<String, &'static str> {
+    if text.contains(char::is_control) { Err("it must not contain line breaks") } else { Ok(text.into()) }
+}
+
+/// Serves the lab until Ctrl-C.
+pub fn run(args: Args) -> ExitCode {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    match runtime.map_err(Box::from).and_then(|runtime| runtime.block_on(serve(args))) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            say_error!("zebu lab: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
+    let files = LabFiles::choose(args.lab.take())?;
+    // On the machine of a server, 8080 belongs to its AdminServer.
+    let port = if args.servers.is_empty() && args.data.is_empty() { 8080 } else { 8000 };
+    let http = args.http.unwrap_or(SocketAddr::from(([127, 0, 0, 1], port)));
+    let listener = TcpListener::bind(http).await.map_err(|error| explain_port(http, "--http", &error))?;
+    if args.no_contents && args.data.is_empty() {
+        args.filter.data_bytes = 0;
+    }
+    let live = if let Some(path) = &args.file {
+        Live::File(read_file(path).map_err(|error| format!("can't open {}: {error}", path.display()))?.into())
+    } else if !args.data.is_empty() {
+        Live::File(read_data(&args)?.into())
+    } else if !args.recording.is_empty() {
+        Live::File(read_recordings(&args)?.into())
+    } else if !args.servers.is_empty() {
+        watch(args)?
+    } else {
+        Live::Off
+    };
+    let page = if matches!(live, Live::Off) { "" } else { "#/live" };
+    say!("The lab is at http://{}/{page}\nPress Ctrl-C to stop.", listener.local_addr()?);
+    Ok(routes::serve(listener, files, live).await?)
+}
+
+fn watch(mut args: Args) -> Result<Live, String> {
+    let (collector, tls) = (Collector::start(), args.access.tls()?);
+    args.servers.sort();
+    args.servers.dedup();
+    for address in args.servers {
+        let source = Source {
+            address,
+            command_url: args.command_url.clone(),
+            authorization: args.auth.replacen(':', " ", 1),
+            tls: tls.clone(),
+            filter: args.filter.clone(),
+            is_in_demo: false,
+        };
+        tokio::spawn(source.follow(collector.clone()));
+    }
+    Ok(Live::Servers { capture: collector.capture(), orders: None })
+}
+
+fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
+    const OTHER: &str = "it was not saved in the lab; use --recording for a recording, or --data for a data directory";
+    let metadata = path.metadata()?;
+    if !metadata.is_file() || metadata.len() > Decoder::MAX_RECORD as u64 {
+        return Err(OTHER.into());
+    }
+    let bytes = std::fs::read(path)?;
+    let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii_start();
+    if json.starts_with(b"{") {
+        return Ok(json.to_vec());
+    }
+    let mut decoder = Decoder::default();
+    decoder.push(&bytes);
+    if matches!(decoder.next_record(), Ok(Some(_))) { Ok(bytes) } else { Err(OTHER.into()) }
+}
+
+fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+    if args.filter != Filter::default() {
+        return Err("--data loads all znodes; its only filter is --no-contents".into());
+    }
+    let mut origin = data_folder::origin(&args.data)?;
+    if args.no_contents {
+        origin.remove_contents()?;
+    }
+    let mut bytes = stream::begin();
+    origin.encode(&mut bytes);
+    if bytes.len() > Decoder::MAX_RECORD {
+        let (size, limit) = (bytes.len() >> 20, Decoder::MAX_RECORD >> 20);
+        return Err(format!(
+            "all servers together have {size} MiB of data, and the lab's limit is {limit} MiB; try --no-contents"
+        )
+        .into());
+    }
+    Ok(bytes)
+}
+
+#[cfg(feature = "recording")]
+fn read_recordings(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+    let at = args.at.map(|at| zebu_core::time::Instant(at.as_microsecond().max(0).unsigned_abs()));
+    let capture = crate::lab::recordings::capture(&args.recording, &args.filter, at)?;
+    for (subject, problem) in &capture.warnings {
+        say_error!("{subject}: {problem}");
+    }
+    Ok(capture.read(0, stream::Source::Files))
+}
+
+#[cfg(not(feature = "recording"))]
+fn read_recordings(_: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+    Err("this zebu was built without recordings; use `cargo build --release`".into())
+}

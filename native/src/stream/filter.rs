@@ -1,0 +1,241 @@
+//! What a reader wants to have in its stream.
+
+use bytes::{Bytes, BytesMut};
+use std::collections::{BTreeSet, HashMap};
+use zebu_core::tree::{Tree, path};
+use zebu_core::wire::record::{Acl, SessionEntry};
+use zebu_core::wire::snapshot_body::{BodyWriter, NodeSink as _, StatPersisted};
+use zebu_core::wire::txn::{Txn, TxnBody};
+
+/// The limits keep a reader from delaying the owner thread for long.
+const MAX_ZNODES: u32 = 20_000;
+const MAX_DATA_BYTES: u32 = 4096;
+const MAX_RATE: u32 = 100_000;
+const MAX_TREE_BYTES: usize = 4 << 20;
+const MAX_PATH_BYTES: usize = 1024;
+
+/// The filter of a stream.
+#[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
+pub struct Filter {
+    /// Show only this znode and those below it.
+    #[arg(long, value_name = "PATH", default_value_t = Filter::default().path, value_parser = znode_path)]
+    pub path: String,
+    /// Show at most this many znodes, starting at the top of the tree.
+    #[arg(long, value_name = "N", default_value_t = Filter::default().znodes, value_parser = number::<MAX_ZNODES>)]
+    pub znodes: u32,
+    /// Show only this many bytes of each znode's data.
+    #[arg(long, value_name = "N", default_value_t = Filter::default().data_bytes, value_parser = number::<MAX_DATA_BYTES>)]
+    pub data_bytes: u32,
+    /// Above this many events per second and server, show rates instead of single writes.
+    #[arg(long, value_name = "N", default_value_t = Filter::default().rate, value_parser = number::<MAX_RATE>)]
+    pub rate: u32,
+}
+
+impl Default for Filter {
+    fn default() -> Filter {
+        Filter { path: path::ROOT.into(), znodes: 2000, data_bytes: 80, rate: 1000 }
+    }
+}
+
+fn znode_path(text: &str) -> Result<String, String> {
+    if text.len() > MAX_PATH_BYTES {
+        return Err(format!("the path is longer than {MAX_PATH_BYTES} bytes"));
+    }
+    path::validate(text).map(|()| text.into()).map_err(|_| "expected a path such as /app/locks".into())
+}
+
+fn number<const MAX: u32>(text: &str) -> Result<u32, String> {
+    text.parse().ok().filter(|number| *number <= MAX).ok_or_else(|| format!("expected a number from 0 to {MAX}"))
+}
+
+impl Filter {
+    /// Reads the parameters of a request.
+    ///
+    /// # Errors
+    /// A message that names the invalid parameter.
+    pub fn from_query(query: &HashMap<String, String>) -> Result<Filter, String> {
+        let mut filter = Filter::default();
+        for (name, value) in query {
+            let invalid = |why| format!("invalid parameter {name}={value}: {why}");
+            match name.as_str() {
+                "path" => filter.path = znode_path(value).map_err(invalid)?,
+                "znodes" => filter.znodes = number::<MAX_ZNODES>(value).map_err(invalid)?,
+                "data_bytes" => filter.data_bytes = number::<MAX_DATA_BYTES>(value).map_err(invalid)?,
+                "rate" => filter.rate = number::<MAX_RATE>(value).map_err(invalid)?,
+                _ => return Err(invalid("the parameters are path, znodes, data_bytes and rate".into())),
+            }
+        }
+        Ok(filter)
+    }
+
+    /// The parameters of a request for this filter.
+    pub fn to_query(&self) -> String {
+        let Filter { path, znodes, data_bytes, rate } = self;
+        let path: String = form_urlencoded::byte_serialize(path.as_bytes()).collect();
+        format!("path={path}&znodes={znodes}&data_bytes={data_bytes}&rate={rate}")
+    }
+
+    /// The same filter without any znodes of users.
+    pub(super) fn without_znodes(&self) -> Filter {
+        Filter { path: path::CONFIG.into(), znodes: 0, data_bytes: 0, rate: self.rate }
+    }
+
+    /// The same filter with the highest rate limit.
+    pub fn at_full_rate(&self) -> Filter {
+        Filter { rate: MAX_RATE, ..self.clone() }
+    }
+
+    /// Whether a znode is in the wanted subtree.
+    pub(super) fn shows(&self, znode: &str) -> bool {
+        is_within(znode, &self.path)
+    }
+
+    /// The data that is shown of a znode. The ancestors of the wanted znode are shown without data.
+    fn data(&self, znode: &str, data: Option<&Bytes>) -> Option<Bytes> {
+        data.filter(|_| self.shows(znode)).map(|data| data.slice(..data.len().min(self.data_bytes as usize)))
+    }
+
+    /// A transaction without what is filtered out. Empty if it can't be decoded.
+    pub(super) fn txn(&self, txn: &Bytes) -> Bytes {
+        let Ok(mut txn) = Txn::decode(txn.clone()) else { return Bytes::new() };
+        if !self.shorten(&mut txn.body) {
+            txn.body = TxnBody::Multi { txns: Vec::new() };
+        }
+        // The digest belongs to the complete tree.
+        Txn { digest: None, ..txn }.encode()
+    }
+
+    /// Returns whether anything is left.
+    fn shorten(&self, body: &mut TxnBody) -> bool {
+        let keeps = |znode: &str| self.shows(znode) || is_within(&self.path, znode);
+        if let TxnBody::Create { acl, .. }
+        | TxnBody::CreateContainer { acl, .. }
+        | TxnBody::CreateTtl { acl, .. }
+        | TxnBody::SetAcl { acl, .. } = body
+        {
+            *acl = without_hashes(acl);
+        }
+        match body {
+            TxnBody::Create { path, data, .. }
+            | TxnBody::CreateContainer { path, data, .. }
+            | TxnBody::CreateTtl { path, data, .. }
+            | TxnBody::SetData { path, data, .. } => {
+                *data = self.data(path, data.as_ref());
+                return keeps(path);
+            }
+            TxnBody::Delete { path, .. } | TxnBody::SetAcl { path, .. } | TxnBody::Check { path, .. } => {
+                return keeps(path);
+            }
+            TxnBody::Multi { txns } => txns.retain_mut(|body| self.shorten(body)),
+            TxnBody::CloseSession { paths: Some(paths) } => paths.retain(|path| keeps(path)),
+            TxnBody::CloseSession { paths: None } | TxnBody::CreateSession { .. } | TxnBody::Error { .. } => {}
+        }
+        true
+    }
+
+    /// The wanted znodes as the body of a snapshot. The time that this takes doesn't depend on the size of the tree.
+    pub(super) fn tree(&self, tree: &Tree) -> Bytes {
+        let mut paths: Vec<String> = path::with_ancestors(&self.path).map(String::from).collect();
+        paths.sort();
+        let (mut next, mut bytes) = (paths.len().saturating_sub(1), 0);
+        'levels: while let Some(parent) = paths.get(next).cloned() {
+            for name in tree.children(&parent).into_iter().flatten() {
+                if paths.len() >= self.znodes as usize || bytes > MAX_TREE_BYTES {
+                    break 'levels;
+                }
+                let child = format!("{}/{name}", parent.trim_end_matches('/'));
+                let Some(node) = tree.get(&child) else { continue };
+                let data = node.data().map_or(0, Bytes::len);
+                let acl: usize =
+                    tree.acl_of(node).map_or(0, |acl| acl.iter().map(|entry| entry.id.id.len() + 20).sum());
+                bytes += child.len() + StatPersisted::SIZE + acl + data.min(self.data_bytes as usize);
+                paths.push(child);
+            }
+            next += 1;
+        }
+        let nodes: Vec<_> = paths.iter().filter_map(|znode| Some((znode, tree.get(znode)?))).collect();
+        let keys: BTreeSet<i64> = nodes.iter().map(|(_, node)| node.acl_key()).filter(|key| *key >= 0).collect();
+        let acls = keys.into_iter().filter_map(|key| Some((key, without_hashes(tree.acls().get(key)?))));
+        let sessions = tree.sessions().iter().take(self.znodes as usize);
+        let sessions = sessions.map(|(id, timeout_ms)| SessionEntry { id: *id, timeout_ms: *timeout_ms });
+        let mut out = BytesMut::new();
+        let mut writer = BodyWriter::begin(&mut out, sessions, acls);
+        for (znode, node) in nodes {
+            let data = self.data(znode, node.data());
+            writer.node(znode.trim_end_matches('/'), data.as_ref(), node.acl_key(), node.persisted());
+        }
+        writer.finish();
+        out.freeze()
+    }
+}
+
+/// An ACL without the hashes of passwords, since people pass captures on.
+fn without_hashes(acl: &[Acl]) -> Vec<Acl> {
+    let mut acl = acl.to_vec();
+    for Acl { id, .. } in acl.iter_mut().filter(|entry| entry.id.scheme == "digest") {
+        id.id = format!("{}:x", id.id.split(':').next().unwrap_or_default());
+    }
+    acl
+}
+
+/// Whether `znode` is `top` or below it.
+fn is_within(znode: &str, top: &str) -> bool {
+    znode.strip_prefix(top.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::id::{SessionId, Zxid};
+
+    use zebu_core::wire::txn::TxnHeader;
+
+    fn creates() -> impl Iterator<Item = Txn> {
+        (1..).zip(["/a", "/a/b", "/a/b/c", "/a/bc", "/d"]).map(|(zxid, path)| Txn {
+            header: TxnHeader { session: SessionId(1), cxid: 0, zxid: Zxid(zxid), time_ms: 0 },
+            body: TxnBody::CreateContainer {
+                path: path.into(),
+                data: Some("secret".into()),
+                acl: Acl::open(),
+                parent_cversion: -1,
+            },
+            digest: None,
+        })
+    }
+
+    fn tree_of(txns: impl Iterator<Item = Txn>) -> Tree {
+        let mut tree = Tree::new();
+        txns.for_each(|txn| drop(tree.apply(&txn)));
+        tree
+    }
+
+    fn listing(tree: &Tree) -> Vec<String> {
+        let own = tree.walk().filter(|(path, _)| path.len() > 1 && !path.starts_with("/zookeeper"));
+        own.map(|(path, node)| format!("{path}={}", String::from_utf8_lossy(&node.data().cloned().unwrap_or_default())))
+            .collect()
+    }
+
+    #[test]
+    fn states_and_transactions_show_the_same_part_of_the_tree() {
+        let filter = Filter { path: "/a/b".into(), data_bytes: 2, ..Filter::default() };
+        let expected = ["/a=", "/a/b=se", "/a/b/c=se"];
+        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())), Zxid(5)).unwrap()), expected);
+        assert_eq!(listing(&tree_of(creates().map(|txn| Txn::decode(filter.txn(&txn.encode())).unwrap()))), expected);
+    }
+
+    #[test]
+    fn the_top_of_a_large_tree_is_kept() {
+        let filter = Filter { znodes: 4, data_bytes: 0, ..Filter::default() };
+        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())), Zxid(5)).unwrap()), ["/a=", "/d="]);
+    }
+
+    #[test]
+    fn parameters_are_checked() {
+        let read = |query: &str| Filter::from_query(&form_urlencoded::parse(query.as_bytes()).into_owned().collect());
+        let filter = Filter { path: "/a &b/锁".into(), znodes: 7, data_bytes: 0, rate: 5 };
+        assert_eq!(read(&filter.to_query()), Ok(filter));
+        for query in ["path=a", "znodes=20001", "rate=-1", "colour=red"] {
+            assert!(read(query).is_err_and(|why| why.contains(query)), "{query}");
+        }
+    }
+}

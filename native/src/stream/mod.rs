@@ -1,0 +1,12 @@
+//! The server's end of the event stream ([`zebu_core::stream`]).
+
+mod filter;
+mod observer;
+mod peer_conns;
+mod readers;
+mod traffic;
+
+pub use filter::Filter;
+pub use observer::Observer;
+pub use peer_conns::PeerConns;
+pub use readers::{Readers, Refused, Subscription, Subscriptions};

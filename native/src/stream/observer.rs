@@ -1,0 +1,355 @@
+//! Turns the inputs and effects of a server into the steps of a stream. It has no I/O, so it works for a running server
+//! and for the replay of a recording.
+//!
+//! Above the reader's rate limit it summarises: it only counts the events of single writes, and sends the log and the
+//! znodes from time to time. Elections and changes of role are always reported.
+
+use super::filter::Filter;
+use super::peer_conns::PeerConns;
+use super::traffic::{Meter, Sampler};
+use bytes::Bytes;
+use std::time::Duration;
+use zebu_core::effect::{Effect, Record};
+use zebu_core::id::{Lsn, ServerId};
+use zebu_core::input::Input;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::server::{ReadStore, Server};
+use zebu_core::status::{Status, Timer};
+use zebu_core::stream::{Item, LOG_ENTRIES, Message, ServerState, Step, Summary};
+use zebu_core::time::Instant;
+use zebu_core::wire::peer::{Forwarded, PeerMsg};
+use zebu_core::zab::Role;
+
+/// The time between two reports of the traffic. They also show the reader that the server is alive.
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The time between two states while summarising.
+const STATE_INTERVAL: Duration = Duration::from_secs(3);
+
+/// After a quiet time, a burst may have as many events as the rate limit allows in this many seconds.
+const BURST_SECONDS: u64 = 30;
+
+/// Large transactions count as one event for each this many bytes.
+const EVENT_BYTES: usize = 1024;
+
+/// The most committed transactions in a state, and the size of all transactions that are read for it.
+const COMMITTED_ENTRIES: usize = 100;
+const LOG_BYTES: usize = 8 << 20;
+
+/// The most outstanding proposals in a summary.
+const OUTSTANDING: usize = 8;
+
+/// Observes one server for one reader.
+#[derive(Debug)]
+pub struct Observer {
+    filter: Filter,
+    conns: PeerConns,
+    meter: Meter,
+    /// The items of the current step.
+    items: Vec<Item>,
+    /// The events that the rate limit still allows.
+    allowance: u64,
+    /// The events since the last report, also those that were left out.
+    events: u64,
+    is_summarising: bool,
+    needs_state: bool,
+    logged_since_state: usize,
+    synced: Lsn,
+    reported_at: Instant,
+    state_at: Instant,
+}
+
+impl Observer {
+    /// Starts to observe a server, and writes its state to `out`. If the server has just started, `start` has the effects
+    /// of that.
+    pub fn begin<R: ReadStore>(
+        filter: Filter,
+        server: &Server<R>,
+        now: Instant,
+        start: Option<&[Effect]>,
+        out: &mut Vec<u8>,
+    ) -> Observer {
+        let mut observer = Observer {
+            allowance: u64::from(filter.rate) * BURST_SECONDS,
+            filter,
+            conns: PeerConns::default(),
+            meter: Meter::default(),
+            items: start.map(|_| Item::Started).into_iter().collect(),
+            events: 0,
+            is_summarising: false,
+            needs_state: true,
+            logged_since_state: 0,
+            synced: server.peer().state().synced,
+            reported_at: now,
+            state_at: now,
+        };
+        observer.items.extend(server.service().serving().map(|serving| Item::Serving(Some(serving.epoch))));
+        observer.stepped(server, now, start.unwrap_or_default(), out);
+        observer
+    }
+
+    /// Continues with another filter.
+    pub fn set_filter(&mut self, filter: Filter) {
+        self.allowance = u64::from(filter.rate) * BURST_SECONDS;
+        (self.filter, self.needs_state) = (filter, true);
+        if std::mem::take(&mut self.is_summarising) {
+            self.items.push(Item::Summarising(false));
+        }
+    }
+
+    /// When [`Observer::report`] has something to write.
+    pub fn next_report(&self) -> Instant {
+        self.reported_at + REPORT_INTERVAL
+    }
+
+    /// To be called before the server gets an input.
+    pub fn input(&mut self, input: &Input) {
+        match (self.conns.sender(input), input) {
+            (Some(from), Input::Notification { notification, .. }) => {
+                self.items.push(Item::Received(Message::of_vote(from, notification)));
+            }
+            (Some(from), Input::Packet { msg, .. }) => self.packet(from, msg, Item::Received),
+            _ => {}
+        }
+    }
+
+    /// To be called after the server has processed the input.
+    pub fn stepped<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, effects: &[Effect], out: &mut Vec<u8>) {
+        let state = server.peer().state();
+        if state.synced > self.synced {
+            self.meter.sync.end(&state.synced, now);
+            let records = u32::try_from(state.synced.0 - self.synced.0).unwrap_or(u32::MAX);
+            self.synced = state.synced;
+            if self.admits(1) {
+                self.items.push(Item::Synced { upto: state.durable(), records });
+            }
+        }
+        for effect in effects {
+            self.effect(effect, now);
+        }
+        self.finish_step(server, now, out);
+    }
+
+    /// Reports the traffic if that is due.
+    pub fn report<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, out: &mut Vec<u8>) {
+        if now < self.next_report() {
+            return;
+        }
+        let interval = now.since(std::mem::replace(&mut self.reported_at, now));
+        let rate = u64::from(self.filter.rate);
+        let allowed = (rate as f64 * interval.as_secs_f64()) as u64;
+        self.allowance = (self.allowance + allowed).min(rate * BURST_SECONDS);
+        self.items.push(Item::Traffic(self.meter.report(interval)));
+        let is_calm = std::mem::take(&mut self.events) < allowed / 2;
+        if self.is_summarising && is_calm && log_of(server).1 {
+            (self.is_summarising, self.needs_state) = (false, true);
+            self.items.push(Item::Summarising(false));
+        }
+        // Otherwise the reader's tree would grow beyond its limit.
+        let has_grown = self.logged_since_state > LOG_ENTRIES
+            && server.store().read(|s| s.tree.len()) > self.filter.znodes as usize;
+        self.needs_state |= (self.is_summarising || has_grown) && now >= self.state_at + STATE_INTERVAL;
+        self.finish_step(server, now, out);
+    }
+
+    /// Counts events of single writes, and returns whether they are reported.
+    fn admits(&mut self, events: u64) -> bool {
+        self.events += events;
+        match self.allowance.checked_sub(events) {
+            Some(left) if !self.is_summarising => self.allowance = left,
+            _ => self.summarise(),
+        }
+        !self.is_summarising
+    }
+
+    fn summarise(&mut self) {
+        if !std::mem::replace(&mut self.is_summarising, true) {
+            self.items.push(Item::Summarising(true));
+        }
+    }
+
+    fn effect(&mut self, effect: &Effect, now: Instant) {
+        match effect {
+            Effect::Notify { to, notification } => self.items.push(Item::Sent(Message::of_vote(*to, notification))),
+            Effect::Send { conn, msg } => {
+                let Some(to) = self.conns.get(*conn) else { return };
+                if !matches!(msg, PeerMsg::Ping { .. } | PeerMsg::Pong { .. }) {
+                    *self.meter.sent.entry(to).or_default() += 1;
+                }
+                self.packet(to, msg, Item::Sent);
+            }
+            Effect::Store { lsn, record } => {
+                self.meter.sync.begin(*lsn, now);
+                self.stored(record);
+            }
+            Effect::Serving(serving) => {
+                self.meter.commit = Sampler::default();
+                self.items.push(Item::Serving(serving.map(|serving| serving.epoch)));
+                // A server changes /zookeeper/config without a transaction when it joins.
+                self.needs_state |= serving.is_some();
+            }
+            Effect::Halt(why) => self.items.push(Item::Halted(why.to_string())),
+            Effect::Report(event) => self.event(event, now),
+            Effect::Dial { .. }
+            | Effect::SendHistory { .. }
+            | Effect::Drop { .. }
+            | Effect::Compact { .. }
+            | Effect::ToClient { .. } => {}
+        }
+    }
+
+    fn stored(&mut self, record: &Record) {
+        match record {
+            Record::Txn { zxid, txn } => {
+                if self.admits(1 + (txn.len() / EVENT_BYTES) as u64) {
+                    self.logged_since_state += 1;
+                    self.items.push(Item::Logged { zxid: *zxid, txn: self.filter.txn(txn) });
+                }
+            }
+            Record::Truncate { to } => self.items.push(Item::Truncated(*to)),
+            Record::Install { .. } | Record::Membership(_) => self.needs_state = true,
+            Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) | Record::DiskIntact => {}
+        }
+    }
+
+    fn event(&mut self, event: &ProtocolEvent, now: Instant) {
+        match event {
+            ProtocolEvent::Proposed { zxid } => self.meter.commit.begin(*zxid, now),
+            ProtocolEvent::Committed { zxid } => {
+                self.meter.commits += 1;
+                self.meter.commit.end(zxid, now);
+            }
+            ProtocolEvent::ContainerRemoved { path } | ProtocolEvent::QuotaExceeded { path, .. }
+                if !self.filter.shows(path) =>
+            {
+                return;
+            }
+            ProtocolEvent::Acked { .. }
+            | ProtocolEvent::SessionOpened { .. }
+            | ProtocolEvent::SessionExpired { .. }
+            | ProtocolEvent::SessionClosed { .. }
+            | ProtocolEvent::ContainerRemoved { .. }
+            | ProtocolEvent::QuotaExceeded { .. }
+            | ProtocolEvent::DigestMismatchExplained { .. } => {}
+            _ => return self.items.push(Item::Event(event.clone())),
+        }
+        if self.admits(1) {
+            self.items.push(Item::Event(event.clone()));
+        }
+    }
+
+    fn packet(&mut self, peer: ServerId, packet: &PeerMsg, item: fn(Message) -> Item) {
+        let joins = matches!(
+            packet,
+            PeerMsg::FollowerInfo { .. }
+                | PeerMsg::ObserverInfo { .. }
+                | PeerMsg::LeaderInfo { .. }
+                | PeerMsg::AckEpoch { .. }
+                | PeerMsg::Diff { .. }
+                | PeerMsg::Trunc { .. }
+                | PeerMsg::Snap { .. }
+                | PeerMsg::NewLeader { .. }
+                | PeerMsg::UpToDate
+        );
+        if !joins && !self.admits(1) {
+            return;
+        }
+        // The label must not show what the filter hides.
+        let mut packet = packet.clone();
+        match &mut packet {
+            PeerMsg::Proposal { txn, .. } | PeerMsg::Inform { txn, .. } | PeerMsg::InformAndActivate { txn, .. } => {
+                *txn = self.filter.txn(txn);
+            }
+            PeerMsg::Request(Forwarded { body, .. }) => *body = Bytes::new(),
+            _ => {}
+        }
+        let mut message = Message::of_packet(peer, &packet);
+        message.label.truncate(message.label.floor_char_boundary(80));
+        self.items.push(item(message));
+    }
+
+    fn finish_step<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, out: &mut Vec<u8>) {
+        if std::mem::take(&mut self.needs_state) {
+            self.add_state(server);
+            (self.state_at, self.logged_since_state) = (now, 0);
+        }
+        if self.items.is_empty() {
+            return;
+        }
+        let id = server.peer().state().config.id;
+        let mut items = std::mem::take(&mut self.items);
+        items.retain(|item| !matches!(item, Item::Sent(own) | Item::Received(own) if own.peer == id));
+        items.push(Item::Summary(Box::new(summary(server, now))));
+        Step { at: now, server: id, items }.encode(out);
+    }
+
+    fn add_state<R: ReadStore>(&mut self, server: &Server<R>) {
+        self.conns.add_current(server.peer());
+        let state = server.peer().state();
+        let (length, is_complete) = log_of(server);
+        let skipped = state.history.entries().len() - length;
+        let before = skipped.checked_sub(1).and_then(|index| state.history.entries().nth(index));
+        self.items.push(Item::State(Box::new(ServerState {
+            members: state.members.committed.members().map(|(id, member)| (id, member.kind)).collect(),
+            quorum: state.members.quorum_size(),
+            tick_ms: u32::try_from(state.config.tick.as_millis()).unwrap_or(u32::MAX),
+            init_limit: state.config.init_limit,
+            sync_limit: state.config.sync_limit,
+            applied: state.history.committed(),
+            tree: server.store().read(|store| self.filter.tree(&store.tree)),
+            base: before.map_or(state.history.base(), |entry| entry.zxid),
+            log: state.history.entries().skip(skipped).map(|entry| (entry.zxid, self.filter.txn(&entry.txn))).collect(),
+        })));
+        if !is_complete {
+            self.summarise();
+        }
+    }
+}
+
+/// How many of the last transactions belong in a state, and whether all uncommitted ones are among them.
+fn log_of<R: ReadStore>(server: &Server<R>) -> (usize, bool) {
+    let history = &server.peer().state().history;
+    let (mut committed, mut bytes) = (0, 0);
+    for (length, entry) in history.entries().rev().enumerate() {
+        committed += usize::from(entry.zxid <= history.committed());
+        bytes += entry.txn.len();
+        if committed > COMMITTED_ENTRIES || length == LOG_ENTRIES || bytes > LOG_BYTES {
+            return (length, committed > 0);
+        }
+    }
+    (history.entries().len(), true)
+}
+
+fn summary<R: ReadStore>(server: &Server<R>, now: Instant) -> Summary {
+    let (peer, state) = (server.peer(), server.peer().state());
+    let (znodes, tree_digest, sessions) =
+        server.store().read(|s| (s.tree.len(), s.tree.digest(), s.tree.sessions().len()));
+    let status = match peer.role() {
+        // `Server::status` would copy thousands of outstanding proposals in each step.
+        Role::Leading(leader) => Status {
+            state: peer.server_state(),
+            phase: peer.phase(),
+            epoch: peer.epoch(),
+            accepted: state.accepted,
+            current: state.current,
+            leader: peer.leader(),
+            serving: server.service().serving().is_some(),
+            round: peer.round(),
+            vote: peer.vote(),
+            ballots: Vec::new(),
+            logged: state.history.last(),
+            synced: state.durable(),
+            committed: state.history.committed(),
+            outstanding: leader
+                .outstanding()
+                .take(OUTSTANDING)
+                .map(|(zxid, by)| (zxid, by.iter().copied().collect()))
+                .collect(),
+            learners: leader.synced_learners().collect(),
+            sessions,
+        },
+        Role::Learning(_) | Role::Looking(_) => server.status(),
+    };
+    let timers = peer.timers().into_iter().map(|timer| Timer { at: Instant::ZERO + timer.at.since(now), ..timer });
+    Summary { status, timers: timers.collect(), znodes, tree_digest }
+}

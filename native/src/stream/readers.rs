@@ -1,0 +1,272 @@
+//! The readers of a running server's stream. The owner thread never waits for them: a reader whose queue is full gets a
+//! gap.
+
+use super::filter::Filter;
+use super::observer::Observer;
+use bytes::Bytes;
+use futures_core::Stream;
+use std::convert::Infallible;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, mpsc};
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
+use zebu_core::effect::Effect;
+use zebu_core::input::Input;
+use zebu_core::server::{ReadStore, Server};
+use zebu_core::stream::{self, Item, Step};
+use zebu_core::time::Instant;
+use zebu_core::tree::path;
+
+use zebu_core::wire::record::Acl;
+
+/// The most readers at a time.
+const MAX_READERS: usize = 4;
+
+/// A reader gets a gap when this many bytes wait for it.
+const MAX_QUEUED: usize = 8 << 20;
+
+/// Why a reader gets no stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refused {
+    #[error("the event stream already has {MAX_READERS} readers; close one of them")]
+    TooMany,
+    #[error("too many event streams were opened in the last second; try again later")]
+    TooOften,
+    #[error("the server is shutting down")]
+    ShuttingDown,
+}
+
+struct Reader {
+    filter: Filter,
+    /// The requested filter, until the server has a leader. Before that, its tree may have an outdated ACL, so the reader
+    /// gets no znodes.
+    postponed: Option<Filter>,
+    is_authorized: Box<dyn Fn() -> bool + Send>,
+    /// The root's ACL when `is_authorized` was last called.
+    root_acl: Option<Arc<[Acl]>>,
+    /// `None` during a gap.
+    observer: Option<Observer>,
+    unsent: Vec<u8>,
+    queue: UnboundedSender<Bytes>,
+    queued: Arc<AtomicUsize>,
+}
+
+type NewReader = (Reader, oneshot::Sender<Result<(), Refused>>);
+
+/// The bytes of one reader's stream.
+#[derive(Debug)]
+pub struct Subscription {
+    queue: UnboundedReceiver<Bytes>,
+    queued: Arc<AtomicUsize>,
+}
+
+impl Stream for Subscription {
+    type Item = Result<Bytes, Infallible>;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let bytes = std::task::ready!(self.queue.poll_recv(context));
+        self.queued.fetch_sub(bytes.as_ref().map_or(0, Bytes::len), Relaxed);
+        Poll::Ready(bytes.map(Ok))
+    }
+}
+
+/// Passes new readers to the owner thread.
+#[derive(Clone)]
+pub struct Subscriptions(mpsc::Sender<NewReader>);
+
+impl Subscriptions {
+    /// Adds a reader as soon as the owner thread wakes up. `is_authorized` is called again whenever the root's ACL
+    /// changes; the stream ends when it returns false.
+    pub fn add(
+        &self,
+        filter: Filter,
+        is_authorized: Box<dyn Fn() -> bool + Send>,
+    ) -> impl Future<Output = Result<Subscription, Refused>> + use<> {
+        let ((sender, queue), queued) = (unbounded_channel(), Arc::<AtomicUsize>::default());
+        let reader = Reader {
+            filter,
+            postponed: None,
+            is_authorized,
+            root_acl: None,
+            observer: None,
+            unsent: stream::begin(),
+            queue: sender,
+            queued: queued.clone(),
+        };
+        let (reply, answer) = oneshot::channel();
+        // If the owner thread has ended, `reply` is dropped.
+        drop(self.0.send((reader, reply)));
+        async { answer.await.unwrap_or(Err(Refused::ShuttingDown)).map(|()| Subscription { queue, queued }) }
+    }
+}
+
+/// All readers. They belong to the owner thread.
+pub struct Readers {
+    new: mpsc::Receiver<NewReader>,
+    readers: Vec<Reader>,
+    /// When the readers of the last second were admitted. Each has cost the owner thread a copy of many znodes.
+    admitted: Vec<Instant>,
+}
+
+impl Readers {
+    /// No readers yet, and the way to add some.
+    pub fn new() -> (Readers, Subscriptions) {
+        let (sender, new) = mpsc::channel();
+        (Readers { new, readers: Vec::new(), admitted: Vec::new() }, Subscriptions(sender))
+    }
+
+    /// Waits at most `limit` for a reader, so that it sees the server's start with its effects.
+    pub fn await_first<R: ReadStore>(
+        &mut self,
+        limit: Duration,
+        server: &Server<R>,
+        now: impl Fn() -> Instant,
+        start: &[Effect],
+    ) {
+        if let Ok(new) = self.new.recv_timeout(limit) {
+            self.admit(new, server, now(), Some(start));
+            self.flush(server, now());
+        }
+    }
+
+    fn admit<R: ReadStore>(
+        &mut self,
+        (mut reader, reply): NewReader,
+        server: &Server<R>,
+        now: Instant,
+        start: Option<&[Effect]>,
+    ) {
+        self.readers.retain(|reader| !reader.queue.is_closed());
+        self.admitted.retain(|at| now.since(*at) < Duration::from_secs(1));
+        let result = if self.readers.len() >= MAX_READERS {
+            Err(Refused::TooMany)
+        } else if self.admitted.len() >= 2 * MAX_READERS {
+            Err(Refused::TooOften)
+        } else {
+            Ok(())
+        };
+        if reply.send(result).is_ok() && result.is_ok() {
+            self.admitted.push(now);
+            // The demo shows how a restarted server catches up.
+            if server.service().serving().is_none() && start.is_none() {
+                reader.postponed = Some(reader.filter.clone());
+                reader.filter = reader.filter.without_znodes();
+            }
+            reader.observer = Some(Observer::begin(reader.filter.clone(), server, now, start, &mut reader.unsent));
+            self.readers.push(reader);
+        }
+    }
+
+    /// When [`Readers::flush`] should be called at the latest.
+    pub fn deadline(&self) -> Option<Instant> {
+        self.readers.iter().filter_map(|reader| reader.observer.as_ref()).map(Observer::next_report).min()
+    }
+
+    /// To be called before the server gets an input.
+    pub fn input(&mut self, input: &Input) {
+        self.readers
+            .iter_mut()
+            .filter_map(|reader| reader.observer.as_mut())
+            .for_each(|observer| observer.input(input));
+    }
+
+    /// To be called with the effects of that input.
+    pub fn stepped<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, effects: &[Effect]) {
+        for reader in &mut self.readers {
+            if let Some(observer) = &mut reader.observer {
+                observer.stepped(server, now, effects, &mut reader.unsent);
+            }
+        }
+    }
+
+    /// Sends what has happened, and admits new readers. To be called after each batch.
+    pub fn flush<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) {
+        while let Ok(new) = self.new.try_recv() {
+            self.admit(new, server, now, None);
+        }
+        self.readers.retain_mut(|reader| reader.flush(server, now));
+    }
+}
+
+impl Reader {
+    /// Returns whether the stream continues.
+    fn flush<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) -> bool {
+        if let Some(filter) = self.postponed.take_if(|_| server.service().serving().is_some()) {
+            if let Some(observer) = &mut self.observer {
+                observer.set_filter(filter.clone());
+                observer.stepped(server, now, &[], &mut self.unsent);
+            }
+            self.filter = filter;
+        }
+        let queued = self.queued.load(Relaxed);
+        match &mut self.observer {
+            Some(_) if queued > MAX_QUEUED => {
+                self.observer = None;
+                Step { at: now, server: server.peer().state().config.id, items: vec![Item::Gap] }
+                    .encode(&mut self.unsent);
+            }
+            Some(observer) => observer.report(server, now, &mut self.unsent),
+            None if queued == 0 => {
+                self.observer = Some(Observer::begin(self.filter.clone(), server, now, None, &mut self.unsent));
+            }
+            None => return !self.queue.is_closed(),
+        }
+        if self.unsent.is_empty() {
+            return true;
+        }
+        let acl = server.store().read(|s| s.tree.get(path::ROOT).and_then(|root| s.tree.acl_of(root)).cloned());
+        if (acl.is_none() || acl != self.root_acl) && !(self.is_authorized)() {
+            return false;
+        }
+        self.root_acl = acl;
+        self.queued.fetch_add(self.unsent.len(), Relaxed);
+        self.queue.send(std::mem::take(&mut self.unsent).into()).is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::effect::Effects;
+    use zebu_core::id::ServerId;
+    use zebu_core::server::{Recovered, Unshared};
+    use zebu_core::sim::WorldSpec;
+    use zebu_core::stream::{Decoder, Record};
+    use zebu_core::time::Now;
+
+    fn server() -> Server<Unshared> {
+        let (config, now) = (WorldSpec::default().config(ServerId(1)), Now { mono: Instant::ZERO, wall_ms: 0 });
+        Server::start(config, 1, Recovered::empty(), Unshared::default(), now, &mut Effects::new())
+    }
+
+    fn read_all(subscription: &mut Subscription, decoder: &mut Decoder) -> Vec<Item> {
+        let mut context = Context::from_waker(std::task::Waker::noop());
+        let mut items = Vec::new();
+        while let Poll::Ready(Some(Ok(bytes))) = Pin::new(&mut *subscription).poll_next(&mut context) {
+            decoder.push(&bytes);
+            while let Some((Record::Step(step), _)) = decoder.next_record().unwrap() {
+                items.extend(step.items);
+            }
+        }
+        items
+    }
+
+    #[tokio::test]
+    async fn a_slow_reader_gets_a_gap_and_then_the_state() {
+        let (server, (mut readers, subscriptions)) = (server(), Readers::new());
+        let added = subscriptions.add(Filter::default(), Box::new(|| true));
+        let large = [Effect::Halt(zebu_core::effect::HaltReason::Storage("x".repeat(1 << 20)))];
+        for _ in 0..50 {
+            readers.stepped(&server, Instant::ZERO, &large);
+            readers.flush(&server, Instant::ZERO);
+        }
+        let (mut subscription, mut decoder) = (added.await.unwrap(), Decoder::default());
+        assert!(subscription.queued.load(Relaxed) < MAX_QUEUED + (3 << 20));
+        assert!(read_all(&mut subscription, &mut decoder).last() == Some(&Item::Gap));
+        readers.flush(&server, Instant::ZERO);
+        assert!(matches!(read_all(&mut subscription, &mut decoder)[..], [Item::State(_), Item::Summary(_)]));
+    }
+}
