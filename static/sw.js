@@ -27,5 +27,7 @@ self.addEventListener('fetch', (event) => {
   const { request } = event;
   const url = new URL(request.url);
   if (request.method !== 'GET' || url.origin !== self.location.origin) return;
+  // The events of real servers are never kept.
+  if (request.headers.has('zebu-lab')) return;
   event.respondWith(HASHED.test(url.pathname) ? kept(request) : fresh(request));
 });

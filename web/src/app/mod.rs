@@ -1,6 +1,7 @@
 //! The page: holds the state, hands pieces of it to the components, and runs the frames.
 
 mod filming;
+mod live;
 mod panes;
 mod render_schedule;
 
@@ -60,6 +61,8 @@ pub enum Msg {
     Frame(f64),
     /// What became of a picture of a film.
     Taken(film::Taken),
+    /// The response to a request for the steps of real servers from this position.
+    Polled(u64, Result<Vec<u8>, String>),
 }
 
 /// From this speed on, as a power of two, the text on messages can't be read.
@@ -97,6 +100,8 @@ pub struct App {
     /// The presenter's window.
     notes: Option<PresenterWindow>,
     timers: Timers,
+    /// Whether a request for the steps of real servers is under way.
+    is_polling: bool,
     _size: Option<SizeWatch>,
     _listeners: Vec<EventListener>,
 }
@@ -132,6 +137,7 @@ impl Component for App {
             spoken: (0.0, String::new()),
             notes: None,
             timers: Timers::default(),
+            is_polling: false,
             painter: Painter::new(NodeRef::default()),
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             pace: FrameBudget::default(),
@@ -156,7 +162,10 @@ impl Component for App {
                 scenarios::add(&lines);
                 self.state.dialog == Some(Dialog::Scenarios)
             }
+            Msg::Polled(from, result) => self.polled(from, result),
             Msg::Frame(at) => {
+                // A hidden page has no frames, and so asks for nothing.
+                self.exchange(ctx);
                 let passed = self.frames.next(at);
                 let dt = match &self.film {
                     None => passed,
@@ -288,11 +297,13 @@ impl Component for App {
         };
         let centre = s.view_options.centre.name();
         html! {
-            <div class="app" data-tab={s.tab.name()} data-mode={mode} data-centre={centre} data-embed={self.embed.to_string()}>
+            <div class="app" data-tab={s.tab.name()} data-mode={mode} data-centre={centre} data-embed={self.embed.to_string()}
+                data-live={self.live_kind()}>
                 { header::view(&header::Props {
                     texts: t.clone(),
                     scenario: scenario.as_ref().map(|l| l.title.clone()),
                     setup: self.setup_text(),
+                    is_what_if: s.what_if.is_some(),
                     recording: s.view_options.recording.is_some(),
                     stage_mode: s.stage_mode,
                     tools: s.tools,
@@ -301,6 +312,7 @@ impl Component for App {
                 }) }
                 { self.parts.show(Part::Left, || self.left()) }
                 <main class="centre">
+                    { self.live_bar() }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         <Stage texts={t.clone()} stage={self.stage.clone()} selected={s.selected} send={self.send.clone()}
                             packets={self.painter.root()}/>
@@ -383,6 +395,10 @@ fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
     // The selected server is only marked where the tools that show it are.
     let selected = (!state.stage_mode && !lesson).then_some(state.selected);
     let stage = stage.spoken(said).with_halos(said.into_iter().chain(selected));
+    let stage = match state.mirror() {
+        Some(mirror) => stage.with_traffic(mirror),
+        None => stage,
+    };
     match state.view_options.pick {
         Some(pick) => {
             let flow = state.timeline().history().flow();
@@ -556,6 +572,9 @@ impl App {
 
     /// Where a click on a message leads: right clicks always to its menu, plain ones too.
     fn on_message(&self, menu: bool) -> Callback<MouseEvent> {
+        if self.state.live.is_some() {
+            return Callback::noop();
+        }
         let send = self.send.clone();
         Callback::from(move |e: MouseEvent| {
             let id = e

@@ -80,13 +80,15 @@ impl App {
             <aside class="left">
                 { tools(s.texts.t("tools.requests"), true, html! {
                     <Clients texts={s.texts.clone()} clients={s.view.clients.clone()} servers={s.servers()} free={s.free_client()}
-                        left={self.left_of_sessions()} recipes={s.spec().protocol.is_zookeeper()} send={self.send.clone()}/>
+                        left={self.left_of_sessions()} recipes={s.spec().protocol.is_zookeeper() && s.live.is_none()} send={self.send.clone()}/>
                 }) }
-                { tools(s.texts.t("tools.break"), false, html! {
+                { tools(s.texts.t("tools.break"), s.live.is_some(), html! {
                     <>
                     <Links texts={s.texts.clone()} servers={s.servers()} voters={voters} links={s.view.links.clone()} lasso={s.lasso} send={self.send.clone()}/>
-                    <Faults texts={s.texts.clone()} servers={s.servers()} selected={s.selected} active_faults={s.time.active_faults.clone()}
-                        messages={self.messages()} send={self.send.clone()}/>
+                    if s.live.is_none() {
+                        <Faults texts={s.texts.clone()} servers={s.servers()} selected={s.selected} active_faults={s.time.active_faults.clone()}
+                            messages={self.messages()} send={self.send.clone()}/>
+                    }
                     </>
                 }) }
                 if let Some(members) = self.members() { { tools(s.texts.t("tools.members"), false, members) } }
@@ -241,7 +243,11 @@ impl App {
         match &*known {
             Some((view, id, tree)) if Rc::ptr_eq(view, &s.view) && *id == s.selected => tree.clone(),
             _ => {
-                let tree = TreeModel::new(&s.view, s.selected).map(Rc::new);
+                let compares =
+                    s.mirror().is_none_or(|mirror| mirror.servers.iter().all(|server| server.has_whole_tree()));
+                let tree =
+                    if compares { TreeModel::new(&s.view, s.selected) } else { TreeModel::alone(&s.view, s.selected) };
+                let tree = tree.map(Rc::new);
                 *known = Some((s.view.clone(), s.selected, tree.clone()));
                 tree
             }
@@ -262,7 +268,7 @@ impl App {
         match s.view_options.centre {
             Centre::Stage => return html! {},
             Centre::Data => {
-                let world = s.timeline().world().zookeeper();
+                let world = Some(s.timeline().world()).filter(|_| s.spec().protocol.is_zookeeper());
                 let data = world.and_then(|world| DataModel::new(world, &s.view, s.selected)).map(Rc::new);
                 return html! { <DataView texts={s.texts.clone()} {data} selected={s.selected}/> };
             }

@@ -5,6 +5,7 @@ pub mod embed;
 pub mod film;
 pub mod frame_loop;
 pub mod keyboard;
+pub mod live;
 pub mod message_painter;
 pub mod picture;
 pub mod presenter;

@@ -1,7 +1,7 @@
 //! The head of the page.
 
 use crate::components::{Button, Dispatch, icons};
-use crate::state::{Action, Dialog};
+use crate::state::{Action, Dialog, LiveAction};
 use crate::texts::Texts;
 use std::rc::Rc;
 use yew::prelude::*;
@@ -14,6 +14,8 @@ pub struct Props {
     pub scenario: Option<String>,
     /// Servers and seed in short.
     pub setup: String,
+    /// The simulation has started from real data.
+    pub is_what_if: bool,
     /// The run is recorded.
     pub recording: bool,
     /// Only the picture is shown.
@@ -28,31 +30,41 @@ pub struct Props {
 
 /// The head of the page.
 pub fn view(props: &Props) -> Html {
-    let Props { texts: t, scenario, setup, recording, stage_mode, tools, system_is_dark, send } = props;
+    let Props { texts: t, scenario, setup, is_what_if, recording, stage_mode, tools, system_is_dark, send } = props;
+    let has_real_data = t.is_real || *is_what_if;
+    let is_free = scenario.is_none() && !has_real_data;
+    let real_title = has_real_data.then(|| t.t(if t.is_real { "live.title" } else { "live.whatif" }));
     html! {
         <header class="head">
             <h1 class="mark">{ icons::mark() }<span>{ "Zebu" }</span></h1>
             <p class="crumb">
-                { match scenario {
+                { match scenario.clone().or(real_title) {
                     Some(title) => html! { <b>{ title }</b> },
                     None => html! { <><b>{ t.t("app.free") }</b><span class="setup-short">{ setup }</span></> },
                 } }
             </p>
             <nav class="head-buttons">
-                if scenario.is_none() {
+                if is_free {
                     <Button class="ghost wide-only" label={t.t("see.record")} action={Action::Record} send={send.clone()} pressed={*recording}/>
                 }
-                if scenario.is_some() {
+                if !is_free {
                     <Button class="ghost" label={t.t("app.free")} action={Action::Leave} send={send.clone()} title={t.t("app.free.title")}/>
+                }
+                if !t.is_real {
+                    <Button class="ghost" label={t.t("live.title")} action={Action::Live(LiveAction::Open)} send={send.clone()} title={t.t("live.title.about")}/>
                 }
                 <Button class="ghost lessons" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))} send={send.clone()}/>
                 if scenario.is_some() {
                     <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} send={send.clone()} pressed={*tools}
                         title={t.t("head.tools.title")}/>
                 }
-                <Button class="ghost tool" label={t.t("head.setup")} action={Action::Open(Some(Dialog::Setup))} send={send.clone()}/>
-                <Button class="ghost" label={t.t("sh.share")} action={Action::Open(Some(Dialog::Share))} send={send.clone()}/>
-                <Button class="ghost tool" label={t.t("setup.reset")} action={Action::Reset} send={send.clone()}/>
+                if !has_real_data {
+                    <Button class="ghost tool" label={t.t("head.setup")} action={Action::Open(Some(Dialog::Setup))} send={send.clone()}/>
+                    <Button class="ghost" label={t.t("sh.share")} action={Action::Open(Some(Dialog::Share))} send={send.clone()}/>
+                }
+                if !t.is_real {
+                    <Button class="ghost tool" label={t.t("setup.reset")} action={Action::Reset} send={send.clone()}/>
+                }
                 <Button class="icon-only classroom" label={t.t("head.stage")} action={Action::StageMode} send={send.clone()}
                     pressed={*stage_mode} title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
                 <button type="button" class="btn" lang={t.lang.other().tag()} title={t.t("head.lang.label")}

@@ -1,10 +1,13 @@
-//! Drives a run: free mode, where only events and the user's commands move the world, or a scenario with its own steps.
+//! Drives a run: free mode, where only events and the user's commands move the world, a scenario with its own steps, or
+//! what real servers have reported.
 
+use crate::world::{RealWorld, World};
 use zebu_core::compare::AnyWorld;
 use zebu_core::scenario::{Player, Progress, Scenario, Step};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::trace::TraceRecord;
-use zebu_core::sim::{CommandError, WorldSpec};
+use zebu_core::sim::{self, CommandError, WorldSpec};
+use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 
 /// One move.
@@ -43,12 +46,28 @@ pub struct Driver {
 enum Mover {
     Free(Box<AnyWorld>),
     Scenario(Box<Player>),
+    Real(Box<dyn RealWorld>),
 }
 
 impl Driver {
     /// A world that only events and commands move.
     pub fn free(spec: WorldSpec) -> Driver {
         Driver { player: Mover::Free(Box::new(AnyWorld::new(spec))), outcome: None, begins: false }
+    }
+
+    /// Like [`Driver::free`], for a world that exists already.
+    pub fn simulating(world: sim::World) -> Driver {
+        Driver { player: Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))), outcome: None, begins: false }
+    }
+
+    /// Real servers.
+    pub fn real(world: Box<dyn RealWorld>) -> Driver {
+        Driver { player: Mover::Real(world), outcome: None, begins: false }
+    }
+
+    /// What the servers have reported, if they are real.
+    pub fn mirror(&self) -> Option<&Mirror> {
+        if let Mover::Real(world) = &self.player { Some(world.mirror()) } else { None }
     }
 
     /// A scenario.
@@ -58,9 +77,10 @@ impl Driver {
     }
 
     /// The world.
-    pub fn world(&self) -> &AnyWorld {
+    pub fn world(&self) -> &dyn World {
         match &self.player {
-            Mover::Free(world) => world,
+            Mover::Free(world) => &**world,
+            Mover::Real(world) => &**world,
             Mover::Scenario(player) => player.world(),
         }
     }
@@ -68,7 +88,7 @@ impl Driver {
     /// The scenario, if there is one.
     pub fn scenario(&self) -> Option<&Scenario> {
         match &self.player {
-            Mover::Free(_) => None,
+            Mover::Free(_) | Mover::Real(_) => None,
             Mover::Scenario(player) => Some(player.scenario()),
         }
     }
@@ -94,6 +114,7 @@ impl Driver {
     /// One event, or one step of the scenario that needs none; `None` when nothing will ever happen again.
     pub fn advance(&mut self) -> Option<Moved> {
         let world = match &mut self.player {
+            Mover::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
             Mover::Free(world) => world.as_mut(),
             Mover::Scenario(player) if self.outcome.is_some() => player.world_mut(),
             Mover::Scenario(player) => {
@@ -126,6 +147,7 @@ impl Driver {
     /// As [`AnyWorld::command`].
     pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
         match &mut self.player {
+            Mover::Real(_) => Err(CommandError::NotInThisProtocol),
             Mover::Free(world) => world.command(command),
             Mover::Scenario(player) => player.world_mut().command(command),
         }
@@ -134,6 +156,7 @@ impl Driver {
     /// What happened since this was last called.
     pub fn trace(&mut self) -> Vec<TraceRecord> {
         match &mut self.player {
+            Mover::Real(world) => world.trace(),
             Mover::Free(world) => world.trace(),
             Mover::Scenario(player) => player.trace(),
         }

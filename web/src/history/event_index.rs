@@ -6,10 +6,11 @@ use crate::history::messages::Flow;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{Epoch, ServerId};
-use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::protocol::Stage;
 use zebu_core::time::Instant;
+use zebu_core::wire::notification::ServerState;
 
 /// One listed event.
 #[derive(Clone, Debug, PartialEq)]
@@ -200,7 +201,10 @@ fn band(event: &TraceEvent, from: u64) -> Option<(ServerId, Band)> {
             ProtocolEvent::EpochProposed { epoch, .. } => (*server, Activity::Joining, true, *epoch),
             ProtocolEvent::EpochAgreed { epoch, .. } => (*server, Activity::Syncing, true, *epoch),
             ProtocolEvent::Syncing { .. } => (*server, Activity::Syncing, false, Epoch(0)),
-            ProtocolEvent::Established { epoch, .. } => (*server, Activity::Broadcast, true, *epoch),
+            ProtocolEvent::Established { epoch, .. }
+            | ProtocolEvent::Phase { state: ServerState::Leading, phase: PhaseName::Broadcast, epoch } => {
+                (*server, Activity::Broadcast, true, *epoch)
+            }
             _ => return None,
         },
         _ => return None,

@@ -9,9 +9,9 @@ use crate::history::branch_diff::{self, Comparison};
 use crate::history::branches::{Branch, BranchLog, BranchView, Checkpoint};
 use crate::history::driver::{Driver, Moved};
 use crate::history::event_index::History;
+use crate::world::World;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
-use zebu_core::compare::AnyWorld;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::trace::TraceRecord;
@@ -21,6 +21,12 @@ const CHECKPOINT_EVERY: u64 = 64;
 
 /// The most checkpoints. When there are more, every second of the older ones is dropped.
 const CHECKPOINTS: usize = 176;
+
+/// Worlds with more znodes than this get fewer checkpoints, since each is a copy of all znodes.
+const MANY_ZNODES: usize = 5000;
+
+/// The steps of real servers are this many times cheaper to replay than simulated events.
+const REAL_STEPS: usize = 32;
 
 /// The most branches. When there are more, the oldest one that isn't shown is dropped.
 const BRANCHES: usize = 24;
@@ -87,7 +93,7 @@ impl Timeline {
     }
 
     /// The world as it is now.
-    pub fn world(&self) -> &AnyWorld {
+    pub fn world(&self) -> &dyn World {
         self.driver.world()
     }
 
@@ -123,7 +129,12 @@ impl Timeline {
 
     /// Whether a message other than a heartbeat is in transit.
     pub fn is_busy(&self) -> bool {
-        !self.visible_messages.is_empty()
+        // Real servers don't report that a message was lost.
+        if self.driver.mirror().is_some() {
+            !visible_messages(self.world()).is_empty()
+        } else {
+            !self.visible_messages.is_empty()
+        }
     }
 
     /// The first moment at which a replay gave a different state, which is a bug.
@@ -196,7 +207,8 @@ impl Timeline {
             self.branch.history.record(&given, self.moment);
         }
         records.extend(given);
-        if self.moment.is_multiple_of(CHECKPOINT_EVERY) {
+        let rarity = self.size().max(if self.driver.mirror().is_some() { REAL_STEPS } else { 1 });
+        if self.moment.is_multiple_of(CHECKPOINT_EVERY * rarity as u64) {
             self.checkpoint();
         }
         Some(StepResult { moved, records })
@@ -223,7 +235,7 @@ impl Timeline {
     /// Gives a command now. In the past, this starts a new branch.
     ///
     /// # Errors
-    /// As [`World::command`]; then nothing has changed.
+    /// As [`Driver::command`]; then nothing has changed.
     pub fn command(&mut self, command: Command) -> Result<Vec<TraceRecord>, CommandError> {
         self.driver.command(&command)?;
         if self.moment < self.end() {
@@ -337,16 +349,27 @@ impl Timeline {
         }
     }
 
+    /// Whether a look at another moment takes too long for a preview.
+    pub fn is_large(&self) -> bool {
+        self.size() > 2
+    }
+
+    /// 1 for a small world, more for one with many znodes.
+    fn size(&self) -> usize {
+        1 + self.world().znode_count() / MANY_ZNODES
+    }
+
     fn checkpoint(&mut self) {
         if self.branch.checkpoints.contains_key(&self.moment) {
             self.check_checkpoint();
             return;
         }
         let checkpoint = Checkpoint { driver: self.driver.clone(), applied: self.applied };
+        let most = (CHECKPOINTS / self.size().pow(2)).max(2);
         let checkpoints = &mut self.branch.checkpoints;
         checkpoints.insert(self.moment, Rc::new(checkpoint));
-        if checkpoints.len() > CHECKPOINTS {
-            let thinned: Vec<u64> = checkpoints.keys().copied().skip(1).take(CHECKPOINTS / 2).step_by(2).collect();
+        if checkpoints.len() > most {
+            let thinned: Vec<u64> = checkpoints.keys().copied().skip(1).take(most / 2).step_by(2).collect();
             for at in thinned {
                 checkpoints.remove(&at);
             }
@@ -358,7 +381,7 @@ impl Timeline {
     }
 }
 
-fn visible_messages(world: &AnyWorld) -> BTreeSet<u64> {
+fn visible_messages(world: &dyn World) -> BTreeSet<u64> {
     world.flights().iter().filter(|f| !f.heartbeat && !f.lost).map(|f| f.id).collect()
 }
 

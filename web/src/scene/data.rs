@@ -4,7 +4,6 @@
 use zebu_core::collections::{BTreeSet, order};
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::recipe::{Kind, State};
-use zebu_core::sim::World;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::data::ZnodeDetails;
 use zebu_core::sim::view::{ClientView, DisplayState, WorldView};
@@ -147,7 +146,7 @@ pub struct DataView {
 
 impl DataView {
     /// The znodes of the selected server; if it is down, of another one. `None` if none runs.
-    pub fn new(world: &World, view: &WorldView, selected: ServerId) -> Option<DataView> {
+    pub fn new(world: &dyn crate::world::World, view: &WorldView, selected: ServerId) -> Option<DataView> {
         let runs = |id: ServerId| view.servers.iter().any(|s| s.id == id && s.state != DisplayState::Down);
         let leader = view.servers.iter().filter(|s| s.state == DisplayState::Leading).max_by_key(|s| s.epoch);
         let any = view.servers.iter().map(|s| s.id);
@@ -341,6 +340,7 @@ fn collector(znodes: &Znodes<'_>, row: &ZnodeRow) -> Station {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zebu_core::sim::World;
     use zebu_core::sim::WorldSpec;
     use zebu_core::sim::command::Command;
     use zebu_core::time::Instant;
@@ -369,7 +369,8 @@ mod tests {
     }
 
     fn look(world: &World) -> DataView {
-        DataView::new(world, &world.view(), ServerId(1)).unwrap()
+        DataView::new(&zebu_core::compare::AnyWorld::ZooKeeper(Box::new(world.clone())), &world.view(), ServerId(1))
+            .unwrap()
     }
 
     #[test]

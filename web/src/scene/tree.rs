@@ -3,7 +3,7 @@
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::{DisplayState, WorldView, ZnodeView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView, ZnodeView};
 
 /// The most znodes that are drawn; the rest are counted.
 pub const LINES: usize = 200;
@@ -69,12 +69,21 @@ pub struct TreeModel {
 impl TreeModel {
     /// The tree of `server`; `None` if there is no such server.
     pub fn new(view: &WorldView, server: ServerId) -> Option<TreeModel> {
-        let own = view.servers.iter().find(|s| s.id == server)?;
         let leader = view
             .servers
             .iter()
             .filter(|s| s.state == DisplayState::Leading && s.serving && s.id != server)
             .max_by_key(|s| s.epoch);
+        TreeModel::compared(view, server, leader)
+    }
+
+    /// The tree of `server` without a comparison, for trees that are only known in part.
+    pub fn alone(view: &WorldView, server: ServerId) -> Option<TreeModel> {
+        TreeModel::compared(view, server, None)
+    }
+
+    fn compared(view: &WorldView, server: ServerId, leader: Option<&ServerView>) -> Option<TreeModel> {
+        let own = view.servers.iter().find(|s| s.id == server)?;
         let theirs: Option<BTreeMap<&str, &ZnodeView>> =
             leader.map(|l| l.tree.iter().map(|z| (z.path.as_str(), z)).collect());
         let owner = |session: SessionId| {

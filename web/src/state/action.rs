@@ -202,6 +202,8 @@ pub enum Action {
     Lasso,
     /// An action of time travel.
     Time(TimeAction),
+    /// Something in the live mode.
+    Live(LiveAction),
     /// Close the notice.
     Dismiss,
     /// The stage has this size now.
@@ -256,4 +258,27 @@ pub enum Filming {
     Saved(u32, usize),
     /// The browser refuses.
     Failed(String),
+}
+
+/// A change of the live mode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LiveAction {
+    /// Show the real servers.
+    Open,
+    /// Steps have arrived.
+    Received(Vec<u8>),
+    /// No steps have arrived, with the server's reason if there is one.
+    Failed(String),
+    /// A command was refused for this reason.
+    Refused(String),
+    /// Open a saved capture.
+    OpenFile(Vec<u8>),
+    /// Go to the newest step, and keep up with it.
+    Follow,
+    /// Play the last change again.
+    Replay,
+    /// Start a simulation from this moment.
+    WhatIf,
+    /// Start that simulation again.
+    Restart,
 }

@@ -20,7 +20,8 @@ impl State {
 
     /// Whether the run has reached its memory limit and would grow. Then it stops with a notice.
     pub(super) fn stops_at_memory_limit(&mut self) -> bool {
-        let grows = self.timeline.moment() >= self.timeline.frontier();
+        // The live mode has its own limits.
+        let grows = self.live.is_none() && self.timeline.moment() >= self.timeline.frontier();
         if !grows || self.run_bytes() < self.memory_limit {
             return false;
         }

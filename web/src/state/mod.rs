@@ -6,6 +6,7 @@ mod error_texts;
 pub mod exercise;
 mod filming;
 mod lesson;
+pub mod live;
 mod memory_limit;
 mod notice;
 mod runs;
@@ -13,7 +14,7 @@ mod runs;
 mod tests;
 mod time_travel;
 
-pub use action::{Action, Dialog, Filming, Tab, Target, Theme, TimeAction};
+pub use action::{Action, Dialog, Filming, LiveAction, Tab, Target, Theme, TimeAction};
 use lesson::Guide;
 pub use lesson::Pause;
 pub use notice::Notice;
@@ -122,6 +123,10 @@ pub struct State {
     labels: Labels,
     /// Somebody drags the slider: seconds since its last move.
     dragging: Option<f64>,
+    /// The real servers, while they are shown.
+    pub live: Option<live::Live>,
+    /// Set if the simulation has started from real data.
+    pub what_if: Option<live::WhatIf>,
 }
 
 /// The default memory limit of a run, bytes.
@@ -166,6 +171,8 @@ impl State {
             in_flight: Vec::new(),
             labels: Labels::default(),
             dragging: None,
+            live: None,
+            what_if: None,
         }
     }
 
@@ -213,18 +220,34 @@ impl State {
     pub fn reduce(&mut self, action: Action) -> bool {
         self.jumped = false;
         // Requests of clients need no new view, unless the client is new.
-        if !matches!(action, Action::Frame(..) | Action::Ask { .. }) {
+        if !matches!(action, Action::Frame(..) | Action::Ask { .. } | Action::Live(_)) {
             self.look();
         }
         if !lesson::leaves_guide(&action) {
             self.guide = Guide::Off;
         }
-        let goes_on = matches!(action, Action::Frame(..) | Action::Resize(..) | Action::Time(TimeAction::Hover(_)));
+        let goes_on = matches!(
+            action,
+            Action::Frame(..) | Action::Resize(..) | Action::Time(TimeAction::Hover(_)) | Action::Live(_)
+        );
         if !goes_on {
             self.dragging = matches!(action, Action::SeekPlace(_)).then_some(0.0);
         }
         match action {
             Action::Frame(dt, limit) => return self.frame(dt, limit),
+            Action::Live(action) => return self.reduce_live(action),
+            Action::Reset if self.what_if.is_some() => return self.reduce_live(LiveAction::Restart),
+            Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
+                self.notify("live.no.link", Vec::new())
+            }
+            Action::Ask { client, via, line } if self.live.is_some() => {
+                self.command_real_servers(Command::Ask { client, line, via })
+            }
+            // Real servers have no lesson and nothing to undo.
+            Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
+                if self.live.is_some() => {}
+            Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
+            Action::Language(lang) if self.live.is_some() => self.texts = Texts::about_real_servers(lang),
             Action::View(choice) => {
                 let answers = matches!(choice, ViewAction::Answer(..));
                 self.view_options.choose(choice);
@@ -388,6 +411,9 @@ impl State {
             }
             return true;
         }
+        if self.live.as_ref().is_some_and(|live| live.follows) {
+            return self.catch_up();
+        }
         if self.continue_run(limit) {
             return true;
         }
@@ -404,6 +430,16 @@ impl State {
         }
         let told = self.player.told();
         let frame = self.player.frame(&mut self.timeline, dt, limit);
+        if frame.rests
+            && let Some(live) = &self.live
+        {
+            if live.connection == live::Connection::Complete {
+                self.pause()
+            } else {
+                self.follow()
+            }
+            return true;
+        }
         self.stale |= frame.moves > 0 || frame.ends_passage;
         if frame.ends_passage {
             self.refresh();
@@ -428,6 +464,9 @@ impl State {
         let moving = self.player.is_playing() || self.dragging.is_some();
         self.digest = if moving { None } else { Some(self.timeline.digest()) };
         self.refresh_time();
+        if self.shown(self.selected).is_none() {
+            self.selected = self.view.servers.first().map_or(ServerId(1), |server| server.id);
+        }
     }
 
     /// Messages in transit at this moment.
@@ -448,12 +487,16 @@ impl State {
     }
 
     fn pause(&mut self) {
+        if let Some(live) = &mut self.live {
+            live.follows = false;
+        }
         self.player.set_playing(false);
         self.stale = true;
     }
 
     fn seek(&mut self, moment: u64) {
-        self.timeline.seek(moment);
+        // Nothing is known about real servers before their first step.
+        self.timeline.seek(moment.max(self.live.is_some().into()));
         self.player.jumped(&self.timeline);
         self.jumped = true;
         self.refresh();
@@ -467,6 +510,7 @@ impl State {
         let name = |l: &Option<Scenario>| l.as_ref().map(|l| l.name.clone());
         self.view_options.begin(name(&scenario) == name(&self.scenario) && spec == self.spec);
         (self.guide, self.read) = (Guide::Off, None);
+        (self.live, self.what_if) = (None, None);
         let driver = match &scenario {
             Some(scenario) => Driver::for_scenario(Scenario { world: spec.clone(), ..scenario.clone() }),
             None => Driver::free(spec.clone()),
@@ -483,15 +527,16 @@ impl State {
         self.notice = None;
         self.forget_time();
         self.refresh();
-        if !self.servers().contains(&self.selected) {
-            self.selected = ServerId(1);
-        }
     }
 
     fn route(&mut self, hash: &str) {
         // An address that asks for nothing, not even for free mode (`#/?`).
         if matches!(hash, "" | "#" | "#/" | "/") {
             return self.open();
+        }
+        if hash == crate::live::ADDRESS {
+            self.reduce_live(LiveAction::Open);
+            return;
         }
         let saved = match address::saved_run(hash) {
             Some(Ok(saved)) => return self.open_link(&saved),
@@ -563,6 +608,10 @@ impl State {
 
     fn command(&mut self, command: Command) -> bool {
         self.notice = None;
+        if self.live.is_some() {
+            self.command_real_servers(command);
+            return false;
+        }
         if self.forbids(&command) {
             return false;
         }

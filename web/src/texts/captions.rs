@@ -130,7 +130,11 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::ProtocolViolation { rule, detail } => {
             (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{rule}")))]), detail.clone())
         }
-        TraceEvent::Failure { what } => (what.clone(), String::new()),
+        // About the stream of a real server, `what` is the key of a text and the server's id.
+        TraceEvent::Failure { what } => match what.split_once(' ').filter(|_| t.is_real) {
+            Some((key, s)) => (t.fill(key, &[("s", &s)]), t.t(&format!("{key}.why"))),
+            None => (what.clone(), String::new()),
+        },
         TraceEvent::Violation { rule, detail } => {
             (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{}", rule.name())))]), detail.clone())
         }

@@ -74,13 +74,15 @@ pub struct Texts {
     pub lang: Lang,
     /// Whose terms are used.
     pub field: Field,
+    /// Whether they are about real servers.
+    pub is_real: bool,
     table: BTreeMap<&'static str, &'static str>,
 }
 
 impl PartialEq for Texts {
     /// A language's texts never change, so there is no need to compare them.
     fn eq(&self, other: &Texts) -> bool {
-        (self.lang, self.field) == (other.lang, other.field)
+        (self.lang, self.field, self.is_real) == (other.lang, other.field, other.is_real)
     }
 }
 
@@ -93,7 +95,19 @@ impl Texts {
     /// The texts of `lang`, with the terms of a protocol.
     pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
         let table = KEYS.split('\n').zip(lang.source().split('\n')).collect();
-        Rc::new(Texts { lang, field: Field::of(protocol), table })
+        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, table })
+    }
+
+    /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
+    pub fn about_real_servers(lang: Lang) -> Rc<Texts> {
+        let usual = Texts::load(lang);
+        let mut table = usual.table.clone();
+        for (key, text) in &usual.table {
+            if let Some(replaced) = key.strip_prefix("real.").and_then(|key| table.get_mut(key)) {
+                *replaced = text;
+            }
+        }
+        Rc::new(Texts { is_real: true, table, ..*usual })
     }
 
     /// Whether there is a text `key`.

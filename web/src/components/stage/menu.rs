@@ -55,7 +55,7 @@ pub fn Menu(props: &Props) -> Html {
         Target::Link(a, b) => html! {
             <>
                 { link_menu(t, view, *a, *b, send) }
-                { link_numbers(t.clone(), view, active_faults, *a, *b, send) }
+                if !t.is_real { { link_numbers(t.clone(), view, active_faults, *a, *b, send) } }
             </>
         },
         Target::Message(id) => match view.flights.iter().find(|f| f.id == *id) {
@@ -101,7 +101,7 @@ fn server_menu(t: &Texts, s: &ServerView, send: &Dispatch) -> Html {
             { power(t, s.id, s.state, s.paused, true, send) }
             if s.state != DisplayState::Down {
                 <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Select(s.id)} send={send.clone()}/>
-            } else {
+            } else if !t.is_real {
                 { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot, send) }
                 { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog, send) }
                 { damage(t, s.id, "do.damage.all", DiskDamage::Everything, send) }
@@ -149,7 +149,9 @@ fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId, send: &Dispa
             <Button label={t.fill(key, &[("a", &a), ("b", &b)])} action={Action::Command(command)} send={send.clone()}/>
             { one(a, b) }
             { one(b, a) }
-            <Button label={t.fill("do.reset", &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })} send={send.clone()}/>
+            if !t.is_real {
+                <Button label={t.fill("do.reset", &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })} send={send.clone()}/>
+            }
         </>
     }
 }

@@ -161,6 +161,9 @@ fn link_line(t: &Texts, l: &Link, radius: f64, send: &Dispatch) -> Html {
             aria-label={name} aria-haspopup="true" data-link={format!("{}-{}", l.a, l.b)} {onclick} {onkeydown}>
             <path class="hit" d={d(l.from, l.to)}/>
             <path class="line" d={d(l.from, l.to)}/>
+            if l.flow != 0 {
+                <path class="flow" d={if l.flow > 0 { d(l.from, l.to) } else { d(l.to, l.from) }} stroke-width={(6 + 2 * l.flow.abs()).to_string()}/>
+            }
             if cut {
                 <path class="cross" d={format!("M{:.1} {:.1}l{s:.1} {s:.1}m0 -{s:.1}l-{s:.1} {s:.1}", middle.x - size, middle.y - size, s = size * 2.0)}/>
             }

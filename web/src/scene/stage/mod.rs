@@ -17,6 +17,7 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::sim::fault::UnsteadyLink;
 use zebu_core::sim::view::{ClientView, DisplayState, Flight, Place, ProtocolView, ServerView, WorldView};
 use zebu_core::status::{Timer, TimerKind};
+use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 
 /// Everything that stands still between two events.
@@ -158,6 +159,8 @@ pub struct Link {
     pub back: Way,
     /// One follows the other in this epoch's colour.
     pub reign: Option<&'static str>,
+    /// Between real servers: the number of digits in the messages per second. Negative if most go from `b` to `a`.
+    pub flow: i32,
 }
 
 /// The delay, jitter, loss and duplication of a link.
@@ -226,6 +229,17 @@ impl Stage {
         }
         place_clocks(&mut servers, &layout, &mut taken);
         Stage { layout, servers, links, clients, lit: BTreeMap::new(), taken: Rc::new(taken) }
+    }
+
+    /// The same with the traffic of real servers.
+    pub fn with_traffic(mut self, mirror: &Mirror) -> Stage {
+        let rate = |from, to| Some(mirror.server(from)?.traffic.sent.iter().find(|(peer, _)| *peer == to)?.1);
+        for link in self.links.iter_mut().filter(|link| link.forth != Way::Cut && link.back != Way::Cut) {
+            let (forth, back) = (rate(link.a, link.b), rate(link.b, link.a));
+            let digits = forth.max(back).and_then(u32::checked_ilog10).map_or(0, |log| log.cast_signed() + 1);
+            link.flow = if forth >= back { digits } else { -digits };
+        }
+        self
     }
 
     /// The same with causes and effects lit.
@@ -447,7 +461,7 @@ fn links(view: &WorldView, layout: &Layout, servers: &[Server]) -> Vec<Link> {
             } else {
                 mark((from, to), others, layout)
             };
-            links.push(Link { a: a.id, b: b.id, from, to, mark, note: None, forth, back, reign });
+            links.push(Link { a: a.id, b: b.id, from, to, mark, note: None, forth, back, reign, flow: 0 });
         }
     }
     links

@@ -1,0 +1,137 @@
+//! The steps that the page has received, or has read from a file.
+
+use zebu_core::sim::origin::Origin;
+use zebu_core::stream::{self, Decoder, Flights, FormatError, Header, Item, Record, Source, Step};
+use zebu_core::time::Instant;
+
+/// When a capture has this many steps, or has grown by this many bytes, the page asks for no more steps.
+const FULL_STEPS: usize = 60_000;
+const FULL_BYTES: usize = 24 << 20;
+
+/// The most steps that are read from a file.
+const MAX_STEPS: usize = 120_000;
+
+/// A capture.
+#[derive(Default)]
+pub struct Capture {
+    /// Its latest header.
+    pub header: Header,
+    /// The steps in order.
+    pub steps: Vec<Step>,
+    /// The state for a simulation, if that was sent instead of steps.
+    pub origin: Option<Origin>,
+    /// The key of a text that says what could not be read.
+    pub flaw: Option<&'static str>,
+    /// The records as they were received.
+    bytes: Vec<u8>,
+    /// The size of the first response.
+    first_bytes: usize,
+    flights: Flights,
+    /// When each message arrived, by its id.
+    arrivals: Vec<Option<Instant>>,
+}
+
+impl Capture {
+    /// Reads a response or a file. Returns whether it has replaced the earlier steps.
+    ///
+    /// # Errors
+    /// The bytes are not a stream. Nothing has changed then.
+    pub fn read(&mut self, bytes: &[u8]) -> Result<bool, FormatError> {
+        let mut decoder = Decoder::default();
+        decoder.push(bytes);
+        let mut next = decoder.next_record()?;
+        let records = bytes.get(stream::begin().len()..).ok_or(FormatError::NoStream)?;
+        let is_continued = Capture::continues(bytes);
+        if !is_continued {
+            *self = Capture { first_bytes: bytes.len(), ..Capture::default() };
+        }
+        self.bytes.extend_from_slice(records);
+        let mut has_header = false;
+        while let Some((record, _)) = next.take_if(|_| self.steps.len() < MAX_STEPS) {
+            match record {
+                Record::Header(header) if !std::mem::replace(&mut has_header, true) => self.header = header,
+                // A saved file also has the headers of all responses.
+                Record::Header(_) => {}
+                Record::Step(step) => self.push(step),
+                Record::Origin(origin) => self.origin = Some(origin),
+            }
+            // The rest of a damaged stream counts as truncated.
+            next = decoder.next_record().unwrap_or_default();
+        }
+        for (applies, flaw) in [
+            (decoder.is_truncated() || decoder.skipped() > 0, "live.damaged"),
+            (next.is_some(), "live.long"),
+            (decoder.other_version().is_some(), "live.version"),
+        ] {
+            if applies {
+                self.flaw = Some(flaw);
+            }
+        }
+        Ok(!is_continued)
+    }
+
+    /// Whether a response adds to the steps so far, instead of replacing them.
+    pub fn continues(bytes: &[u8]) -> bool {
+        let mut decoder = Decoder::default();
+        decoder.push(&bytes[..bytes.len().min(64 << 10)]);
+        matches!(decoder.next_record(), Ok(Some((Record::Header(header), _))) if header.is_continued)
+    }
+
+    fn push(&mut self, step: Step) {
+        for item in &step.items {
+            let Some(id) = self.flights.apply(step.at, step.server, item) else { continue };
+            match self.arrivals.get_mut(id as usize) {
+                Some(arrival) if matches!(item, Item::Received(_)) => *arrival = Some(step.at),
+                _ => self.arrivals.push(None),
+            }
+        }
+        self.steps.push(step);
+    }
+
+    /// When a message arrived, if that is known.
+    pub fn arrival(&self, id: u64) -> Option<Instant> {
+        *self.arrivals.get(id as usize)?
+    }
+
+    /// Whether it should not grow any more.
+    pub fn is_full(&self) -> bool {
+        self.header.is_continued && (self.steps.len() > FULL_STEPS || self.bytes.len() > FULL_BYTES + self.first_bytes)
+    }
+
+    /// The capture as a file that opens at this time.
+    pub fn file(&self, at: Instant) -> Vec<u8> {
+        let mut out = stream::begin();
+        Header { source: Source::Files, is_continued: false, open_at: Some(at), ..self.header.clone() }
+            .encode(&mut out);
+        out.extend_from_slice(&self.bytes);
+        out
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::id::ServerId;
+
+    fn file(steps: u64) -> Vec<u8> {
+        let mut out = stream::begin();
+        (0..steps)
+            .for_each(|at| Step { at: Instant(at), server: ServerId(1), items: vec![Item::Gap] }.encode(&mut out));
+        out
+    }
+
+    #[test]
+    fn a_flawed_file_shows_as_much_as_possible_and_says_why() {
+        let read = |bytes: &[u8]| {
+            let mut capture = Capture::default();
+            capture.read(bytes).map(|_| (capture.steps.len(), capture.flaw))
+        };
+        let mut three = file(3);
+        assert_eq!(read(&three), Ok((3, None)));
+        assert_eq!(read(&three[..three.len() - 1]), Ok((2, Some("live.damaged"))));
+        three[stream::begin().len() - 1] += 1;
+        assert_eq!(read(&three), Ok((3, Some("live.version"))));
+        assert_eq!(read(&file(1_000_000)), Ok((MAX_STEPS, Some("live.long"))));
+        assert_eq!([read(b""), read(b"<!doctype html>")], [Err(FormatError::NoStream); 2]);
+    }
+}

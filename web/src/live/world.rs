@@ -1,0 +1,199 @@
+//! Plays a capture step by step.
+
+use crate::live::capture::Capture;
+use crate::world::{RealWorld, World};
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+use zebu_core::error::ZkError;
+use zebu_core::id::ServerId;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::WorldSpec;
+use zebu_core::sim::label::Labels;
+use zebu_core::sim::spec::Span;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::data::ZnodeDetails;
+use zebu_core::sim::view::{Flight, Place, WorldView};
+use zebu_core::stream::{Flights, InFlight, Item, Message, Mirror};
+use zebu_core::time::Instant;
+
+/// Playback is paced for messages that take about this long, as in a data centre.
+const LATENCY: Span = Span { min_us: 400, max_us: 400 };
+
+/// How long a message is shown on a cut link.
+const LOST_AFTER: Duration = Duration::from_millis(400);
+
+/// The most messages that are drawn. The links show the rest as a flow.
+const DRAWN: usize = 24;
+
+/// A real ensemble after some steps of a capture.
+#[derive(Clone)]
+pub struct CapturedWorld {
+    capture: Rc<RefCell<Capture>>,
+    played: usize,
+    spec: WorldSpec,
+    mirror: Mirror,
+    flights: Flights,
+    records: Vec<TraceRecord>,
+}
+
+impl CapturedWorld {
+    /// The world before the first step.
+    pub fn new(capture: Rc<RefCell<Capture>>) -> CapturedWorld {
+        let spec = WorldSpec { latency: LATENCY, ..WorldSpec::default() };
+        CapturedWorld {
+            capture,
+            played: 0,
+            spec,
+            mirror: Mirror::default(),
+            flights: Flights::default(),
+            records: Vec::new(),
+        }
+    }
+
+    /// The event for an item. `message` is the id of its message, if it has one.
+    fn event(&self, server: ServerId, item: &Item, message: Option<u64>) -> Option<TraceEvent> {
+        let here = Place::Server(server);
+        // See `texts::captions`.
+        let about_stream = |key: &str| TraceEvent::Failure { what: format!("{key} {server}") };
+        let is_paused = self.mirror.server(server).is_some_and(|server| server.is_paused);
+        Some(match item {
+            Item::Started => TraceEvent::Started { server },
+            Item::Stopped => TraceEvent::Stopped { server, unsynced: 0, kept: 0 },
+            Item::Halted(why) => TraceEvent::Halted { server, why: why.clone() },
+            Item::Paused(true) => TraceEvent::Paused { server },
+            Item::Paused(false) | Item::Silent(false) if is_paused => TraceEvent::Resumed { server },
+            Item::Silent(true) if !is_paused => about_stream("live.ev.silent"),
+            Item::Summarising(true) => about_stream("live.ev.flow"),
+            Item::Summarising(false) => about_stream("live.ev.calm"),
+            Item::Gap => about_stream("live.ev.gap"),
+            Item::Event(what) => TraceEvent::Note { server, what: what.clone() },
+            Item::Serving(epoch) => TraceEvent::Serving { server, epoch: *epoch },
+            Item::Sent(Message { peer, kind, label, .. }) => TraceEvent::Sent {
+                id: message?,
+                from: here,
+                to: Place::Server(*peer),
+                kind: kind.clone(),
+                label: label.clone(),
+            },
+            Item::Received(Message { peer, kind, label, .. }) => TraceEvent::Delivered {
+                id: message?,
+                from: Place::Server(*peer),
+                to: here,
+                kind: kind.clone(),
+                label: label.clone(),
+            },
+            Item::Synced { upto, records } => TraceEvent::Synced { server, upto: *upto, records: *records },
+            Item::Links { command, .. } => TraceEvent::Command { command: serde_json::from_str(command).ok()? },
+            Item::Asked { client, server, line } => {
+                TraceEvent::Asked { client: *client, server: *server, line: line.clone() }
+            }
+            Item::Answered { client, line, answer, error, zxid } => TraceEvent::Answered {
+                client: *client,
+                line: line.clone(),
+                answer: answer.clone(),
+                error: error.and_then(ZkError::from_code),
+                zxid: *zxid,
+            },
+            Item::State(_)
+            | Item::Summary(_)
+            | Item::Paused(false)
+            | Item::Silent(_)
+            | Item::Logged { .. }
+            | Item::Truncated(_)
+            | Item::Traffic(_)
+            | Item::Client(_) => return None,
+        })
+    }
+
+    /// A message is drawn if it is known to arrive, or if its link is cut.
+    fn flight(&self, InFlight { id, from, sent, message }: &InFlight) -> Option<Flight> {
+        let lost = self.mirror.cut.contains(&(*from, message.peer));
+        let due = if lost { *sent + LOST_AFTER } else { self.capture.borrow().arrival(*id)? };
+        let Message { peer, kind, label, epoch, reply, heartbeat } = (due >= self.now()).then(|| message.clone())?;
+        let (from, to) = (Place::Server(*from), Place::Server(peer));
+        Some(Flight { id: *id, from, to, kind, label, epoch, reply, heartbeat, sent: *sent, due, lost })
+    }
+}
+
+impl RealWorld for CapturedWorld {
+    fn advance(&mut self) -> Option<bool> {
+        let capture = self.capture.borrow();
+        let step = capture.steps.get(self.played)?;
+        let mut is_quiet = true;
+        for item in &step.items {
+            let message = self.flights.apply(step.at, step.server, item);
+            // Nothing is known about a message to a server without a stream.
+            if matches!(item, Item::Sent(sent) if !self.mirror.server(sent.peer).is_some_and(|peer| peer.is_running)) {
+                continue;
+            }
+            if let Some(event) = self.event(step.server, item, message) {
+                is_quiet &= matches!(item, Item::Sent(message) | Item::Received(message) if message.heartbeat);
+                self.records.push(TraceRecord { at: step.at, event_number: self.played as u64, event });
+            }
+        }
+        let is_new = self.mirror.server(step.server).is_none_or(|server| !server.is_running);
+        self.mirror.apply(step);
+        // The timeline must know a leader that was elected before the capture began.
+        if let Some((_, status)) = self.mirror.leader().filter(|(leader, _)| is_new && leader.id == step.server) {
+            let what = ProtocolEvent::Phase { state: status.state, phase: status.phase, epoch: status.epoch };
+            self.records.push(TraceRecord {
+                at: step.at,
+                event_number: self.played as u64,
+                event: TraceEvent::Note { server: step.server, what },
+            });
+        }
+        self.played += 1;
+        Some(is_quiet)
+    }
+
+    fn trace(&mut self) -> Vec<TraceRecord> {
+        std::mem::take(&mut self.records)
+    }
+
+    fn mirror(&self) -> &Mirror {
+        &self.mirror
+    }
+
+    fn copy(&self) -> Box<dyn RealWorld> {
+        Box::new(self.clone())
+    }
+}
+
+impl World for CapturedWorld {
+    fn spec(&self) -> &WorldSpec {
+        &self.spec
+    }
+
+    fn now(&self) -> Instant {
+        self.mirror.now
+    }
+
+    fn next_event_time(&self) -> Option<Instant> {
+        Some(self.capture.borrow().steps.get(self.played)?.at.max(self.now()))
+    }
+
+    fn observable_digest(&self) -> u64 {
+        self.mirror.servers.iter().fold(self.now().0, |digest, server| digest.wrapping_add_signed(server.tree.digest()))
+    }
+
+    fn leader(&self) -> Option<ServerId> {
+        self.mirror.leader().map(|(server, _)| server.id)
+    }
+
+    fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
+        self.mirror.view(self.played as u64, flights, labels)
+    }
+
+    fn flights_from(&self, _: Vec<Flight>) -> Vec<Flight> {
+        self.flights.iter().filter_map(|flight| self.flight(flight)).take(DRAWN).collect()
+    }
+
+    fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
+        self.mirror.znodes(server)
+    }
+
+    fn znode_count(&self) -> usize {
+        self.mirror.servers.iter().map(|server| server.tree.len()).sum()
+    }
+}

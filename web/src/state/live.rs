@@ -1,0 +1,273 @@
+//! The live mode: following real servers, going back in their time, and asking "what if".
+
+use crate::history::driver::Driver;
+use crate::history::event_index::Entry;
+use crate::history::timeline::Timeline;
+use crate::live::capture::Capture;
+use crate::live::world::CapturedWorld;
+use crate::state::State;
+use crate::state::action::{LiveAction, TimeAction};
+use crate::texts::Texts;
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+use zebu_core::id::ServerId;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::command::Command;
+use zebu_core::sim::origin::Origin;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::{World, WorldSpec};
+use zebu_core::stream::{Mirror, Source};
+
+/// The steps that one frame plays to catch up.
+const CATCH_UP: usize = 2000;
+
+/// Causes that are this close belong to the same change.
+const SAME_CHANGE: Duration = Duration::from_millis(1500);
+
+/// The state of the connection to `zebu lab` or `zebu demo`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Connection {
+    /// There is no response yet.
+    #[default]
+    Opening,
+    /// Steps arrive.
+    Open,
+    /// The last request failed, with the reason if the server gave one. It is repeated.
+    Lost(String),
+    /// The page comes from a web server that has no events.
+    Unavailable,
+    /// The capture is complete.
+    Complete,
+}
+
+/// The state of the live mode.
+#[derive(Default)]
+pub struct Live {
+    /// The steps.
+    pub capture: Rc<RefCell<Capture>>,
+    /// Where they come from.
+    pub connection: Connection,
+    /// Whether the picture keeps up with the newest step.
+    pub follows: bool,
+    /// Commands that the page has to send.
+    pub commands: Vec<Command>,
+    /// The collector has dropped the steps that would come next.
+    is_outdated: bool,
+}
+
+impl Live {
+    /// Whether the servers take commands.
+    pub fn has_controls(&self) -> bool {
+        self.connection == Connection::Open && self.capture.borrow().header.source == Source::Demo
+    }
+
+    /// The position from which to ask for steps, if more are wanted.
+    pub fn wanted(&self) -> Option<u64> {
+        let capture = self.capture.borrow();
+        match self.connection {
+            Connection::Unavailable | Connection::Complete => None,
+            // The answer then has only the latest steps. Somebody who looks at the past keeps it.
+            _ if capture.is_full() || self.is_outdated => self.follows.then_some(0),
+            Connection::Opening | Connection::Open | Connection::Lost(_) => Some(capture.header.next),
+        }
+    }
+}
+
+/// A simulation that has started from the state of real servers.
+pub struct WhatIf {
+    /// The real ids of the servers, which are numbered from 1 in a simulation.
+    pub real_ids: Vec<ServerId>,
+    /// The live mode and its moment, to return to.
+    pub before: Option<Box<(Live, Timeline)>>,
+}
+
+impl State {
+    /// What the real servers had reported at this moment.
+    pub fn mirror(&self) -> Option<&Mirror> {
+        self.timeline.driver().mirror()
+    }
+
+    /// Whether the run can't be repeated from a seed, because it is real or has started from real data.
+    pub fn has_real_data(&self) -> bool {
+        self.live.is_some() || self.what_if.is_some()
+    }
+
+    /// Changes the live mode. Returns whether the page has to be drawn at once.
+    pub(super) fn reduce_live(&mut self, action: LiveAction) -> bool {
+        match action {
+            LiveAction::Open => match self.what_if.take().and_then(|what_if| what_if.before) {
+                Some(before) => self.enter(before.0, Some(before.1)),
+                None => self.enter(Live::default(), None),
+            },
+            LiveAction::Received(bytes) => return self.receive(&bytes),
+            LiveAction::Failed(why) => {
+                let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
+                let has_none = why.is_empty() && live.connection == Connection::Opening;
+                live.connection = if has_none { Connection::Unavailable } else { Connection::Lost(why) };
+            }
+            LiveAction::Refused(what) => self.notify("live.refused", vec![("what", what)]),
+            LiveAction::OpenFile(bytes) => {
+                let live = Live { connection: Connection::Complete, ..Live::default() };
+                let result = live.capture.borrow_mut().read(&bytes);
+                match result {
+                    Ok(_) => self.enter(live, None),
+                    Err(_) => self.notify("live.file.wrong", Vec::new()),
+                }
+            }
+            LiveAction::Follow => self.follow(),
+            LiveAction::Replay => {
+                self.pause();
+                self.seek(self.last_change().unwrap_or(1));
+                self.play();
+            }
+            LiveAction::WhatIf => {
+                if let Some(origin) = self.mirror().and_then(Mirror::origin) {
+                    self.simulate(&origin);
+                }
+            }
+            LiveAction::Restart => {
+                if let Some(driver) = self.timeline.peek(0) {
+                    self.show(Timeline::new(driver));
+                    self.play();
+                }
+            }
+        }
+        self.look();
+        true
+    }
+
+    fn enter(&mut self, live: Live, timeline: Option<Timeline>) {
+        self.begin(WorldSpec::default(), None);
+        self.texts = Texts::about_real_servers(self.texts.lang);
+        let follows = timeline.is_none() || live.follows;
+        self.pause();
+        self.show(timeline.unwrap_or_else(|| timeline_of(&live)));
+        self.live = Some(live);
+        if follows {
+            self.follow();
+        }
+    }
+
+    fn show(&mut self, timeline: Timeline) {
+        self.timeline = timeline;
+        self.forget_time();
+        self.seek(self.timeline.moment());
+    }
+
+    fn receive(&mut self, bytes: &[u8]) -> bool {
+        let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
+        live.is_outdated = !live.follows && self.timeline.moment() > 0 && !Capture::continues(bytes);
+        if live.is_outdated {
+            return false;
+        }
+        let result = live.capture.borrow_mut().read(bytes);
+        let Ok(is_replaced) = result else {
+            live.connection = Connection::Unavailable;
+            // `zebu lab FILE` also serves saved runs.
+            if let Some(json) = str::from_utf8(bytes).ok().filter(|text| text.trim_start().starts_with('{')) {
+                self.time(TimeAction::Import(json.into()));
+            }
+            return true;
+        };
+        let is_complete = live.capture.borrow().header.source == Source::Files;
+        let connection = if is_complete { Connection::Complete } else { Connection::Open };
+        let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;
+        let origin = live.capture.borrow_mut().origin.take();
+        if let Some(origin) = origin {
+            self.simulate(&origin);
+        } else if is_replaced {
+            // The old picture stays until the new steps are played.
+            self.timeline = timeline_of(live);
+            self.forget_time();
+            self.follow();
+            self.stale = false;
+        }
+        has_changed || self.view.servers.is_empty()
+    }
+
+    pub(super) fn follow(&mut self) {
+        let Some(live) = &mut self.live else { return };
+        live.follows = true;
+        self.timeline.seek(self.timeline.frontier());
+        self.play();
+    }
+
+    /// Plays the steps that have arrived. Returns whether the picture has changed.
+    pub(super) fn catch_up(&mut self) -> bool {
+        let played = (0..CATCH_UP).take_while(|_| self.timeline.step().is_some()).count();
+        let Some(live) = self.live.as_ref().filter(|_| self.timeline.world().next_event_time().is_none()) else {
+            return false;
+        };
+        if live.connection == Connection::Complete {
+            let capture = live.capture.borrow();
+            let wanted =
+                capture.header.open_at.map(|at| capture.steps.partition_point(|step| step.at <= at).max(1) as u64);
+            drop(capture);
+            self.pause();
+            self.seek(wanted.or(self.last_change()).unwrap_or(u64::MAX));
+        } else if played == 0 {
+            return false;
+        }
+        self.player.jumped(&self.timeline);
+        self.stale = true;
+        true
+    }
+
+    /// The moment before the last fault, election or request that made the servers do something.
+    fn last_change(&self) -> Option<u64> {
+        let is_cause = |entry: &&Entry| {
+            matches!(
+                *entry.what,
+                TraceEvent::Started { .. }
+                    | TraceEvent::Stopped { .. }
+                    | TraceEvent::Paused { .. }
+                    | TraceEvent::Resumed { .. }
+                    | TraceEvent::Command { .. }
+                    | TraceEvent::Asked { .. }
+                    | TraceEvent::Note { what: ProtocolEvent::ElectionStarted { .. }, .. }
+            )
+        };
+        let entries = self.timeline.history().entries().iter().rev();
+        let mut causes = entries.skip_while(|entry| !matches!(*entry.what, TraceEvent::Note { .. })).filter(is_cause);
+        let is_write =
+            |entry: &&Entry| matches!(*entry.what, TraceEvent::Note { what: ProtocolEvent::Proposed { .. }, .. });
+        let last = causes.next().or_else(|| self.timeline.history().entries().iter().rfind(is_write))?;
+        let first = causes.take_while(|entry| last.at.since(entry.at) < SAME_CHANGE).last().unwrap_or(last);
+        Some(first.event.saturating_sub(1).max(1))
+    }
+
+    /// Passes a command on to the real servers.
+    pub(super) fn command_real_servers(&mut self, command: Command) {
+        match &mut self.live {
+            Some(live) if live.has_controls() && live.follows => live.commands.push(command),
+            Some(live) if live.has_controls() => self.notify("live.past", Vec::new()),
+            _ => self.notify("live.only.watch", Vec::new()),
+        }
+        self.menu = None;
+    }
+
+    fn simulate(&mut self, origin: &Origin) {
+        let world = match World::from_origin(origin, WorldSpec::default().seed) {
+            Ok(world) => world,
+            Err(error) => return self.notify("live.whatif.failed", vec![("what", error.to_string())]),
+        };
+        let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));
+        let before = self.live.take().filter(|_| real.moment() > 0).map(|live| Box::new((live, real)));
+        self.begin(world.spec().clone(), None);
+        self.what_if = Some(WhatIf { real_ids: origin.in_order().iter().map(|server| server.id).collect(), before });
+        let mut timeline = Timeline::new(Driver::simulating(world));
+        // The servers start from their disks. What matters is what happens after that.
+        for _ in 0..CATCH_UP {
+            let is_settled = timeline.world().leader().is_some() && !timeline.is_busy();
+            if is_settled || timeline.world().now().millis() > 1000 || timeline.step().is_none() {
+                break;
+            }
+        }
+        self.show(timeline);
+    }
+}
+
+fn timeline_of(live: &Live) -> Timeline {
+    Timeline::new(Driver::real(Box::new(CapturedWorld::new(live.capture.clone()))))
+}

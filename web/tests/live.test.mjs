@@ -1,0 +1,203 @@
+// The live mode, with real processes.
+
+import assert from 'node:assert/strict';
+import { appendFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { eventually, run, zebuDemo, zebuLab } from './real.mjs';
+import { fresh, suite } from './suite.mjs';
+
+const on = suite();
+
+const shows = (lab, selector, hasText) => lab.page.locator(selector, { hasText }).first().waitFor({ state: 'attached' });
+const bar = (lab, words) => shows(lab, '.live-bar', words);
+const tree = (lab, words) => shows(lab, '.tree-pane', words);
+const allAt = (lab, zxid) => lab.until(`all at ${zxid}`, (servers) => servers.every((server) => server.committed === zxid));
+
+async function control(lab, verb, id) {
+  await lab.page.locator(`.server[data-id="${id}"]`).dispatchEvent('click');
+  await lab.press(`${verb} server ${id}`);
+}
+
+// A page must stop asking before its server ends, or the browser complains.
+async function leave(...labs) {
+  for (const lab of labs) await lab.page.goto('about:blank');
+}
+
+test('the lab shows real writes and a real election, and going back shows the state of that time', async (context) => {
+  const demo = await zebuDemo(context);
+  const lab = await fresh(on, { address: demo.url });
+  await lab.press('Live');
+  await bar(lab, 'Real servers');
+  const first = await lab.leader();
+  assert.equal(first.id, demo.leader);
+  await demo.cli('create /a before', ...Array.from({ length: 999 }, (_, n) => `create /n${n} x`));
+  const before = await allAt(lab, `${first.epoch}:1002`);
+  for (const id of [1, 2, 3]) {
+    await lab.page.locator(`.server[data-id="${id}"]`).dispatchEvent('click');
+    await lab.page.locator(`[data-testid="inspector"][aria-label$="${id}"]`, { hasText: /\(1002\)/ }).waitFor();
+  }
+  // Like Apache's server, mntr counts the root twice.
+  const znodes = (await demo.mntr(first.id)).zk_znode_count - 1;
+  await lab.pause();
+  await lab.page.evaluate(() => document.activeElement.blur());
+  await lab.key('b');
+  await lab.press('Back to now');
+
+  process.kill(demo.leaderPid, 'SIGKILL');
+  const second = await lab.leader({ after: first.epoch });
+  await demo.cli('set /a after', 'create /b 1');
+  assert.equal((await demo.mntr(second.id)).zk_server_state, 'leader');
+  await bar(lab, `${znodes + 1} znodes`);
+  await lab.page.locator(`.server[data-id="${second.id}"]`).dispatchEvent('click');
+  await tree(lab, 'after');
+
+  await lab.page.locator('.time-side li button.tiny').first().dispatchEvent('click');
+  assert.deepEqual(await lab.servers(), before);
+  await bar(lab, `${znodes} znodes`);
+  await tree(lab, 'before');
+  await control(lab, 'Kill', second.id);
+  assert.match(await lab.text('notice'), /looking at the past/);
+  await leave(lab);
+});
+
+test('the buttons control real processes, and a real minority cannot commit', async (context) => {
+  const demo = await zebuDemo(context);
+  const lab = await fresh(on, { address: demo.address });
+  const first = await lab.leader();
+  await control(lab, 'Kill', first.id);
+  await demo.says(/was killed in the lab/);
+  const second = await lab.leader({ after: first.epoch });
+  await lab.send('create /a <b>1</b>', second.id);
+  await shows(lab, '.talk .answer', '/a');
+  assert.match(await demo.cli('get /a'), /<b>1<\/b>/);
+  await control(lab, 'Restart', first.id);
+  await allAt(lab, `${second.epoch}:4`);
+  await tree(lab, '<b>1</b>');
+
+  const others = [1, 2, 3].filter((id) => id !== second.id);
+  await lab.cut([second.id], others);
+  await eventually('two cut links', async () => (await lab.page.locator('.link.cut').count()) === 2);
+  await lab.send('create /lost 1', second.id);
+  const third = await lab.leader({ after: second.epoch, of: others });
+  await shows(lab, '.talk .failed', '/lost');
+  await lab.cut([second.id], others, 'Heal');
+  await lab.leader({ after: second.epoch });
+  assert.doesNotMatch(await demo.cli('ls /'), /lost/);
+
+  await control(lab, 'Pause', third.id);
+  await lab.button(`Resume server ${third.id}`).first().waitFor({ state: 'attached' });
+  await leave(lab);
+  assert.deepEqual(await demo.stop('SIGTERM'), [0, null], 'a paused server stops too');
+});
+
+test('a saved file opens in a lab without servers, and "what if" leaves the real ones alone', async (context) => {
+  const demo = await zebuDemo(context);
+  await demo.cli('create /a real');
+  const watcher = await zebuLab(context, '-s', [1, 2, 3].map(demo.admin).join(','));
+  const lab = await fresh(on, { address: watcher.address });
+  const { epoch } = await lab.leader();
+  const servers = await allAt(lab, `${epoch}:3`);
+  await control(lab, 'Kill', 1);
+  assert.match(await lab.text('notice'), /can only be watched/);
+  const [download] = await Promise.all([lab.page.waitForEvent('download'), lab.press('Save')]);
+  const saved = readFileSync(await download.path());
+
+  await lab.press('What if');
+  await lab.hurry();
+  const simulated = await lab.leader();
+  await tree(lab, 'real');
+  await control(lab, 'Kill', simulated.id);
+  await lab.leader({ after: simulated.epoch });
+  assert.equal(await lab.page.locator('.broken-rule').count(), 0);
+  await lab.press('Back to the real servers');
+  assert.deepEqual(await allAt(lab, `${epoch}:3`), servers);
+  await leave(lab);
+
+  const other = await fresh(on);
+  await other.press('Live');
+  await bar(other, 'No real servers are connected');
+  const open = (buffer) => other.page.locator('.live-bar input').setInputFiles({ name: 'a.zebu', mimeType: 'application/octet-stream', buffer });
+  await open(Buffer.from('something else'));
+  await bar(other, 'was not saved in Live');
+  await open(saved.subarray(0, saved.length - 3));
+  await bar(other, 'incomplete or damaged');
+  await open(saved);
+  await other.page.locator('.live-warning').waitFor({ state: 'detached' });
+  assert.deepEqual(await allAt(other, `${epoch}:3`), servers);
+  await tree(other, 'real');
+  // A plain web host has no events.
+  other.complaints = other.complaints.filter((complaint) => !complaint.includes('404'));
+});
+
+test('recordings and data directories open in the lab', async (context) => {
+  const demo = await zebuDemo(context);
+  await demo.stop('SIGTERM');
+  const recording = (id) => join(demo.dir(id), 'recording');
+  const processes = [1, 2, 3].map((id) => {
+    appendFileSync(join(demo.dir(id), 'zoo.cfg'), `recording.dir=${recording(id)}\n`);
+    return run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
+  });
+  await demo.serving();
+  const empty = Number((await demo.mntr(1)).zk_znode_count);
+  await demo.cli('create /kept recorded');
+  for (const id of [1, 2, 3]) await eventually('the write', async () => Number((await demo.mntr(id)).zk_znode_count) > empty);
+  const at = new Date(Date.now() + 1).toISOString();
+  await demo.cli('ls /', 'sync /', 'set /kept later');
+  await Promise.all(processes.map((server) => server.stop('SIGTERM')));
+
+  const replay = await zebuLab(context, ...[1, 2, 3].flatMap((id) => ['--recording', recording(id)]), '--at', at);
+  const lab = await fresh(on, { address: replay.address });
+  await tree(lab, 'recorded');
+  await lab.stepUntil('the next proposal', () => lab.page.locator('.packet', { hasText: 'PROP' }).count());
+
+  const copy = await fresh(on, { address: (await zebuLab(context, '--data', demo.dir(1), '--no-contents')).address });
+  await bar(copy, 'Simulated copy');
+  await copy.leader();
+  await tree(copy, 'kept');
+  assert.doesNotMatch(await copy.page.locator('.lower').textContent(), /recorded|later/);
+  await leave(lab, copy);
+});
+
+test('other web pages can neither watch nor control the demo', async (context) => {
+  const demo = await zebuDemo(context);
+  const foreign = await fresh(on, { hash: '#/?paused' });
+  const results = await foreign.page.evaluate(async ({ url, body }) => {
+    const attempt = (path, options) => fetch(url + path, options).then((response) => response.type, () => 'blocked');
+    const headers = { 'zebu-lab': '1' };
+    return [
+      await attempt('live/events', { headers }),
+      await attempt('live/command', { method: 'POST', body, headers }),
+      await attempt('live/command', { method: 'POST', body, mode: 'no-cors' }).then(() => 'sent'),
+    ];
+  }, { url: demo.url, body: JSON.stringify({ kill: { server: demo.leader } }) });
+  assert.deepEqual(results, ['blocked', 'blocked', 'sent']);
+  await foreign.page.evaluate((src) => document.body.prepend(Object.assign(document.createElement('iframe'), { src })), demo.address);
+  await foreign.page.frameLocator('iframe').getByText('No real servers are connected').waitFor({ state: 'attached' });
+  assert.equal((await demo.mntr(demo.leader)).zk_server_state, 'leader');
+  await leave(foreign);
+  foreign.complaints = [];
+});
+
+test('a stream needs all permissions on the root, and ends when they are taken away', async (context) => {
+  const demo = await zebuDemo(context);
+  const events = (authorization, query = '') => fetch(`http://${demo.admin(1)}/commands/events${query}`, { headers: authorization && { authorization } });
+  assert.equal((await events()).status, 401);
+  assert.match((await (await events('ip', '?rate=fast')).json()).error, /rate=fast/);
+  const open = [await events('ip'), await events('ip'), await events('ip')];
+  assert.equal((await events('ip')).status, 429, 'the demo is the fourth reader');
+  await demo.cli('create /a public', 'addauth digest u:p', 'setAcl / auth::cdrwa', 'set /a private');
+  for (const response of open) assert.doesNotMatch(await response.text(), /private/);
+  assert.equal((await events('ip')).status, 403);
+
+  const refused = await zebuLab(context, '-s', `${demo.admin(1)},${demo.servers}`);
+  await refused.says(/access denied/);
+  await refused.says(/use the AdminServer port/);
+  const allowed = await zebuLab(context, '-s', demo.admin(1), '--auth', 'digest:u:p', '--rate', '0');
+  const lab = await fresh(on, { address: allowed.address });
+  await tree(lab, 'private');
+  await shows(lab, '.caption', 'too many writes');
+  await demo.cli('set /a summarised');
+  await tree(lab, 'summarised');
+  await leave(lab);
+});

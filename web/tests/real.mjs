@@ -1,0 +1,92 @@
+// Real servers for the tests of the live mode: `zebu demo` and `zebu lab` on free ports.
+
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { PATIENCE, folder } from './page.mjs';
+
+const zebu = process.env.ZEBU ?? 'target/release/zebu';
+const labFiles = process.env.ZEBU_DIST ? ['--lab', process.env.ZEBU_DIST] : [];
+
+export async function eventually(what, find) {
+  const deadline = Date.now() + PATIENCE;
+  while (Date.now() < deadline) {
+    const found = await find();
+    if (found) return found;
+    await sleep(25);
+  }
+  throw new Error(`not within ${PATIENCE / 1000} s: ${what}`);
+}
+
+// The first of `count` free ports, below those that the system gives to outgoing connections.
+async function freePorts(count) {
+  const isFree = (port) => new Promise((done) => {
+    const server = createServer().once('error', () => done(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => done(true)));
+  });
+  for (let first = 9000 + (process.pid % 50) * count; ; first += count) {
+    if ((await Promise.all(Array.from({ length: count }, (_, n) => isFree(first + n)))).every(Boolean)) return first;
+  }
+}
+
+// A `zebu` process that is stopped at the end of the test.
+export function run(context, args) {
+  const child = spawn(zebu, args.map(String));
+  const ended = once(child, 'exit');
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data));
+  const stop = (signal) => {
+    child.kill(signal);
+    return ended;
+  };
+  context.after(() => stop('SIGTERM'));
+  const says = (pattern) => eventually(pattern, () => pattern.exec(output)).catch((error) => {
+    throw new Error(`${error.message}\n${output}`);
+  });
+  return { pid: child.pid, stop, says };
+}
+
+export async function zebuLab(context, ...args) {
+  const lab = run(context, ['lab', '--http', '127.0.0.1:0', ...labFiles, ...args]);
+  return { ...lab, address: (await lab.says(/The lab is at (\S+)\n/))[1] };
+}
+
+export async function zebuDemo(context) {
+  const [http, data] = [await freePorts(13), mkdtempSync(join(folder('live'), 'demo-'))];
+  const ports = ['--client-ports', `${http + 1}-${http + 3}`, '--quorum-port', http + 4, '--election-port', http + 7, '--admin-port', http + 10];
+  const demo = run(context, ['demo', '--data', data, '--http', `127.0.0.1:${http}`, ...ports, ...labFiles]);
+  const [, leader, leaderPid] = (await demo.says(/server (\d) \(pid (\d+)\) leads/)).map(Number);
+  const servers = [1, 2, 3].map((id) => `127.0.0.1:${http + id}`).join(',');
+  const mntr = async (id) => {
+    const socket = connect(http + id, '127.0.0.1');
+    socket.write('mntr');
+    return Object.fromEntries((await text(socket).catch(() => '')).split('\n').map((line) => line.split('\t')));
+  };
+  const serving = async () => {
+    for (const id of [1, 2, 3]) await eventually(`server ${id} serves`, async () => (await mntr(id)).zk_server_state);
+  };
+  await serving();
+  return {
+    ...demo,
+    leader,
+    leaderPid,
+    servers,
+    mntr,
+    serving,
+    url: `http://127.0.0.1:${http}/`,
+    address: `http://127.0.0.1:${http}/#/live`,
+    admin: (id) => `127.0.0.1:${http + 9 + id}`,
+    dir: (id) => join(data, `server${id}`),
+    log: (id) => readFileSync(join(data, `server${id}/zebu.log`), 'utf8'),
+    async cli(...lines) {
+      const shell = promisify(execFile)(zebu, ['cli', '-s', servers]);
+      shell.child.stdin.end(`${lines.join('\n')}\n`);
+      return (await shell).stdout;
+    },
+  };
+}
