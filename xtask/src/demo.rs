@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::progress::ProgressLine;
 use crate::run::Running;
@@ -17,6 +17,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The server has its own folder in `target/`, because cargo allows only one build at a time in each.
 const SERVER_DIR: &str = "demo";
 
+/// A build of xtask alone leaves fewer files than this.
+const FILES_OF_XTASK: usize = 400;
+
 /// Builds what is out of date and runs the demo with these options. Returns only if the demo can't be started.
 ///
 /// The builds are not optimised, since people wait for them before they see anything.
@@ -24,6 +27,7 @@ const SERVER_DIR: &str = "demo";
 /// # Errors
 /// A build fails, or the server can't be started.
 pub fn run(options: &[String]) -> Result<ExitCode> {
+    reuse_libraries()?;
     let server = build_server()?;
     let progress = ProgressLine::start_logged("lab");
     let lab = lab::build_quickly(&progress)?;
@@ -39,16 +43,43 @@ pub fn run(options: &[String]) -> Result<ExitCode> {
 }
 
 /// Starts to build the server. It has a low priority, so it uses only the processor time that the lab's build leaves. The
-/// demo needs neither TLS nor a lab inside the program.
+/// demo needs none of the optional features, and no lab inside the program.
 fn build_server() -> Result<Running> {
     let cargo = quick_cargo();
     let mut build = Command::new("nice");
     build.current_dir(root()).envs(cargo.get_envs().filter_map(|(name, value)| Some((name, value?))));
     build.arg(cargo.get_program()).args(["build", "--package", "zebu", "--no-default-features"]);
     build.env("CARGO_TARGET_DIR", target().join(SERVER_DIR)).env("ZEBU_LAB", "none");
-    build.env("CARGO_PROFILE_DEV_DEBUG_ASSERTIONS", "false");
-    build.env("CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG_ASSERTIONS", "false");
+    for package in ["zebu", "zebu-core"] {
+        build.arg(format!("--config=profile.dev.package.{package}.debug-assertions=false"));
+    }
     Running::start(run::with_progress_bar(&mut build))
+}
+
+/// In a new clone, copies the libraries that were just compiled for xtask. The server needs many of them too.
+fn reuse_libraries() -> Result<()> {
+    let (from, to) = (target().join("debug"), target().join(SERVER_DIR).join("debug"));
+    let is_new_clone = from.join("deps").read_dir().is_ok_and(|files| files.count() < FILES_OF_XTASK);
+    if to.exists() || !is_new_clone {
+        return Ok(());
+    }
+    std::fs::create_dir_all(&to).with_context(|| format!("can't create the folder {}", to.display()))?;
+    // Cargo ignores a library without its fingerprint, so an interrupted copy does no harm.
+    let mut copy = Command::new("cp");
+    let copied = copy
+        .current_dir(from)
+        .args(["-a", "deps", "build", ".fingerprint"])
+        .arg(&to)
+        .output()
+        .context("can't start `cp`")?;
+    let errors = String::from_utf8_lossy(&copied.stderr);
+    ensure!(
+        copied.status.success(),
+        "{}; check the free space in {}",
+        errors.lines().next().unwrap_or("cp failed"),
+        to.display()
+    );
+    Ok(())
 }
 
 /// Builds the release version of `zebu`, which contains the lab from `dist/`.
