@@ -49,6 +49,14 @@ impl ClientConn {
         let Ok(Request::Auth { scheme, auth }) = Request::decode(OpCode::Auth, body) else {
             return self.close(CloseReason::BadRequest("an auth packet can't be parsed".into()), out);
         };
+        if let ("ensemble", Some(names)) = (scheme.as_str(), &self.rules.ensemble_names) {
+            let name = auth.as_deref().unwrap_or_default();
+            if name.is_empty() || names.is_empty() || names.iter().any(|known| known.as_bytes() == name) {
+                return out.push(ClientConnEffect::Write(reply_frame(xid, Zxid::ZERO, &Ok(Response::Empty))));
+            }
+            // Without a response the client tries its next server. After an error it would give up.
+            return self.close(CloseReason::BadRequest("it expects another ensembleAuthName".into()), out);
+        }
         let kept = match auth::authenticate(&self.rules, &scheme, auth.as_deref(), &self.auth) {
             Some(ids) => self.keep(ids, out).map_err(|too_many| too_many.to_string()),
             None => Err(format!("authentication with scheme {scheme:?} failed")),
@@ -154,6 +162,19 @@ mod tests {
         let mut conn = under(AccessRules::default());
         conn.on_frame(Bytes::from_static(&[0xff, 0xff, 0xff, 0xfc, 0, 0, 0, 100, 0, 0, 0, 0, 0, 0, 0, 9]), &mut out);
         assert!(matches!(&out[..], [ClientConnEffect::Close(CloseReason::BadRequest(_))]), "{out:?}");
+    }
+
+    #[test]
+    fn a_client_of_another_ensemble_is_disconnected_without_a_response() {
+        for (name, is_served) in [(&b"east"[..], true), (b"", true), (b"west", false)] {
+            let mut conn =
+                under(AccessRules { ensemble_names: Some(["east".into()].into()), ..AccessRules::default() });
+            let mut out = Vec::new();
+            conn.on_frame(auth_frame("ensemble", name), &mut out);
+            assert_eq!(matches!(&out[..], [ClientConnEffect::Write(_)]), is_served, "{out:?}");
+            assert_eq!(matches!(&out[..], [ClientConnEffect::Close(_)]), !is_served, "{out:?}");
+            assert_eq!(conn.auth().len(), 1, "the name is no identity");
+        }
     }
 
     #[test]

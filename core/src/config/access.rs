@@ -95,6 +95,9 @@ pub struct AccessRules {
     /// Whether servers reject writes that their own ACLs don't permit, without asking the leader
     /// (`enableEagerACLCheck`).
     pub eager: bool,
+    /// The names of this ensemble for the scheme `ensemble` (`ensembleAuthName`). If there are none, every name is
+    /// accepted. `None` if the scheme is disabled.
+    pub ensemble_names: Option<BTreeSet<String>>,
 }
 
 impl Default for AccessRules {
@@ -113,6 +116,7 @@ impl Default for AccessRules {
             allow_failed_sasl: false,
             enforced: BTreeSet::new(),
             eager: false,
+            ensemble_names: None,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The client's side: answers the server's challenge, and checks that the server knows the password too.
 
 use super::directives::{Directives, quoted};
-use super::{COUNT, Failure, Secrets, TOKEN_MAX, same, uri};
+use super::{COUNT, Failure, Secrets, Service, TOKEN_MAX, same};
 use crate::config::Secret;
 use alloc::format;
 use alloc::string::String;
@@ -14,6 +14,7 @@ pub struct Client {
     password: Secret,
     cnonce: String,
     step: Step,
+    service: Service,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +30,13 @@ enum Step {
 impl Client {
     /// An exchange for `user`. `cnonce` is a random text.
     pub fn new(user: impl Into<String>, password: Secret, cnonce: impl Into<String>) -> Client {
-        Client { user: user.into(), password, cnonce: cnonce.into(), step: Step::Begin }
+        Client { user: user.into(), password, cnonce: cnonce.into(), step: Step::Begin, service: Service::Clients }
+    }
+
+    /// The same exchange for another service than that for clients.
+    #[must_use]
+    pub fn with_service(self, service: Service) -> Client {
+        Client { service, ..self }
     }
 
     /// Processes the server's next token and returns the answer. `None` once both sides have proved that they know the
@@ -57,7 +64,7 @@ impl Client {
         let mut qops = said.text("qop")?.unwrap_or("auth").split(',').map(str::trim);
         must("qop", qops.any(|qop| qop == "auth"))?;
         let nonce = said.text("nonce")?.ok_or(Failure::Missing("nonce"))?;
-        let (realm, uri) = (said.text("realm")?.unwrap_or_default(), uri());
+        let (realm, uri) = (said.text("realm")?.unwrap_or_default(), self.service.uri());
         let secrets = Secrets {
             user: &self.user,
             realm,

@@ -31,6 +31,32 @@ pub const REALM: &str = "zk-sasl-md5";
 /// The service in `digest-uri`.
 pub const SERVICE: &str = "zookeeper";
 
+/// What a login is for. A proof for one service is not valid for the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Service {
+    /// A client logs in at a server.
+    Clients,
+    /// A server logs in at another server.
+    Quorum,
+}
+
+impl Service {
+    fn realm(self) -> &'static str {
+        match self {
+            Service::Clients => REALM,
+            Service::Quorum => "zk-quorum-sasl-md5",
+        }
+    }
+
+    fn uri(self) -> String {
+        let name = match self {
+            Service::Clients => SERVICE,
+            Service::Quorum => "zookeeper-quorum",
+        };
+        format!("{name}/{}", self.realm())
+    }
+}
+
 /// The longest accepted token (RFC 2831 §2.1.2).
 const TOKEN_MAX: usize = 4096;
 
@@ -64,7 +90,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::TooLong(size) => write!(f, "the token has {size} bytes, at most {TOKEN_MAX} are allowed"),
-            Failure::OutOfTurn => f.write_str("unexpected token"),
+            Failure::OutOfTurn => f.write_str("unexpected token; only DIGEST-MD5 is supported"),
             Failure::Malformed => f.write_str("the token is not a valid list of directives"),
             Failure::Missing(name) => write!(f, "the directive {name} is missing"),
             Failure::Repeated(name) => write!(f, "the directive {name} is given twice"),
@@ -139,10 +165,6 @@ fn bytes(text: &str) -> Vec<u8> {
 /// Compares two proofs in constant time.
 fn same(a: &[u8], b: &[u8]) -> bool {
     a.len() == b.len() && a.iter().zip(b).fold(0, |difference, (a, b)| difference | (a ^ b)) == 0
-}
-
-fn uri() -> String {
-    format!("{SERVICE}/{REALM}")
 }
 
 #[cfg(test)]

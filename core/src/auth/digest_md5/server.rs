@@ -1,7 +1,7 @@
 //! The server's side: sends a challenge, checks the response, and proves that it knows the password too.
 
 use super::directives::Directives;
-use super::{COUNT, Failure, REALM, Secrets, TOKEN_MAX, same, uri};
+use super::{COUNT, Failure, Secrets, Service, TOKEN_MAX, same};
 use crate::collections::BTreeMap;
 use crate::config::Secret;
 use alloc::format;
@@ -27,6 +27,7 @@ pub struct Reply {
 pub struct Server {
     nonce: String,
     step: Step,
+    service: Service,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +43,13 @@ enum Step {
 impl Server {
     /// A new exchange. `nonce` is random and must not be reused.
     pub fn new(nonce: &[u8; NONCE_SIZE]) -> Server {
-        Server { nonce: Base64::encode_string(nonce), step: Step::Begin }
+        Server { nonce: Base64::encode_string(nonce), step: Step::Begin, service: Service::Clients }
+    }
+
+    /// The same exchange for another service than that for clients.
+    #[must_use]
+    pub fn with_service(self, service: Service) -> Server {
+        Server { service, ..self }
     }
 
     /// Processes the client's next token and returns the answer. `users` are all users with their passwords.
@@ -66,7 +73,7 @@ impl Server {
 
     /// As in Java's server, the quality of protection is not sent. The default is `auth`.
     fn challenge(&self) -> String {
-        format!("realm=\"{REALM}\",nonce=\"{}\",charset=utf-8,algorithm=md5-sess", self.nonce)
+        format!("realm=\"{}\",nonce=\"{}\",charset=utf-8,algorithm=md5-sess", self.service.realm(), self.nonce)
     }
 
     fn check(&self, users: &BTreeMap<String, Secret>, token: &[u8]) -> Result<Reply, Failure> {
@@ -75,18 +82,19 @@ impl Server {
         must("charset", said.get("charset").is_none_or(|charset| charset == b"utf-8"))?;
         must("maxbuf", said.text("maxbuf")?.is_none_or(|size| size.parse::<u32>().is_ok()))?;
         let user = said.text("username")?.ok_or(Failure::Missing("username"))?;
-        must("realm", said.get("realm") == Some(REALM.as_bytes()))?;
+        let realm = self.service.realm();
+        must("realm", said.get("realm") == Some(realm.as_bytes()))?;
         must("nonce", said.need("nonce")? == self.nonce.as_bytes())?;
         let cnonce = said.need("cnonce")?;
         must("nc", said.get("nc").is_none_or(|count| count == COUNT.as_bytes()))?;
         must("qop", said.get("qop").is_none_or(|qop| qop == b"auth"))?;
-        let our_uri = uri();
+        let our_uri = self.service.uri();
         let uri = said.need("digest-uri")?;
         must("digest-uri", uri.eq_ignore_ascii_case(our_uri.as_bytes()))?;
         let response = said.need("response")?;
         let password = users.get(user).ok_or_else(|| Failure::UnknownUser(user.into()))?.reveal();
         let authzid = said.get("authzid");
-        let secrets = Secrets { user, realm: REALM, password, nonce: self.nonce.as_bytes(), cnonce, authzid, uri };
+        let secrets = Secrets { user, realm, password, nonce: self.nonce.as_bytes(), cnonce, authzid, uri };
         if !same(secrets.response().as_bytes(), response) {
             return Err(Failure::WrongPassword(user.into()));
         }
