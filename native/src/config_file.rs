@@ -4,6 +4,7 @@
 //! the key, the value and what is allowed. Unknown keys become remarks for the log.
 
 mod error;
+mod https;
 mod jaas;
 mod keys;
 mod limits;
@@ -12,6 +13,7 @@ mod membership;
 mod observation;
 pub mod properties;
 mod recording;
+mod quorum_security;
 mod security;
 mod service;
 #[cfg(test)]
@@ -27,12 +29,13 @@ pub use members::{LARGEST_ID, ServerLine, bracketed};
 pub use membership::{MembershipFiles, lines};
 pub use observation::{Admin, Prometheus};
 pub use recording::RecordingCfg;
+pub use quorum_security::QuorumSasl;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-pub use tls::{ClientAuth, SecureCfg, Store};
+pub use tls::{ClientAuth, SecureCfg, Store, TlsCfg};
 use zebu_core::config::{AccessRules, Config, Ensemble, MemberKind, Reconfig, ServiceRules};
 use zebu_core::disk::names::Compression;
 use zebu_core::id::ServerId;
@@ -141,6 +144,10 @@ pub struct ZooCfg {
     pub access: Arc<AccessRules>,
     /// The TLS settings, if clients can use TLS.
     pub secure: Option<SecureCfg>,
+    /// TLS and SASL between servers.
+    pub quorum_security: quorum_security::QuorumSecurity,
+    /// TLS for the metrics, if it is configured.
+    pub metrics_https: Option<https::MetricsHttps>,
     /// Warnings for the log, for example about unknown keys.
     pub remarks: Vec<String>,
 }
@@ -148,22 +155,14 @@ pub struct ZooCfg {
 /// Settings of Apache's server that Zebu supports only partly: the key, the supported values, and the reason. All other
 /// values are refused, since ignoring them would be misleading.
 const ONLY: &[(&str, &[&str], &str)] = &[
-    ("sslQuorum", &["false"], "TLS is not available between servers"),
-    ("portUnification", &["false"], "TLS is not available between servers"),
     ("ssl.authProvider", &["x509"], "x509 is the only provider"),
+    ("ssl.quorum.context.supplier.class", &[], "the TLS implementation can't be replaced"),
     ("ssl.context.supplier.class", &[], "the TLS implementation can't be replaced"),
-    ("ssl.crl", &["false"], "certificate revocation lists are not checked"),
-    ("ssl.ocsp", &["false"], "OCSP is not available"),
-    ("ssl.clientHostnameVerification", &["false"], "the host names of clients are not checked"),
-    ("client.certReload", &["false"], "certificates are only read at startup"),
     (
         "X509AuthenticationProvider.clientCertIdType",
         &["SUBJECT"],
         "clients are identified by the subject of their certificate",
     ),
-    ("quorum.auth.enableSasl", &["false"], "servers don't authenticate to each other"),
-    ("quorum.auth.learnerRequireSasl", &["false"], "servers don't authenticate to each other"),
-    ("quorum.auth.serverRequireSasl", &["false"], "servers don't authenticate to each other"),
     ("observerMasterPort", &["0"], "observers always connect to the leader"),
     ("multiAddress.enabled", &["false"], "each server can have only one address"),
     ("oraclePath", &[], "the oracle quorum is not available"),
@@ -174,7 +173,6 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("admin.forceHttps", &["false"], "TLS is not available for admin commands"),
     ("admin.needClientAuth", &["false"], "TLS is not available for admin commands"),
     ("admin.restore.enabled", &["false"], "the data of a running server can't be replaced"),
-    ("metricsProvider.httpsPort", &[], "TLS is not available for metrics"),
 ];
 
 impl ZooCfg {
@@ -327,6 +325,8 @@ impl ZooCfg {
             service: service::rules(&mut keys, id, max_buffer)?,
             access: Arc::new(security::access(file, &mut keys, secure.is_some(), &mut remarks)?),
             secure,
+            quorum_security: quorum_security::read(file, &mut keys, &mut remarks)?,
+            metrics_https: https::metrics(file, &mut keys)?,
             remarks: Vec::new(),
         };
         if !cfg.force_sync {
@@ -396,9 +396,6 @@ fn refuse_unsupported(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigErro
             };
             return unsupported(entry, format!("{why}; {what_to_do}"));
         }
-    }
-    if let Some(entry) = keys.with_prefix("ssl.quorum.").first() {
-        return unsupported(entry, "TLS is not available between servers; remove the line".into());
     }
     Ok(())
 }

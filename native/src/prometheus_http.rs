@@ -1,10 +1,11 @@
 //! The HTTP port for Prometheus.
 
-use crate::config_file::Prometheus;
+use crate::config_file::ZooCfg;
 use crate::context::ServerContext;
 use crate::metrics::prometheus::{CONTENT_TYPE, page};
-use crate::net::http;
+use crate::net::http::{self, Scheme};
 use crate::net::listen::{ListenError, listen_soon};
+use crate::tls::{Tls, TlsError};
 use axum::Router;
 use axum::http::header;
 use axum::routing::get;
@@ -15,20 +16,57 @@ use tokio::net::TcpListener;
 /// How long a connection may be idle between two requests. Prometheus usually reads once a minute.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Opens the port.
+/// An open port for metrics.
+pub struct Port {
+    listener: TcpListener,
+    scheme: Scheme,
+}
+
+impl Port {
+    /// The address of the metrics.
+    ///
+    /// # Errors
+    /// The system can't tell the address of the socket.
+    pub fn url(&self) -> std::io::Result<String> {
+        Ok(format!("{}://{}/metrics", self.scheme, self.listener.local_addr()?))
+    }
+}
+
+/// The configured ports.
 ///
 /// # Errors
-/// The port can't be opened. The server does not start then, since missing metrics would only be noticed when needed.
-pub async fn listen(cfg: &Prometheus) -> Result<TcpListener, ListenError> {
-    let key = "metricsProvider.httpPort or metricsProvider.httpHost";
-    listen_soon(cfg.host.as_deref(), cfg.port, None, "metrics port", key).await
+/// The certificates can't be used.
+pub fn ports(cfg: &ZooCfg) -> Result<Vec<(u16, Scheme)>, TlsError> {
+    let Some(http) = &cfg.prometheus else { return Ok(Vec::new()) };
+    let Some(https) = &cfg.metrics_https else { return Ok(vec![(http.port, Scheme::Http)]) };
+    let tls = Tls::new(&https.tls)?;
+    Ok(match https.with_http.then_some(http.port) {
+        None => vec![(https.port, Scheme::Https(tls))],
+        Some(port) if port == https.port => vec![(port, Scheme::Both(tls))],
+        Some(port) => vec![(port, Scheme::Http), (https.port, Scheme::Https(tls))],
+    })
+}
+
+/// Opens the ports.
+///
+/// # Errors
+/// A port can't be opened. The server does not start then, since missing metrics would only be noticed when needed.
+pub async fn listen(cfg: &ZooCfg, ports: Vec<(u16, Scheme)>) -> Result<Vec<Port>, ListenError> {
+    let host = cfg.prometheus.as_ref().and_then(|prometheus| prometheus.host.as_deref());
+    let mut open = Vec::new();
+    for (port, scheme) in ports {
+        let key = format!("metricsProvider.{scheme}Port or metricsProvider.httpHost");
+        open.push(Port { listener: listen_soon(host, port, None, "metrics port", &key).await?, scheme });
+    }
+    Ok(open)
 }
 
 /// Serves `/metrics` forever.
-pub async fn serve(listener: TcpListener, context: Arc<ServerContext>) {
+pub async fn serve(port: Port, context: Arc<ServerContext>) {
     let metrics = move || {
         let context = context.clone();
         async move { ([(header::CONTENT_TYPE, CONTENT_TYPE)], page(&context.report().await)) }
     };
-    http::serve(listener, Router::new().route("/metrics", get(metrics)), IDLE_TIMEOUT, "metrics port").await;
+    let router = Router::new().route("/metrics", get(metrics));
+    http::serve_as(port.scheme, port.listener, router, IDLE_TIMEOUT, "metrics port").await;
 }

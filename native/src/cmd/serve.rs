@@ -11,6 +11,7 @@ use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
 use crate::net::election::Election;
 use crate::net::listen::{ListenError, listen_soon};
+use crate::net::peer_security::PeerSecurity;
 use crate::net::quorum::Quorum;
 use crate::output::say_error;
 use crate::prometheus_http;
@@ -148,7 +149,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     // Peers have separate threads, so that client requests never delay a ping, a proposal or an acknowledgement.
     let peer_runtime = runtime_of("zebu-peers", 2)?;
 
-    let tls = cfg.secure.as_ref().map(Tls::new).transpose()?;
+    let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
     let context = Arc::new(ServerContext::new(cfg, metrics, last_snapshot));
     let cfg = &context.cfg;
     let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context))?.unzip();
@@ -201,9 +202,9 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     if let (Some(listener), Some(tls)) = (listeners.secure, tls) {
         runtime.spawn(port.run(listener, ListenerMode::Tls(tls)));
     }
-    if let Some(listener) = listeners.metrics {
-        info!("serving metrics on http://{}/metrics", listener.local_addr()?);
-        runtime.spawn(prometheus_http::serve(listener, context.clone()));
+    for port in listeners.metrics {
+        info!("serving metrics on {}", port.url()?);
+        runtime.spawn(prometheus_http::serve(port, context.clone()));
     }
     if let Some(admin) = cfg.admin.clone() {
         runtime.spawn(admin::run(admin, context.clone(), subscriptions));
@@ -231,23 +232,24 @@ fn serve(args: &Args) -> Result<(), ServeError> {
 }
 
 /// Opens the quorum port and the election port; `None` on a standalone server.
-async fn open_peer_ports(context: &ServerContext) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ListenError> {
+async fn open_peer_ports(context: &ServerContext) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
     let cfg = &context.cfg;
     let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
-    let quorum = Quorum::start(cfg, own, context.owner.clone()).await?;
+    let security = Arc::new(PeerSecurity::new(cfg)?);
+    let quorum = Quorum::start(cfg, own, security.clone(), context.owner.clone()).await?;
     let owner = context.owner.clone();
     let deliver = Arc::new(move |input| match input {
         Input::Notification { from, notification } => owner.push_notification(from, notification),
         input => owner.push(input),
     });
-    Ok(Some((quorum, Election::start(cfg, own, deliver).await?)))
+    Ok(Some((quorum, Election::start(cfg, own, security, deliver).await?)))
 }
 
 /// The listeners for clients and for metrics.
 struct Listeners {
     client: Option<TcpListener>,
     secure: Option<TcpListener>,
-    metrics: Option<TcpListener>,
+    metrics: Vec<prometheus_http::Port>,
 }
 
 async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
@@ -269,10 +271,7 @@ async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
         }
         None => None,
     };
-    let metrics = match &cfg.prometheus {
-        Some(prometheus) => Some(prometheus_http::listen(prometheus).await?),
-        None => None,
-    };
+    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg)?).await?;
     Ok(Listeners { client, secure, metrics })
 }
 

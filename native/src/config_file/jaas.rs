@@ -41,7 +41,9 @@ pub fn login(file: &Path, section: &str) -> Result<(String, Secret), ConfigError
 }
 
 fn read(file: &Path) -> Result<String, ConfigError> {
-    fs::read_to_string(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
+    let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+    // Comments may have any encoding. The parser refuses options that aren't UTF-8.
+    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').into())
 }
 
 fn login_in(file: &Path, text: &str, section: &str) -> Result<(String, Secret), ConfigError> {
@@ -85,7 +87,8 @@ fn modules(file: &Path, text: &str, section: &str) -> Result<Option<Vec<Module>>
             "org.apache.zookeeper.server.auth.DigestLoginModule" => {}
             class if class.ends_with("Krb5LoginModule") => {
                 return Err(unsupported(
-                    "Kerberos (GSSAPI) is not available; use org.apache.zookeeper.server.auth.DigestLoginModule",
+                    "Kerberos (GSSAPI) is not available; use TLS certificates, or passwords with \
+                     org.apache.zookeeper.server.auth.DigestLoginModule",
                 ));
             }
             _ => return Err(unsupported("use org.apache.zookeeper.server.auth.DigestLoginModule")),
@@ -143,6 +146,9 @@ impl Parser<'_> {
             let key = self.text("an option or ;")?;
             self.sign('=')?;
             let value = self.text("the value of an option")?;
+            if key.contains(char::REPLACEMENT_CHARACTER) || value.contains(char::REPLACEMENT_CHARACTER) {
+                return Err(self.wrong(format_args!("{key} has invalid UTF-8; save the file as UTF-8")));
+            }
             if value.contains("${") {
                 return Err(self.wrong(format_args!(
                     "{key} uses a Java property with ${{...}}, which is not supported; write the value itself"

@@ -4,8 +4,9 @@ use super::error::ConfigError;
 use super::jaas;
 use super::keys::Keys;
 use super::properties::Entry;
+use super::tls::unsupported;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use zebu_core::config::{AccessRules, DigestAlgorithm, Secret};
 
 /// Reads the access rules. `secure` says whether there is a TLS port.
@@ -34,6 +35,7 @@ pub fn access(
     rules.eager = keys.flag("enableEagerACLCheck", false)?;
     enforced(keys, &mut rules)?;
     rules.sasl_users = sasl_users(file, keys, remarks)?;
+    kerberos(file, keys, &rules)?;
     if rules.skip_acl {
         remarks.push("skipACL=yes: ACLs are not checked, so every client has all permissions".to_string());
     }
@@ -48,8 +50,8 @@ fn sasl_users(
 ) -> Result<Option<BTreeMap<String, Secret>>, ConfigError> {
     let section = text(keys, "sasl.serverconfig", "the name of a section")?;
     let super_password = text(keys, "SASLAuthenticationProvider.superPassword", "a password")?;
-    let fips = keys.flag("fips-mode", false)?;
-    let Some(entry) = keys.find("java.security.auth.login.config") else {
+    keys.flag("fips-mode", false)?;
+    let Some(jaas) = jaas_file(keys)? else {
         return match section {
             Some(_) => Err(keys.missing(
                 "java.security.auth.login.config",
@@ -58,31 +60,64 @@ fn sasl_users(
             None => Ok(None),
         };
     };
-    let jaas = not_empty(keys, entry, "the path of a JAAS file")?;
-    let jaas = Path::new(jaas.strip_prefix("file:").unwrap_or(&jaas));
     let name = section.as_deref().unwrap_or("Server");
-    let mut users = match jaas::users(jaas, name)? {
+    let mut users = match jaas::users(&jaas, name)? {
         Some(users) => users,
         None if section.is_some() => {
             let what = format!("sasl.serverconfig={name} in {} requires it", file.display());
-            return Err(ConfigError::Missing { file: jaas.into(), key: format!("the section {name}"), what });
+            return Err(ConfigError::Missing { file: jaas, key: format!("the section {name}"), what });
         }
         None => {
             remarks.push(format!("{} has no section Server, so clients can't authenticate with SASL", jaas.display()));
             return Ok(None);
         }
     };
-    if fips {
-        let (key, value) = ("fips-mode".into(), "true".into());
-        let line = keys.find("fips-mode").map_or(entry.line, |entry| entry.line);
-        let what =
-            "FIPS does not allow SASL with DIGEST-MD5; remove fips-mode or java.security.auth.login.config".into();
-        return Err(ConfigError::Unsupported { file: file.into(), line, key, value, what });
-    }
+    refuse_fips(file, keys)?;
     if let (Some(password), Some(user)) = (super_password, users.get_mut("super")) {
         *user = Secret::new(password);
     }
     Ok(Some(users))
+}
+
+/// The path of the JAAS file, if there is one.
+///
+/// # Errors
+/// The value is empty.
+pub fn jaas_file(keys: &mut Keys<'_>) -> Result<Option<PathBuf>, ConfigError> {
+    let path = text(keys, "java.security.auth.login.config", "the path of a JAAS file")?;
+    Ok(path.map(|path| path.strip_prefix("file:").unwrap_or(&path).into()))
+}
+
+/// Checks that DIGEST-MD5 may be used.
+///
+/// # Errors
+/// `fips-mode` is set.
+pub fn refuse_fips(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
+    let what = "FIPS does not allow SASL with DIGEST-MD5; remove fips-mode or java.security.auth.login.config";
+    match (keys.flag("fips-mode", false)?, keys.find("fips-mode")) {
+        (true, Some(entry)) => Err(unsupported(file, entry, what.into())),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses the keys for Kerberos. Two of them are common with DIGEST-MD5 too, where they only change user names with a
+/// realm. Without such users, the result is the same as in Apache's server.
+fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(), ConfigError> {
+    let with_realm = rules.sasl_users.iter().flat_map(BTreeMap::keys).find(|user| user.contains('@'));
+    for entry in [keys.with_prefix("kerberos."), keys.with_prefix("quorum.auth.kerberos.")].concat() {
+        let shortens =
+            entry.key.ends_with(".removeHostFromPrincipal") || entry.key.ends_with(".removeRealmFromPrincipal");
+        let what = match (shortens, with_realm) {
+            _ if entry.value.eq_ignore_ascii_case("false") => continue,
+            (true, None) => continue,
+            (true, Some(user)) => {
+                format!("user names are not shortened; rename the SASL user {user} to its name in ACLs")
+            }
+            (false, _) => "Kerberos is not available; remove the line, and use TLS certificates or DIGEST-MD5".into(),
+        };
+        return Err(unsupported(file, entry, what));
+    }
+    Ok(())
 }
 
 fn digest(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigError> {
@@ -110,13 +145,20 @@ fn providers(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigE
         match entry.value.strip_prefix(PACKAGE) {
             Some("SASLAuthenticationProvider") => rules.sasl = true,
             Some("X509AuthenticationProvider") => rules.x509 = true,
+            Some("EnsembleAuthenticationProvider") => rules.ensemble_names = Some(BTreeSet::new()),
             // These are always loaded.
             Some("IPAuthenticationProvider" | "DigestAuthenticationProvider") => {}
             _ => {
-                let allowed = format!("{PACKAGE}SASLAuthenticationProvider or {PACKAGE}X509AuthenticationProvider");
+                let allowed = format!(
+                    "{PACKAGE}SASLAuthenticationProvider or X509AuthenticationProvider or \
+                     EnsembleAuthenticationProvider of that package; Zebu can't load Java classes"
+                );
                 return Err(keys.wrong(entry, allowed));
             }
         }
+    }
+    if let Some(names) = text(keys, "ensembleAuthName", "a list of names")? {
+        rules.ensemble_names = Some(names.split(',').map(|name| name.trim().to_string()).collect());
     }
     Ok(())
 }
@@ -198,6 +240,8 @@ mod tests {
         let cases = [
             ("skipACL=yes\n", AccessRules { skip_acl: true, ..default() }),
             ("skipACL=no\n", default()),
+            ("ensembleAuthName=a, b\n", AccessRules { ensemble_names: Some(set(&["a", "b"])), ..default() }),
+            ("kerberos.removeHostFromPrincipal=true\nkerberos.canonicalizeHostNames=false\n", default()),
             (
                 "DigestAuthenticationProvider.digestAlg=SHA-256\n",
                 AccessRules { digest: Some(DigestAlgorithm::Sha256), ..default() },
@@ -262,6 +306,27 @@ mod tests {
         assert!(error.contains("enforce.auth.schemes is missing"), "{error}");
         let error = read("enforce.auth.enabled=true\nenforce.auth.schemes=x509\n").expect_err("no x509").to_string();
         assert!(error.contains("line 4: enforce.auth.schemes=x509") && error.contains("x509 has none"), "{error}");
+    }
+
+    #[test]
+    fn incomplete_sasl_and_kerberos_are_refused() {
+        let jaas = tempfile::NamedTempFile::new().expect("a file");
+        let module = "{ org.apache.zookeeper.server.auth.DigestLoginModule required 'user_a@R'=b; };";
+        fs::write(jaas.path(), format!("\u{feff}Server {module} Peers {module}")).expect("written");
+        let file = format!("java.security.auth.login.config={}\n", jaas.path().display());
+        let peers = "quorum.auth.enableSasl=true\nquorum.auth.server.saslLoginContext=Peers\n";
+        for (text, named) in [
+            ("kerberos.removeRealmFromPrincipal=true", "rename the SASL user a@R"),
+            ("kerberos.canonicalizeHostNames=true", "Kerberos is not available"),
+            ("quorum.auth.kerberos.servicePrincipal=zk/_HOST", "Kerberos is not available"),
+            ("quorum.auth.serverRequireSasl=true", "learnerRequireSasl=true is missing"),
+            ("quorum.auth.learnerRequireSasl=true", "enableSasl=true is missing"),
+            ("quorum.auth.enableSasl=true", "a user in the section QuorumServer is missing"),
+            (&format!("{peers}quorum.auth.learnerRequireSasl=true"), "the section QuorumLearner is missing"),
+        ] {
+            let error = read(&format!("{file}{text}\n")).expect_err(text).to_string();
+            assert!(error.contains(named), "{text}: {error}");
+        }
     }
 
     #[test]

@@ -1,12 +1,12 @@
-//! The keys for TLS on the client port.
+//! The keys for TLS. Each kind of port has the same keys with its own prefix.
 
 use super::error::ConfigError;
-use super::keys::Keys;
+use super::keys::{Keys, MILLIS};
 use super::properties::Entry;
 use std::path::{Path, PathBuf};
 use zebu_core::config::Secret;
 
-/// The TLS settings.
+/// The TLS settings of the client port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SecureCfg {
     /// `secureClientPortAddress`; `None` for all addresses.
@@ -15,25 +15,67 @@ pub struct SecureCfg {
     pub port: Option<u16>,
     /// `client.portUnification`: the plain port also accepts TLS.
     pub unified: bool,
-    /// `ssl.keyStore.*`: the server's certificate with its chain, and its private key.
-    pub key_store: Store,
-    /// `ssl.trustStore.*`: the authorities for client certificates; `None` only if clients don't need certificates.
-    pub trust_store: Option<Store>,
-    /// `ssl.clientAuth`.
-    pub client_auth: ClientAuth,
-    /// `ssl.enabledProtocols`, or `ssl.protocol`.
-    pub protocols: Protocols,
-    /// `ssl.ciphersuites`; empty for all safe ones.
-    pub cipher_suites: Vec<String>,
+    /// `ssl.*`.
+    pub tls: TlsCfg,
 }
 
-/// A PEM file with certificates or a key.
+/// The certificates of a port, and what it checks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsCfg {
+    /// The prefix of the keys, such as `ssl.quorum`.
+    pub prefix: &'static str,
+    /// `keyStore.*`: the server's certificate with its chain, and its private key.
+    pub key_store: Store,
+    /// `trustStore.*`: the authorities for the certificates of peers; `None` only if peers don't need certificates.
+    pub trust_store: Option<Store>,
+    /// `clientAuth`.
+    pub client_auth: ClientAuth,
+    /// `enabledProtocols`, or `protocol`.
+    pub protocols: Protocols,
+    /// `ciphersuites`; empty for all safe ones.
+    pub cipher_suites: Vec<String>,
+    /// `crl.location`: the file with the revocation lists, if they are checked.
+    pub crl: Option<PathBuf>,
+    /// Whose certificates must name their host.
+    pub hosts: HostChecks,
+    /// Whether the stores are read again when they change.
+    pub reload: bool,
+}
+
+/// Whose certificates must name their host.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HostChecks {
+    /// `hostnameVerification`: servers to which this one connects.
+    pub servers: bool,
+    /// `clientHostnameVerification`: peers that connect to this server.
+    pub clients: bool,
+    /// `allowReverseDnsLookup`: a certificate may have the name of an address instead of the address.
+    pub reverse_dns: bool,
+}
+
+/// A PEM, JKS or PKCS12 file with certificates or a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Store {
     /// Its path.
     pub file: PathBuf,
-    /// The password of its private key.
+    /// Its password.
     pub password: Option<Secret>,
+    /// A file with its password, which takes precedence.
+    pub password_file: Option<PathBuf>,
+}
+
+impl Store {
+    /// The password. Its file is read each time, since it may be renewed together with the store.
+    ///
+    /// # Errors
+    /// The password file can't be read.
+    pub fn current_password(&self) -> Result<Option<Secret>, ConfigError> {
+        let Some(file) = &self.password_file else { return Ok(self.password.clone()) };
+        match std::fs::read_to_string(file) {
+            Ok(text) => Ok(Some(Secret::new(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n'])))),
+            Err(error) => Err(ConfigError::Unreadable { file: file.into(), error }),
+        }
+    }
 }
 
 /// Whether clients need a certificate.
@@ -56,91 +98,184 @@ pub struct Protocols {
     pub v13: bool,
 }
 
-/// Reads the TLS settings; `None` if no port uses TLS.
+/// Reads the TLS settings for clients; `None` if no client port uses TLS.
 ///
 /// # Errors
-/// A value is wrong, or a store is missing or not a PEM file.
+/// A value is wrong, or a store is missing.
 pub fn secure(file: &Path, keys: &mut Keys<'_>) -> Result<Option<SecureCfg>, ConfigError> {
     let port = keys.number("secureClientPort", 1..=i64::from(u16::MAX))?.map(|port| port as u16);
     let host = keys.host("secureClientPortAddress")?.flatten();
     let unified = keys.flag("client.portUnification", false)?;
-    let key_store = store(file, keys, "ssl.keyStore")?;
-    let trust_store = store(file, keys, "ssl.trustStore")?;
-    let client_auth = match keys.word("ssl.clientAuth", &["need", "want", "none"])? {
-        Some(1) => ClientAuth::Want,
-        Some(2) => ClientAuth::None,
-        _ => ClientAuth::Need,
-    };
-    let protocols = protocols(keys)?;
-    let cipher_suites = keys.find("ssl.ciphersuites").map_or("", |entry| &entry.value).split(',').map(str::trim);
-    let cipher_suites = cipher_suites.filter(|name| !name.is_empty()).map(String::from).collect();
+    let given = TlsKeys::read(file, keys, Scope::Clients)?;
     if port.is_none() && !unified {
         return Ok(None);
     }
-    let key_store = key_store.ok_or_else(|| {
-        keys.missing("ssl.keyStore.location", "set it to the PEM file with the server's certificate and private key")
-    })?;
-    if trust_store.is_none() && client_auth != ClientAuth::None {
-        let what = "set it to the PEM file with the CA certificates for verifying clients (or set ssl.clientAuth=none)";
-        return Err(keys.missing("ssl.trustStore.location", what));
+    Ok(Some(SecureCfg { host, port, unified, tls: given.complete(keys)? }))
+}
+
+/// The ports that a group of keys applies to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    Clients,
+    Quorum,
+    Metrics,
+}
+
+impl Scope {
+    fn prefix(self) -> &'static str {
+        match self {
+            Scope::Clients => "ssl",
+            Scope::Quorum => "ssl.quorum",
+            Scope::Metrics => "metricsProvider.ssl",
+        }
     }
-    Ok(Some(SecureCfg { host, port, unified, key_store, trust_store, client_auth, protocols, cipher_suites }))
+}
+
+/// The keys of a scope. Their values are always checked, but the stores are only required if a port uses them.
+pub struct TlsKeys {
+    scope: Scope,
+    /// `None` without a key store.
+    cfg: Option<TlsCfg>,
+}
+
+impl TlsKeys {
+    /// Reads the keys.
+    ///
+    /// # Errors
+    /// A value is wrong or not supported.
+    pub fn read(file: &Path, keys: &mut Keys<'_>, scope: Scope) -> Result<TlsKeys, ConfigError> {
+        let prefix = scope.prefix();
+        let key_store = store(file, keys, &format!("{prefix}.keyStore"))?;
+        let trust_store = store(file, keys, &format!("{prefix}.trustStore"))?;
+        let client_auth = client_auth(keys, scope, trust_store.is_some())?;
+        let protocols = protocols(keys, prefix)?;
+        let suites = keys.find(&format!("{prefix}.ciphersuites")).map_or("", |entry| &entry.value).split(',');
+        let cipher_suites = suites.map(str::trim).filter(|name| !name.is_empty()).map(String::from).collect();
+        let crl = revocation(file, keys, prefix)?;
+        let (hosts, reload) = match scope {
+            Scope::Clients => (host_checks(keys, prefix, false)?, keys.flag("client.certReload", false)?),
+            Scope::Quorum => (host_checks(keys, prefix, true)?, keys.flag("sslQuorumReloadCertFiles", false)?),
+            Scope::Metrics => (HostChecks::default(), true),
+        };
+        // Checked but not needed: the side that connects always sends first.
+        keys.number(&format!("{prefix}.handshakeDetectionTimeoutMillis"), MILLIS)?;
+        let cfg = key_store.map(|key_store| TlsCfg {
+            prefix,
+            key_store,
+            trust_store,
+            client_auth,
+            protocols,
+            cipher_suites,
+            crl,
+            hosts,
+            reload,
+        });
+        Ok(TlsKeys { scope, cfg })
+    }
+
+    /// The settings for a port that uses TLS.
+    ///
+    /// # Errors
+    /// A store is missing.
+    pub fn complete(self, keys: &Keys<'_>) -> Result<TlsCfg, ConfigError> {
+        let prefix = self.scope.prefix();
+        let cfg = self.cfg.ok_or_else(|| {
+            let what = "set it to the PEM, JKS or PKCS12 file with the server's certificate and private key";
+            keys.missing(&format!("{prefix}.keyStore.location"), what)
+        })?;
+        if cfg.trust_store.is_some() || (cfg.client_auth == ClientAuth::None && self.scope != Scope::Quorum) {
+            return Ok(cfg);
+        }
+        let peers = match self.scope {
+            Scope::Clients => "clients (or set ssl.clientAuth=none)",
+            Scope::Quorum => "the other servers",
+            Scope::Metrics => "clients (or set metricsProvider.ssl.need.client.auth=false)",
+        };
+        let what = format!("set it to the file with the CA certificates for verifying {peers}");
+        Err(keys.missing(&format!("{prefix}.trustStore.location"), what))
+    }
+}
+
+fn client_auth(keys: &mut Keys<'_>, scope: Scope, has_trust_store: bool) -> Result<ClientAuth, ConfigError> {
+    let (need, want) = match scope {
+        Scope::Clients | Scope::Quorum => {
+            let word = keys.word(&format!("{}.clientAuth", scope.prefix()), &["need", "want", "none"])?;
+            (matches!(word, None | Some(0)), word == Some(1))
+        }
+        Scope::Metrics => (
+            keys.flag("metricsProvider.ssl.need.client.auth", true)?,
+            keys.flag("metricsProvider.ssl.want.client.auth", true)? && has_trust_store,
+        ),
+    };
+    Ok(match (need, want) {
+        (true, _) => ClientAuth::Need,
+        (false, true) => ClientAuth::Want,
+        (false, false) => ClientAuth::None,
+    })
+}
+
+fn host_checks(keys: &mut Keys<'_>, prefix: &str, between_servers: bool) -> Result<HostChecks, ConfigError> {
+    let servers = keys.flag(&format!("{prefix}.hostnameVerification"), true)?;
+    let clients = keys.flag(&format!("{prefix}.clientHostnameVerification"), between_servers)? && servers;
+    let reverse_dns = keys.flag(&format!("{prefix}.allowReverseDnsLookup"), between_servers)?;
+    Ok(HostChecks { servers, clients, reverse_dns })
+}
+
+/// Java downloads revocation lists during a handshake. Zebu reads a file, so an election never waits for a web server.
+fn revocation(file: &Path, keys: &mut Keys<'_>, prefix: &str) -> Result<Option<PathBuf>, ConfigError> {
+    let (ocsp, key) = (format!("{prefix}.ocsp"), format!("{prefix}.crl.location"));
+    if keys.flag(&ocsp, false)?
+        && let Some(entry) = keys.find(&ocsp)
+    {
+        let what = format!("OCSP is not available; remove the line, and set {key} to a file with revocation lists");
+        return Err(unsupported(file, entry, what));
+    }
+    let location = keys.find(&key).filter(|entry| !entry.value.is_empty());
+    if !keys.flag(&format!("{prefix}.crl"), location.is_some())? {
+        return Ok(None);
+    }
+    let what = format!("{prefix}.crl=true requires a file with the revocation lists, since Zebu doesn't download them");
+    location.map(|entry| Some(PathBuf::from(&entry.value))).ok_or_else(|| keys.missing(&key, what))
 }
 
 fn store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, ConfigError> {
     let location = keys.find(&format!("{key}.location"));
-    let kind = keys.find(&format!("{key}.type"));
-    let password = keys.find(&format!("{key}.password")).map(|entry| Secret::new(entry.value.as_str()));
-    let password_file = keys.find(&format!("{key}.passwordPath"));
+    let mut given = |name: &str| keys.find(&format!("{key}.{name}")).filter(|entry| !entry.value.is_empty());
+    let kind = given("type");
+    let password = given("password").map(|entry| Secret::new(entry.value.as_str()));
+    let password_file = given("passwordPath").map(|entry| PathBuf::from(&entry.value));
     let Some(location) = location else { return Ok(None) };
     if location.value.is_empty() {
-        return Err(keys.wrong(location, "the path of a PEM file"));
+        return Err(keys.wrong(location, "the path of a PEM, JKS or PKCS12 file"));
     }
-    let path = PathBuf::from(&location.value);
-    let by_ending = || path.extension().map(|ending| ending.to_string_lossy().to_ascii_uppercase()).unwrap_or_default();
-    match kind.map_or_else(by_ending, |entry| entry.value.to_ascii_uppercase()).as_str() {
-        "PEM" => {}
-        "JKS" | "PKCS12" | "P12" | "PFX" | "BCFKS" => {
-            return Err(unsupported(file, kind.unwrap_or(location), convert(&location.value)));
+    let named = kind.unwrap_or(location);
+    match named.value.to_ascii_uppercase().rsplit('.').next() {
+        Some("BCFKS") => {
+            let what = "BCFKS stores can't be read; convert it with `keytool -importkeystore -deststoretype PKCS12`";
+            return Err(unsupported(file, named, what.into()));
         }
-        _ => {
-            let allowed = format!("a file whose name ends in .pem (or set {key}.type=PEM)");
-            return Err(keys.wrong(kind.unwrap_or(location), allowed));
-        }
+        // The content of the file decides among these.
+        Some("PEM" | "JKS" | "PKCS12" | "P12" | "PFX") => {}
+        _ if kind.is_none() => {}
+        _ => return Err(keys.wrong(named, "PEM, JKS or PKCS12")),
     }
-    let password = match password_file {
-        Some(entry) => Some(read_password(Path::new(&entry.value))?),
-        None => password.filter(|password| !password.reveal().is_empty()),
-    };
-    Ok(Some(Store { file: path, password }))
+    let store = Store { file: PathBuf::from(&location.value), password, password_file };
+    store.current_password()?;
+    Ok(Some(store))
 }
 
-/// How to convert another store to a PEM file.
-fn convert(path: &str) -> String {
-    let pem = Path::new(path).with_extension("pem");
-    format!(
-        "only PEM files can be used; convert it with `keytool -importkeystore -srckeystore {path} -destkeystore store.p12 \
-         -deststoretype PKCS12` (for a JKS store), then `openssl pkcs12 -in store.p12 -nodes -out {}`",
-        pem.display()
-    )
-}
-
-fn unsupported(file: &Path, entry: &Entry, what: String) -> ConfigError {
+/// An error for a setting of Apache's server that Zebu lacks.
+pub fn unsupported(file: &Path, entry: &Entry, what: String) -> ConfigError {
     let (key, value) = (entry.key.clone(), entry.shown_value().into());
     ConfigError::Unsupported { file: file.into(), line: entry.line, key, value, what }
 }
 
-fn read_password(file: &Path) -> Result<Secret, ConfigError> {
-    match std::fs::read_to_string(file) {
-        Ok(text) => Ok(Secret::new(text.trim_end_matches(['\r', '\n']))),
-        Err(error) => Err(ConfigError::Unreadable { file: file.into(), error }),
-    }
-}
-
-fn protocols(keys: &mut Keys<'_>) -> Result<Protocols, ConfigError> {
+fn protocols(keys: &mut Keys<'_>, prefix: &str) -> Result<Protocols, ConfigError> {
     const ALLOWED: &str = "a list of TLSv1.2 and TLSv1.3";
-    let one = keys.find("ssl.protocol");
-    let Some(entry) = keys.find("ssl.enabledProtocols").or(one) else { return Ok(Protocols { v12: true, v13: true }) };
+    let one = keys.find(&format!("{prefix}.protocol"));
+    let Some(entry) = keys.find(&format!("{prefix}.enabledProtocols")).or(one) else {
+        return Ok(Protocols { v12: true, v13: true });
+    };
     let mut protocols = Protocols { v12: false, v13: false };
     for name in entry.value.split(',').map(str::trim) {
         match name {
@@ -173,21 +308,23 @@ mod tests {
     }
 
     fn store(file: &str, password: Option<&str>) -> Store {
-        Store { file: file.into(), password: password.map(Secret::new) }
+        Store { file: file.into(), password: password.map(Secret::new), password_file: None }
     }
 
     #[test]
     fn each_key_sets_its_tls_option() {
-        let plain = SecureCfg {
-            host: None,
-            port: Some(2281),
-            unified: false,
+        let tls = TlsCfg {
+            prefix: "ssl",
             key_store: store("/k.pem", None),
             trust_store: Some(store("/t.pem", None)),
             client_auth: ClientAuth::Need,
             protocols: Protocols { v12: true, v13: true },
             cipher_suites: Vec::new(),
+            crl: None,
+            hosts: HostChecks { servers: true, ..HostChecks::default() },
+            reload: false,
         };
+        let plain = SecureCfg { host: None, port: Some(2281), unified: false, tls: tls.clone() };
         assert_eq!(secure(STORES), None, "stores alone open no port");
         assert_eq!(secure(&format!("{STORES}secureClientPort=2281\n")), Some(plain.clone()));
         let keys = "zookeeper.ssl.keyStore.location=/k\nssl.keyStore.type=pem\nssl.keyStore.password=pw\n\
@@ -197,16 +334,19 @@ mod tests {
             host: Some("127.0.0.1".into()),
             port: None,
             unified: true,
-            key_store: store("/k", Some("pw")),
-            trust_store: None,
-            client_auth: ClientAuth::None,
-            protocols: Protocols { v12: false, v13: true },
-            cipher_suites: vec!["TLS_AES_128_GCM_SHA256".into(), "X".into()],
+            tls: TlsCfg {
+                key_store: store("/k", Some("pw")),
+                trust_store: None,
+                client_auth: ClientAuth::None,
+                protocols: Protocols { v12: false, v13: true },
+                cipher_suites: vec!["TLS_AES_128_GCM_SHA256".into(), "X".into()],
+                ..tls.clone()
+            },
         };
         assert_eq!(secure(keys), Some(expected));
         let want = secure(&format!("{STORES}secureClientPort=2281\nssl.clientAuth=want\nssl.protocol=TLSv1.2\n"));
         let protocols = Protocols { v12: true, v13: false };
-        assert_eq!(want, Some(SecureCfg { client_auth: ClientAuth::Want, protocols, ..plain }));
+        assert_eq!(want, Some(SecureCfg { tls: TlsCfg { client_auth: ClientAuth::Want, protocols, ..tls }, ..plain }));
         let rules = read(&format!("{STORES}secureClientPort=2281\n")).expect("valid").access;
         assert!(rules.x509, "the provider comes with the port");
     }
@@ -216,7 +356,8 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), "geheim\n").expect("written");
         let text = format!("{STORES}ssl.keyStore.passwordPath={}\nsecureClientPort=1\n", file.path().display());
-        assert_eq!(secure(&text).map(|secure| secure.key_store), Some(store("/k.pem", Some("geheim"))));
+        let store = secure(&text).expect("a port").tls.key_store;
+        assert_eq!(store.current_password().expect("readable"), Some(Secret::new("geheim")));
         let error = read(&format!("{STORES}ssl.keyStore.passwordPath=/no/such\n")).expect_err("no file").to_string();
         assert!(error.contains("/no/such"), "{error}");
     }
@@ -230,16 +371,16 @@ mod tests {
             ("ssl.clientAuth=maybe\n", "need or want or none"),
             ("ssl.protocol=SSLv3\n", "a list of TLSv1.2 and TLSv1.3"),
             ("ssl.enabledProtocols=TLSv1.1\n", "a list of TLSv1.2 and TLSv1.3"),
-            ("ssl.keyStore.location=\n", "the path of a PEM file"),
-            ("ssl.keyStore.location=/k\n", "ssl.keyStore.type=PEM"),
-            ("ssl.keyStore.location=/k.jks\n", "openssl pkcs12 -in store.p12 -nodes -out /k.pem"),
-            (
-                "ssl.trustStore.location=/k.pem\nssl.trustStore.type=PKCS12\n",
-                "line 4: ssl.trustStore.type=PKCS12 is not supported",
-            ),
+            ("ssl.keyStore.location=\n", "the path of a PEM, JKS or PKCS12 file"),
+            ("ssl.keyStore.location=/k\nssl.keyStore.type=DER\n", "must be PEM, JKS or PKCS12"),
+            ("ssl.keyStore.location=/k.bcfks\n", "keytool -importkeystore"),
+            ("ssl.crl=true\n", "ssl.crl.location is missing"),
+            ("ssl.quorum.ocsp=true\n", "set ssl.quorum.crl.location"),
             ("secureClientPort=1\n", "ssl.keyStore.location is missing"),
             ("secureClientPort=1\nssl.keyStore.location=/k.pem\n", "ssl.trustStore.location is missing"),
-            ("ssl.quorum.keyStore.location=/k.pem\n", "TLS is not available between servers"),
+            ("sslQuorum=true\n", "ssl.quorum.keyStore.location is missing"),
+            ("portUnification=true\nssl.quorum.keyStore.location=/k\n", "ssl.quorum.trustStore.location is missing"),
+            ("metricsProvider.httpsPort=1\n", "metricsProvider.ssl.keyStore.location is missing"),
         ] {
             let error = read(text).expect_err(text).to_string();
             assert!(error.contains(named), "{text}: {error}");

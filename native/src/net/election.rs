@@ -11,15 +11,15 @@ mod place;
 mod reach;
 
 use super::listen::{self, ListenError, listen_patiently};
+use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
 use bytes::BytesMut;
 use parking_lot::Mutex;
-use peer::{Deliver, Peer, Rules};
+use peer::{Deliver, KEEPALIVE_TIMEOUT, Peer, Rules};
 use place::Place;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
@@ -93,7 +93,12 @@ impl Election {
     ///
     /// # Errors
     /// The port can't be opened, after the configured number of tries.
-    pub async fn start(cfg: &ZooCfg, own: &ServerLine, deliver: Arc<Deliver>) -> Result<Election, ListenError> {
+    pub async fn start(
+        cfg: &ZooCfg,
+        own: &ServerLine,
+        security: Arc<PeerSecurity>,
+        deliver: Arc<Deliver>,
+    ) -> Result<Election, ListenError> {
         let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
         let key = format!("server.{}", cfg.id);
         let listener = listen_patiently(host, own.election_port, "election port", &key, cfg.bind_retries).await?;
@@ -105,6 +110,7 @@ impl Election {
             initial: initial.freeze(),
             connect_timeout: cfg.connect_timeout,
             handshake_timeout: cfg.handshake_timeout,
+            security,
         };
         let peers = Arc::new(Peers {
             known: Mutex::default(),
@@ -166,18 +172,22 @@ async fn accept(listener: TcpListener, rules: Rules, peers: Arc<Peers>, deliver:
 
 /// Reads the peer's first message. Keeps the connection, or connects back if the peer has the smaller id.
 async fn greet(
-    mut stream: TcpStream,
+    stream: TcpStream,
     remote: SocketAddr,
     rules: &Rules,
     peers: &Peers,
     deliver: Arc<Deliver>,
 ) -> Result<(), String> {
-    let mut buf = BytesMut::with_capacity(128);
+    listen::tune(&stream, KEEPALIVE_TIMEOUT);
+    let Some(mut channel) = rules.security.accept(stream).await.map_err(|e| e.to_string())? else { return Ok(()) };
+    channel.received.reserve(512);
     let initial = loop {
-        if let Some(initial) = InitialMessage::decode(&mut buf).map_err(|e| e.to_string())? {
+        let buf = &mut channel.received;
+        expect_message(buf).map_err(|e| e.to_string())?;
+        if let Some(initial) = InitialMessage::decode(buf).map_err(|e| e.to_string())? {
             break initial;
         }
-        match stream.read_buf(&mut buf).await {
+        match channel.reader.read_buf(buf).await {
             Ok(0) if buf.is_empty() => return Ok(()),
             Ok(0) => return Err("the connection was closed during the handshake".into()),
             Ok(_) => {}
@@ -185,6 +195,8 @@ async fn greet(
         }
     };
     let from = initial.server;
+    // Before anything changes, so that a stranger can't end the connection of a member or give it another address.
+    rules.security.authenticate(&mut channel).await.map_err(|e| format!("it claims to be server {from}: {e}"))?;
     if from == rules.me {
         return Err(format!("it claims to be server {from}, which is this server; do two servers have the same myid?"));
     }
@@ -208,7 +220,7 @@ async fn greet(
         ));
     }
     debug!("election port: connected with server {from} at {remote}");
-    peer.keep(stream, buf, deliver);
+    peer.keep(channel, deliver);
     Ok(())
 }
 
@@ -217,7 +229,7 @@ mod tests {
     use super::*;
     use peer::STABLE_CONNECTION_AGE;
     use std::time::Duration;
-    use tokio::io::AsyncWriteExt as _;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
     use tokio::time::sleep;
     use zebu_core::id::{Epoch, Zxid};
@@ -282,7 +294,8 @@ mod tests {
             }
             drop(heard.send(input));
         });
-        let started = Election::start(cfg, cfg.own_line().expect("listed"), deliver).await.expect("started");
+        let started =
+            Election::start(cfg, cfg.own_line().expect("listed"), Arc::default(), deliver).await.expect("started");
         let speaker = Speaker { election: Arc::new(started), says: Arc::new(Mutex::new(note(0))) };
         let (election, says) = (speaker.election.clone(), speaker.says.clone());
         tokio::spawn(async move {

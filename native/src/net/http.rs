@@ -1,6 +1,8 @@
 //! The HTTP server for operators and their tools. It limits the number of connections and closes idle ones.
 
 use super::listen::accept;
+use super::refusals::Refusals;
+use crate::tls::{Tls, first_byte, is_handshake};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
@@ -11,7 +13,9 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpListener;
+use std::{fmt, io};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_io_timeout::TimeoutStream;
@@ -24,13 +28,54 @@ pub const MAX_CONNECTIONS: usize = 64;
 /// response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Whether a port uses TLS.
+#[derive(Clone)]
+pub enum Scheme {
+    Http,
+    Https(Tls),
+    /// The first byte from the client decides.
+    Both(Tls),
+}
+
+impl fmt::Display for Scheme {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Scheme::Http => "http",
+            Scheme::Https(_) | Scheme::Both(_) => "https",
+        })
+    }
+}
+
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+
+impl Scheme {
+    /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.
+    async fn open(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
+        let Some(first) = first_byte(&stream).await? else { return Ok(None) };
+        match (self, is_handshake(first)) {
+            (Scheme::Http | Scheme::Both(_), false) => Ok(Some(Box::new(stream))),
+            (Scheme::Http, true) => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, "it uses TLS, but this port does not"))
+            }
+            (Scheme::Https(tls), _) | (Scheme::Both(tls), true) => Ok(Some(Box::new(tls.accept(stream).await?.0))),
+        }
+    }
+}
+
 /// Serves requests forever; they carry the client's address as [`ConnectInfo`]. A connection is closed if no request
 /// begins within `idle` or if a request makes no progress. `purpose` names the port in the log.
 pub async fn serve(listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
-    serve_within(listener, router, idle, REQUEST_TIMEOUT, purpose).await;
+    serve_as(Scheme::Http, listener, router, idle, purpose).await;
+}
+
+/// Like [`serve`], for a port that may use TLS.
+pub async fn serve_as(scheme: Scheme, listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
+    serve_within(scheme, listener, router, idle, REQUEST_TIMEOUT, purpose).await;
 }
 
 async fn serve_within(
+    scheme: Scheme,
     listener: TcpListener,
     router: Router,
     idle: Duration,
@@ -39,14 +84,25 @@ async fn serve_within(
 ) {
     let router = router.layer(from_fn(move |request, next| answer_within(patience, request, next)));
     let places = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let refusals = Arc::new(Refusals::default());
     loop {
         // The semaphore is never closed.
         let Ok(place) = places.clone().acquire_owned().await else { return };
         let (stream, remote) = accept(&listener, purpose).await;
         let service = TowerToHyperService::new(router.clone().layer(Extension(ConnectInfo(remote))));
-        let mut stream = Box::pin(TimeoutStream::new(stream));
-        stream.as_mut().set_write_timeout_pinned(Some(patience));
+        let (scheme, refusals) = (scheme.clone(), refusals.clone());
         tokio::spawn(async move {
+            let stream = match timeout(idle.min(patience), scheme.open(stream)).await.unwrap_or_else(|e| Err(e.into()))
+            {
+                Ok(Some(stream)) => stream,
+                Ok(None) => return,
+                Err(e) if e.kind() == io::ErrorKind::InvalidData => {
+                    return refusals.log(format_args!("{purpose}: refused connection from {remote}: {e}"));
+                }
+                Err(e) => return debug!("{purpose}: {remote}: {e}"),
+            };
+            let mut stream = Box::pin(TimeoutStream::new(stream));
+            stream.as_mut().set_write_timeout_pinned(Some(patience));
             let served = http1::Builder::new()
                 .timer(TokioTimer::new())
                 .header_read_timeout(idle)
@@ -72,7 +128,6 @@ mod tests {
     use super::*;
     use axum::body::to_bytes;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::net::TcpStream;
 
     #[tokio::test]
     async fn inactive_connections_make_room_for_others() {
@@ -85,7 +140,7 @@ mod tests {
             }
         });
         let short = Duration::from_millis(200);
-        let server = tokio::spawn(serve_within(listener, router, short, short, "test"));
+        let server = tokio::spawn(serve_within(Scheme::Http, listener, router, short, short, "test"));
         // A missing body, a response that is not read, silence after a response, silence from the start.
         let kinds = [
             "POST / HTTP/1.1\r\nContent-Length: 1\r\n\r\n",

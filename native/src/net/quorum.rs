@@ -1,7 +1,8 @@
 //! The quorum port: packets between the leader and the learners, in order within a connection.
 //!
 //! The owner thread writes packets itself, all packets of a connection in one call at the end of each batch. If the socket
-//! does not accept everything, a separate task sends the rest, and also all later packets until it has finished.
+//! does not accept everything, a separate task sends the rest, and also all later packets until it has finished. With
+//! TLS that task sends everything, so that the owner thread never encrypts.
 //!
 //! A separate thread ([`history`]) reads old transactions for a learner from the disk, as fast as they can be sent.
 
@@ -11,7 +12,9 @@ mod snapshot_body;
 #[cfg(test)]
 mod tests;
 
+use super::channel::{Channel, Reader, Writer};
 use super::listen::{self, ListenError, listen_patiently};
+use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::mailbox::{Mailbox, packet_weight};
 use bytes::{Buf as _, Bytes, BytesMut};
@@ -24,8 +27,7 @@ use std::sync::atomic::{
     Ordering::{Acquire, Relaxed, Release},
 };
 use std::time::{Duration, Instant};
-use tokio::io::AsyncReadExt as _;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, channel, unbounded_channel};
 use tokio::sync::{Notify, Semaphore};
@@ -74,6 +76,7 @@ struct Shared<Q> {
     limits: Limits,
     /// How long a peer may give no sign of life. The core has shorter limits for peers that it knows.
     silence: Duration,
+    security: Arc<PeerSecurity>,
 }
 
 /// A message to a connection's writer task.
@@ -98,7 +101,8 @@ impl Outgoing {
 
 /// The send queue of a connection.
 struct Queue {
-    stream: Arc<OwnedWriteHalf>,
+    /// The socket, unless the connection uses TLS.
+    socket: Option<Arc<OwnedWriteHalf>>,
     /// Encoded messages that the owner thread writes at the end of its batch.
     turn: BytesMut,
     /// The queue of the writer task.
@@ -148,7 +152,12 @@ impl<Q: Send + 'static> Quorum<Q> {
     ///
     /// # Errors
     /// The port can't be opened.
-    pub async fn start(cfg: &ZooCfg, own: &ServerLine, mailbox: Arc<Mailbox<Q>>) -> Result<Quorum<Q>, ListenError> {
+    pub async fn start(
+        cfg: &ZooCfg,
+        own: &ServerLine,
+        security: Arc<PeerSecurity>,
+        mailbox: Arc<Mailbox<Q>>,
+    ) -> Result<Quorum<Q>, ListenError> {
         let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
         let key = format!("server.{}", cfg.id);
         let listener = listen_patiently(host, own.quorum_port, "quorum port", &key, cfg.bind_retries).await?;
@@ -161,6 +170,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             next: AtomicU64::new(0),
             limits: Limits { field, snapshot: snapshot_limit() },
             silence: core.init_time().max(core.sync_time()),
+            security,
         });
         tokio::spawn(accept(listener, shared.clone()));
         let runtime = tokio::runtime::Handle::current();
@@ -189,7 +199,17 @@ impl<Q: Send + 'static> Quorum<Q> {
         self.runtime.spawn(async move {
             match timeout(limit, TcpStream::connect((host.as_str(), port))).await {
                 Ok(Ok(stream)) => {
-                    shared.serve(stream, Sender::Leader, |conn| Input::Connected { to, conn }).await;
+                    listen::tune(&stream, shared.silence);
+                    // Apache's leader opens its port before it loads its data, and only responds after that.
+                    match within(shared.silence, shared.security.connect(&host, stream, &[])).await {
+                        Ok(channel) => {
+                            shared.serve(channel, Sender::Leader, |conn| Input::Connected { to, conn }).await
+                        }
+                        Err(why) => {
+                            warn!("can't connect to the quorum port of server {to} at {host}:{port}: {why}");
+                            shared.mailbox.push(Input::DialFailed { to });
+                        }
+                    }
                 }
                 failed => {
                     match failed {
@@ -251,7 +271,7 @@ impl<Q: Send + 'static> Quorum<Q> {
     pub fn flush(&self) {
         for queue in self.shared.open.lock().values_mut().filter(|queue| !queue.turn.is_empty()) {
             // The writer task finds the same error and reports it.
-            let written = queue.stream.try_write(&queue.turn).unwrap_or(0);
+            let written = queue.socket.as_ref().map_or(0, |socket| socket.try_write(&queue.turn).unwrap_or(0));
             queue.turn.advance(written);
             queue.hand_over_turn();
             // Reuses the buffer.
@@ -310,7 +330,17 @@ async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>
         debug!("quorum port: accepted connection from {remote}");
         let shared = shared.clone();
         tokio::spawn(async move {
-            shared.serve(stream, Sender::Learner, |conn| Input::Accepted { conn }).await;
+            listen::tune(&stream, shared.silence);
+            let handshake = async {
+                let Some(mut channel) = shared.security.accept(stream).await? else { return Ok(None) };
+                shared.security.authenticate(&mut channel).await?;
+                Ok(Some(channel))
+            };
+            match within(shared.silence, handshake).await {
+                Ok(Some(channel)) => shared.serve(channel, Sender::Learner, |conn| Input::Accepted { conn }).await,
+                Ok(None) => {}
+                Err(why) => warn!("quorum port: refused connection from {remote}: {why}"),
+            }
             drop(slot);
         });
     }
@@ -318,19 +348,17 @@ async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>
 
 impl<Q: Send> Shared<Q> {
     /// Runs a connection until it ends. `other` is the role of the peer.
-    async fn serve(&self, stream: TcpStream, other: Sender, opened: impl FnOnce(ConnId) -> Input) {
+    async fn serve(&self, channel: Channel, other: Sender, opened: impl FnOnce(ConnId) -> Input) {
         let conn = ConnId(self.next.fetch_add(1, Relaxed) + 1);
-        let remote = stream.peer_addr().map_or("?".into(), |a| a.to_string());
-        listen::tune(&stream, self.silence);
+        let Channel { reader, writer, received, remote } = channel;
+        let remote = remote.map_or("?".into(), |a| a.to_string());
         let (messages, queue) = unbounded_channel();
         let bytes = Arc::new(AtomicUsize::new(0));
         let dropped = Arc::new(Notify::new());
         let awaits_peer = Arc::new(AtomicBool::new(false));
         let limit = Limit::Bytes(QUEUE_BYTES);
-        let (read, write) = stream.into_split();
-        let stream = Arc::new(write);
         let opening = Queue {
-            stream: stream.clone(),
+            socket: writer.socket(),
             turn: BytesMut::new(),
             messages,
             bytes: bytes.clone(),
@@ -343,7 +371,7 @@ impl<Q: Send> Shared<Q> {
         let progress = || self.mailbox.push(Input::Progress { conn });
         // The last packet of a leader can be the commit that names its successor, so neither side may lose it.
         let sending = async {
-            match send(queue, stream, &bytes, &progress).await {
+            match send(queue, writer, &bytes, &progress).await {
                 // A packet that reaches a closed socket resets the connection, which discards what is not sent yet.
                 Ok(()) if awaits_peer.load(Acquire) => {}
                 Ok(()) => return,
@@ -353,7 +381,7 @@ impl<Q: Send> Shared<Q> {
             sleep(LINGER).await;
         };
         tokio::select! {
-            ended = self.receive(conn, read, PacketDecoder::new(other, self.limits_for(other))) => match ended {
+            ended = self.receive(conn, reader, received, PacketDecoder::new(other, self.limits_for(other))) => match ended {
                 Ok(()) => debug!("quorum connection {conn} with {remote} ended"),
                 Err(why) => warn!("quorum connection {conn} with {remote}: closing it: {why}"),
             },
@@ -373,18 +401,21 @@ impl<Q: Send> Shared<Q> {
         }
     }
 
-    async fn receive(&self, conn: ConnId, mut read: OwnedReadHalf, mut decoder: PacketDecoder) -> Result<(), String> {
-        let mut buf = BytesMut::with_capacity(64 << 10);
+    async fn receive(
+        &self,
+        conn: ConnId,
+        mut read: Reader,
+        mut buf: BytesMut,
+        mut decoder: PacketDecoder,
+    ) -> Result<(), String> {
+        buf.reserve(64 << 10);
+        let mut is_first = true;
         let mut packets = Vec::new();
         let mut reported = Instant::now();
         loop {
-            buf.reserve(16 << 10);
-            match read.read_buf(&mut buf).await {
-                Ok(0) if buf.is_empty() => return Ok(()),
-                Ok(0) => return Err("the connection ended in the middle of a packet".into()),
-                Ok(_) => {}
-                Err(e) if e.kind() == std::io::ErrorKind::ConnectionReset => return Ok(()),
-                Err(e) => return Err(e.to_string()),
+            if is_first && !buf.is_empty() {
+                is_first = false;
+                expect_message(&buf).map_err(|e| e.to_string())?;
             }
             let malformed = loop {
                 match decoder.next(&mut buf) {
@@ -404,6 +435,14 @@ impl<Q: Send> Shared<Q> {
             }
             if let Some(why) = malformed {
                 return Err(why);
+            }
+            buf.reserve(16 << 10);
+            match read.read_buf(&mut buf).await {
+                Ok(0) if buf.is_empty() => return Ok(()),
+                Ok(0) => return Err("the connection ended in the middle of a packet".into()),
+                Ok(_) => {}
+                Err(e) if e.kind() == std::io::ErrorKind::ConnectionReset => return Ok(()),
+                Err(e) => return Err(e.to_string()),
             }
         }
     }
@@ -425,7 +464,7 @@ fn detached(msg: PeerMsg) -> PeerMsg {
 /// called during long writes.
 async fn send(
     mut queue: UnboundedReceiver<Outgoing>,
-    stream: Arc<OwnedWriteHalf>,
+    mut writer: Writer,
     bytes: &AtomicUsize,
     progress: &(dyn Fn() + Sync),
 ) -> std::io::Result<()> {
@@ -440,35 +479,31 @@ async fn send(
                 Outgoing::Message(msg) => msg.encode(&mut buf),
                 Outgoing::Encoded(bytes) => buf.extend_from_slice(&bytes),
                 Outgoing::History(mut pieces) => {
-                    write(&stream, &mut buf, &mut reported, progress).await?;
+                    write(&mut writer, &mut buf, &mut reported, progress).await?;
                     while let Some(mut piece) = pieces.recv().await {
-                        write(&stream, &mut piece, &mut reported, progress).await?;
+                        write(&mut writer, &mut piece, &mut reported, progress).await?;
                     }
                 }
             }
             next = if buf.len() < WRITE_BYTES { queue.try_recv().ok() } else { None };
         }
-        write(&stream, &mut buf, &mut reported, progress).await?;
+        write(&mut writer, &mut buf, &mut reported, progress).await?;
         // Only now may the owner thread write again.
         bytes.fetch_sub(taken, Release);
         buf = BytesMut::new();
     }
-    Ok(())
+    writer.close().await
 }
 
 async fn write(
-    stream: &OwnedWriteHalf,
+    writer: &mut Writer,
     buf: &mut (impl bytes::Buf + AsRef<[u8]>),
     reported: &mut Instant,
     progress: &(dyn Fn() + Sync),
 ) -> std::io::Result<()> {
     while buf.has_remaining() {
-        stream.writable().await?;
-        match stream.try_write(buf.as_ref()) {
-            Ok(written) => buf.advance(written),
-            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
-            Err(error) => return Err(error),
-        }
+        let written = writer.write(buf.as_ref()).await?;
+        buf.advance(written);
         if reported.elapsed() >= PROGRESS {
             *reported = Instant::now();
             progress();

@@ -2,17 +2,29 @@
 
 use super::client_cfg::ClientTlsCfg;
 use super::error::TlsError;
-use crate::config_file::SecureCfg;
+use crate::config_file::TlsCfg;
 use std::io;
 use tokio::net::TcpStream;
+
+/// Would be a connection after its handshake.
+pub type TlsStream = TcpStream;
+
+/// There are no errors of a TLS library to explain.
+pub fn explain(error: io::Error) -> io::Error {
+    error
+}
 
 /// Would accept TLS connections.
 #[derive(Clone)]
 pub enum Tls {}
 
 impl Tls {
-    pub fn new(_: &SecureCfg) -> Result<Tls, TlsError> {
+    pub fn new(_: &TlsCfg) -> Result<Tls, TlsError> {
         Err(TlsError::Disabled)
+    }
+
+    pub async fn connect(&self, _: &str, _: TcpStream) -> io::Result<TlsStream> {
+        match *self {}
     }
 
     pub async fn accept(&self, _: TcpStream) -> io::Result<(TcpStream, Option<String>)> {

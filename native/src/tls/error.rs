@@ -1,7 +1,8 @@
 //! The errors of TLS settings.
 
+use crate::config_file::ConfigError;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Why TLS can't be used. Each error names the file or the key in `zoo.cfg`.
 #[derive(Debug, thiserror::Error)]
@@ -14,9 +15,22 @@ pub enum TlsError {
     Store { file: PathBuf, what: String },
     /// A key of `zoo.cfg` has a wrong value.
     #[error("{key} in zoo.cfg: {what}")]
-    Setting { key: &'static str, what: String },
+    Setting { key: String, what: String },
+    /// A password file can't be read.
+    #[error(transparent)]
+    Password(#[from] ConfigError),
+    /// The system has no thread left.
+    #[error("can't start the thread that reloads certificates: {0}")]
+    Thread(io::Error),
     /// The program was built without TLS.
     #[cfg(not(feature = "tls"))]
     #[error("this build of zebu has no TLS; install the complete program with `cargo install --locked --path native`")]
     Disabled,
+}
+
+impl TlsError {
+    /// `file` has the wrong content.
+    pub(super) fn in_file(file: &Path, what: impl ToString) -> TlsError {
+        TlsError::Store { file: file.into(), what: what.to_string() }
+    }
 }

@@ -1,28 +1,41 @@
-//! TLS for the client port and for clients.
+//! TLS for the ports of a server, and for clients.
 
+#[cfg(feature = "tls")]
+mod certificate;
 #[cfg(feature = "tls")]
 mod client;
 mod client_cfg;
 #[cfg(not(feature = "tls"))]
 mod disabled;
+#[cfg(feature = "tls")]
+mod endpoint;
 mod error;
 #[cfg(feature = "tls")]
-mod provider;
+mod explain;
 #[cfg(feature = "tls")]
-mod server;
+mod host_check;
+#[cfg(feature = "tls")]
+mod identity;
+#[cfg(feature = "tls")]
+mod material;
+#[cfg(feature = "tls")]
+mod provider;
+mod record;
 #[cfg(feature = "tls")]
 mod store;
 #[cfg(feature = "tls")]
 mod subject;
+#[cfg(feature = "tls")]
+mod trust;
 
 pub use client_cfg::ClientTlsCfg;
 #[cfg(not(feature = "tls"))]
-pub use disabled::{ClientTls, Tls};
+pub use disabled::{ClientTls, Tls, TlsStream, explain};
 pub use error::TlsError;
+pub use record::{first_byte, is_handshake, is_record};
 #[cfg(feature = "tls")]
-pub use {client::ClientTls, server::Tls};
-
-/// Whether a connection that starts with this byte uses TLS. No ZooKeeper frame or four-letter word starts with it.
-pub fn is_handshake(first: u8) -> bool {
-    first == 0x16
-}
+pub use {
+    client::ClientTls,
+    endpoint::{Tls, TlsStream},
+    explain::explain,
+};

@@ -1,84 +1,88 @@
-//! Reads certificates and private keys from PEM files.
+//! Reads key stores, trust stores and revocation lists.
+//!
+//! The content of a file decides its format, as in Java: `keytool` writes PKCS12 even into a file named `keystore.jks`.
 
+mod contents;
+mod jks;
+mod pem;
+mod pkcs12;
+
+use super::certificate::Certificate;
 use super::error::TlsError;
 use crate::config_file::Store;
-use pkcs8::EncryptedPrivateKeyInfoRef;
-use pkcs8::der::{Decode as _, SecretDocument};
-use std::fs;
-use tokio_rustls::rustls::RootCertStore;
+pub use contents::KeyEntry;
+use contents::StoreError;
+use std::path::Path;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
+use zebu_core::config::Secret;
 
-/// The certificates in a file, in their order.
+enum Format {
+    Jks,
+    Pem,
+    Pkcs12,
+}
+
+/// The certificates in a PEM file in their order, or the trusted certificates in another store.
 ///
 /// # Errors
 /// The file can't be read, or has no certificate.
 pub fn certificates(store: &Store) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let list: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(store)?).collect();
-    let list = list.map_err(|e| wrong(store, format!("not a valid PEM file ({e})")))?;
-    if list.is_empty() {
-        return Err(wrong(store, "there is no certificate (-----BEGIN CERTIFICATE-----) in this file".into()));
-    }
-    Ok(list)
-}
-
-/// The certificates in a file, as trusted authorities.
-///
-/// # Errors
-/// The file can't be read, has no certificate, or has one that can't be an authority's.
-pub fn authorities(store: &Store) -> Result<RootCertStore, TlsError> {
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates(store)? {
-        roots
-            .add(certificate)
-            .map_err(|e| wrong(store, format!("a certificate can't be used as a certificate authority: {e}")))?;
-    }
-    Ok(roots)
-}
-
-/// The private key in a file.
-///
-/// # Errors
-/// The file can't be read, has no key, or the key can't be decrypted.
-pub fn key(store: &Store) -> Result<PrivateKeyDer<'static>, TlsError> {
-    let bytes = read(store)?;
-    if let Some(pem) = encrypted_key(&bytes) {
-        return decrypt(store, pem);
-    }
-    PrivateKeyDer::from_pem_slice(&bytes).map_err(|e| {
-        wrong(store, format!("there is no valid private key in this file ({e}); add it before the certificate"))
+    parse(store, |bytes, password| {
+        let list = match format(bytes)? {
+            Format::Jks => jks::trusted(bytes, password)?,
+            Format::Pem => pem::certificates(bytes)?,
+            Format::Pkcs12 => pkcs12::trusted(bytes, password)?,
+        };
+        if list.is_empty() { Err(StoreError::NoCertificate) } else { Ok(list) }
     })
 }
 
-fn read(store: &Store) -> Result<Vec<u8>, TlsError> {
-    fs::read(&store.file).map_err(|error| TlsError::Unreadable { file: store.file.clone(), error })
+/// The private key in a store, with its certificates. Of several keys, the first whose certificate is valid now.
+///
+/// # Errors
+/// The file can't be read, has no key, or the key can't be decrypted.
+pub fn key_entry(store: &Store) -> Result<KeyEntry, TlsError> {
+    parse(store, |bytes, password| {
+        let entries = match format(bytes)? {
+            Format::Jks => jks::keys(bytes, password)?,
+            Format::Pem => vec![KeyEntry { key: pem::key(bytes, password)?, chain: pem::certificates(bytes)? }],
+            Format::Pkcs12 => pkcs12::keys(bytes, password)?,
+        };
+        let is_current = |der: &CertificateDer<'_>| Certificate::parse(der).is_ok_and(|parsed| parsed.is_current());
+        entries.into_iter().min_by_key(|entry| !entry.chain.first().is_some_and(is_current)).ok_or(StoreError::NoKey)
+    })
 }
 
-/// The part of the file that contains an encrypted key.
-fn encrypted_key(bytes: &[u8]) -> Option<&str> {
-    const END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
-    let text = std::str::from_utf8(bytes).ok()?;
-    let from = text.find("-----BEGIN ENCRYPTED PRIVATE KEY-----")?;
-    let to = text.get(from..)?.find(END)? + END.len();
-    text.get(from..from + to)
+/// The revocation lists in a PEM file, or the one in a DER file. Never none, which would turn the check off.
+///
+/// # Errors
+/// The file can't be read, or is an invalid PEM file.
+pub fn revocation_lists(file: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
+    let bytes = read(file)?;
+    let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
+    let lists = lists.map_err(|e| TlsError::in_file(file, StoreError::invalid("PEM", e)))?;
+    Ok(if lists.is_empty() { vec![bytes.into()] } else { lists })
 }
 
-fn decrypt(store: &Store, pem: &str) -> Result<PrivateKeyDer<'static>, TlsError> {
-    let Some(password) = &store.password else {
-        return Err(wrong(
-            store,
-            "the private key is encrypted; set ssl.keyStore.password or ssl.keyStore.passwordPath (for zebu cli: \
-            --key-password-file)"
-                .into(),
-        ));
-    };
-    let failed = |what: String| wrong(store, format!("can't decrypt the private key: {what}"));
-    let (_, document) = SecretDocument::from_pem(pem).map_err(|e| failed(e.to_string()))?;
-    let encrypted = EncryptedPrivateKeyInfoRef::from_der(document.as_bytes()).map_err(|e| failed(e.to_string()))?;
-    let key = encrypted.decrypt(password.reveal()).map_err(|e| failed(format!("{e} (is the password right?)")))?;
-    Ok(PrivatePkcs8KeyDer::from(key.as_bytes().to_vec()).into())
+fn parse<T>(store: &Store, parser: impl Fn(&[u8], Option<&str>) -> Result<T, StoreError>) -> Result<T, TlsError> {
+    let password = store.current_password()?;
+    parser(&read(&store.file)?, password.as_ref().map(Secret::reveal)).map_err(|e| TlsError::in_file(&store.file, e))
 }
 
-fn wrong(store: &Store, what: String) -> TlsError {
-    TlsError::Store { file: store.file.clone(), what }
+fn format(bytes: &[u8]) -> Result<Format, StoreError> {
+    const BEGIN: &[u8] = b"-----BEGIN ";
+    match bytes {
+        _ if bytes.starts_with(&jks::MAGIC) => Ok(Format::Jks),
+        _ if bytes.windows(BEGIN.len()).any(|window| window == BEGIN) => Ok(Format::Pem),
+        // An ASN.1 sequence.
+        [0x30, ..] => Ok(Format::Pkcs12),
+        _ => Err(StoreError::UnknownFormat),
+    }
+}
+
+/// Reads a file, without the byte-order mark that some editors add.
+fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
+    let bytes = std::fs::read(file).map_err(|error| TlsError::Unreadable { file: file.into(), error })?;
+    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
 }

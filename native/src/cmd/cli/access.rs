@@ -51,11 +51,11 @@ impl TlsAccess {
     /// A file that can't be read or parsed, as a message.
     pub fn tls(&self) -> Result<Option<ClientTls>, String> {
         let Some(ca) = &self.ca else { return Ok(None) };
-        let plain = |file: &Path| Store { file: file.into(), password: None };
+        let plain = |file: &Path| Store { file: file.into(), password: None, password_file: None };
         let password = self.key_password_file.as_deref().map(password).transpose()?;
         let identity = self.cert.as_deref().map(|cert| {
             let key = self.key.as_deref().unwrap_or(cert);
-            (plain(cert), Store { file: key.into(), password })
+            (plain(cert), Store { password, ..plain(key) })
         });
         let cfg = ClientTlsCfg { ca: plain(ca), identity, check_names: !self.insecure_no_hostname };
         ClientTls::new(&cfg).map(Some).map_err(|e| e.to_string())

@@ -2,19 +2,18 @@
 
 use super::place::{Place, Places, Unreachable};
 use super::reach::Reach;
+use crate::net::channel::{Channel, Reader, Writer};
 use crate::net::listen;
+use crate::net::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 use zebu_core::id::ServerId;
 use zebu_core::input::Input;
@@ -31,10 +30,13 @@ const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
 const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long an idle connection may give no sign of life before the system ends it.
-const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After this many connections that the peer accepted without connecting back, a warning is logged.
 const MAX_UNANSWERED_CALLS: u32 = 3;
+
+/// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
+const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
 /// Receives inputs for the core: new connections, notifications and refused connections.
 pub type Deliver = dyn Fn(Input) + Send + Sync;
@@ -50,6 +52,8 @@ pub struct Rules {
     pub connect_timeout: Duration,
     /// How long a peer may take to identify itself.
     pub handshake_timeout: Duration,
+    /// TLS and SASL.
+    pub security: Arc<PeerSecurity>,
 }
 
 /// A peer.
@@ -77,6 +81,8 @@ struct Slot {
     calls: u32,
     /// The number of connections so far, which identifies the current one.
     connections: u64,
+    /// Whether a connection ended because of TLS or SASL, and no notification has arrived since.
+    was_refused: bool,
 }
 
 impl Slot {
@@ -204,6 +210,10 @@ impl Peer {
     pub async fn run(self: Arc<Self>, rules: Rules, deliver: Arc<Deliver>) {
         loop {
             self.wake.notified().await;
+            // The core sends a notification on each new connection, which would open the next one at once.
+            if self.slot.lock().was_refused {
+                sleep(PAUSE_AFTER_REFUSAL).await;
+            }
             {
                 let mut slot = self.slot.lock();
                 let wanted = slot.waiting.is_some() || slot.inquiry.is_some() || slot.call;
@@ -213,12 +223,13 @@ impl Peer {
                 }
             }
             match self.call(&rules).await {
-                Ok(stream) if self.id < rules.me => {
+                Ok(channel) if self.id < rules.me => {
                     debug!("election port: connected to server {}", self.id);
-                    self.keep(stream, BytesMut::new(), deliver.clone());
+                    self.keep(channel, deliver.clone());
                 }
                 // The peer with the larger id opens the lasting connection. This one only asked for it.
-                Ok(_) => {
+                Ok(channel) => {
+                    tokio::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
                     let mut slot = self.slot.lock();
                     slot.calls += 1;
                     if slot.calls >= MAX_UNANSWERED_CALLS && slot.connection.is_none() {
@@ -240,19 +251,38 @@ impl Peer {
         }
     }
 
+    /// Closes a connection that only asked the peer to connect back. If the peer refuses, it sends the reason first.
+    async fn close_call(self: Arc<Self>, channel: Channel) {
+        let Channel { mut reader, writer, mut received, .. } = channel;
+        // The peer may have closed the connection first.
+        let _ = writer.close().await;
+        match reader.read_buf(&mut received).await {
+            Ok(_) => expect_message(&received).unwrap_or_else(|why| self.refused(&why)),
+            Err(e) if e.kind() == io::ErrorKind::InvalidData => self.refused(&e.into()),
+            Err(e) => debug!("election port: server {} closed the connection: {e}", self.id),
+        }
+    }
+
+    /// Records that a connection ended because of TLS or SASL.
+    fn refused(&self, why: &HandshakeError) {
+        self.reach.failed(why.to_string());
+        let mut slot = self.slot.lock();
+        (slot.was_refused, slot.calls) = (true, 0);
+    }
+
     /// Connects to the peer at one of its known addresses and identifies this server.
-    async fn call(&self, rules: &Rules) -> Result<TcpStream, Unreachable> {
+    async fn call(&self, rules: &Rules) -> Result<Channel, Unreachable> {
         let to_try = self.places.lock().to_try(rules.connect_timeout);
         let mut failed = None;
         for (place, limit) in to_try {
             match place.connect(limit).await {
-                Ok(mut stream) => {
+                Ok(stream) => {
                     listen::tune(&stream, KEEPALIVE_TIMEOUT);
-                    if let Err(e) = stream.write_all(&rules.initial).await {
-                        return Err(Unreachable::Failed(place, e.to_string()));
-                    }
+                    let handshake = rules.security.connect(&place.host, stream, &rules.initial);
+                    let channel = within(rules.handshake_timeout, handshake).await;
+                    let channel = channel.map_err(|e| Unreachable::Failed(place.clone(), e.to_string()))?;
                     self.note_place(&place);
-                    return Ok(stream);
+                    return Ok(channel);
                 }
                 // The configured address is tried first, and its error is what an operator needs to know.
                 Err(why) => failed = failed.or(Some(why)),
@@ -262,10 +292,13 @@ impl Peer {
     }
 
     /// Uses a new connection instead of the current one.
-    pub fn keep(self: &Arc<Self>, stream: TcpStream, buf: BytesMut, deliver: Arc<Deliver>) {
-        listen::tune(&stream, KEEPALIVE_TIMEOUT);
-        let remote = stream.peer_addr().ok().map(|address| address.ip().to_canonical());
-        self.reach.succeeded();
+    pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
+        let Channel { reader, writer, received, remote } = channel;
+        let remote = remote.map(|address| address.ip().to_canonical());
+        // After a refusal, only a notification shows that the peer accepts this server.
+        if !self.slot.lock().was_refused {
+            self.reach.succeeded();
+        }
         let mut slot = self.slot.lock();
         slot.end_connection();
         slot.connections += 1;
@@ -277,11 +310,10 @@ impl Peer {
         deliver(Input::ElectionConnected { with: self.id });
         let (peer, woken, since) = (self.clone(), wake.clone(), Instant::now());
         let task = tokio::spawn(async move {
-            let (read, write) = stream.into_split();
             let pulse = Pulse { heard: Mutex::new(since), asked: Mutex::new(since), wake: Notify::new() };
             let ended = tokio::select! {
-                ended = peer.receive(number, read, buf, deliver, &pulse) => ended,
-                ended = peer.send(write, &woken, &pulse) => ended,
+                ended = peer.receive(number, reader, received, deliver, &pulse) => ended,
+                ended = peer.send(writer, &woken, &pulse) => ended,
                 () = pulse.stops() => Err("it does not respond".into()),
             };
             match ended {
@@ -303,12 +335,16 @@ impl Peer {
     async fn receive(
         &self,
         number: u64,
-        mut read: OwnedReadHalf,
+        mut read: Reader,
         mut buf: BytesMut,
         deliver: Arc<Deliver>,
         pulse: &Pulse,
     ) -> Result<(), String> {
         loop {
+            if let Err(why) = expect_message(&buf) {
+                self.refused(&why);
+                return Ok(());
+            }
             while let Some(payload) = split_frame(&mut buf, MAX_MESSAGE).map_err(|e| e.to_string())? {
                 if payload.is_empty() {
                     return Err("it sent an empty message".into());
@@ -316,7 +352,10 @@ impl Peer {
                 match Notification::decode(payload) {
                     Ok(note) => {
                         // A message from a replaced connection must not count for the new one.
-                        let slot = self.slot.lock();
+                        let mut slot = self.slot.lock();
+                        if std::mem::take(&mut slot.was_refused) {
+                            self.reach.succeeded();
+                        }
                         if slot.is_current(number) {
                             deliver(Input::Notification { from: self.id, notification: note });
                         }
@@ -328,12 +367,16 @@ impl Peer {
                 Ok(0) => return Ok(()),
                 Ok(_) => *pulse.heard.lock() = Instant::now(),
                 Err(e) if e.kind() == io::ErrorKind::ConnectionReset => return Ok(()),
+                Err(e) if e.kind() == io::ErrorKind::InvalidData => {
+                    self.refused(&e.into());
+                    return Ok(());
+                }
                 Err(e) => return Err(e.to_string()),
             }
         }
     }
 
-    async fn send(&self, mut write: OwnedWriteHalf, wake: &Notify, pulse: &Pulse) -> Result<(), String> {
+    async fn send(&self, mut write: Writer, wake: &Notify, pulse: &Pulse) -> Result<(), String> {
         loop {
             wake.notified().await;
             let (message, inquiry) = {

@@ -1,5 +1,5 @@
 use super::*;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use zebu_core::id::{Epoch, Zxid};
 
 #[test]
@@ -31,6 +31,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
         next: AtomicU64::new(0),
         limits: Limits { field: 1 << 20, snapshot: 1 << 20 },
         silence: Duration::from_secs(60),
+        security: Arc::default(),
     });
     let files = HistoryFiles { snapshots: "unused".into(), logs: "unused".into(), size_factor: 0.0 };
     let runtime = tokio::runtime::Handle::current();
@@ -60,7 +61,7 @@ async fn a_learner_reads_the_last_commit_after_its_write_has_failed() {
             quorum.flush();
             Input::Connected { to: ServerId(1), conn }
         };
-        quorum.shared.serve(ours, Sender::Leader, opened).await;
+        quorum.shared.serve(Channel::plain(ours), Sender::Leader, opened).await;
         let mut inputs = Vec::new();
         quorum.shared.mailbox.take(None, 10, &mut inputs);
         assert!(
@@ -87,6 +88,6 @@ async fn a_slow_learner_gets_the_last_commit_of_a_leader_that_stands_down() {
         }
         received
     };
-    let ((), received) = tokio::join!(quorum.shared.serve(ours, Sender::Learner, opened), learning);
+    let ((), received) = tokio::join!(quorum.shared.serve(Channel::plain(ours), Sender::Learner, opened), learning);
     assert!(received.ends_with(&encoded(&last_commit())));
 }

@@ -1,0 +1,151 @@
+//! TLS and SASL at the start of a connection between servers. The quorum port and the election port use the same.
+
+use super::channel::Channel;
+use super::quorum_sasl::{self, SaslError};
+use crate::config_file::{QuorumSasl, ZooCfg};
+use crate::tls::{self, Tls, TlsError};
+use std::io;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+/// How this server protects its connections with other servers. The default is no protection.
+#[derive(Default)]
+pub struct PeerSecurity {
+    /// For connections that this server opens.
+    outgoing: Option<Tls>,
+    /// For connections that it accepts.
+    incoming: Option<Tls>,
+    /// Whether it accepts plain text besides TLS.
+    is_unified: bool,
+    sasl: Option<QuorumSasl>,
+    /// How long to wait for a login that is optional.
+    login_wait: Duration,
+}
+
+/// Why a connection between servers was refused, by either side.
+#[derive(Debug, thiserror::Error)]
+pub enum HandshakeError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("TLS handshake failed: {0}")]
+    Tls(io::Error),
+    #[error(
+        "it closed the connection during the TLS handshake; check that it has sslQuorum or portUnification enabled"
+    )]
+    TlsClosed,
+    #[error("it sent plain text, but this server requires TLS; set sslQuorum=true on that server")]
+    PlainText,
+    #[error("it uses TLS, but this server does not; set sslQuorum=true here")]
+    UnexpectedTls,
+    #[error(
+        "it uses SASL, but this server does not; set quorum.auth.enableSasl and quorum.auth.learnerRequireSasl here"
+    )]
+    UnexpectedSasl,
+    #[error(transparent)]
+    Sasl(#[from] SaslError),
+    #[error("it did not complete the handshake in time")]
+    TimedOut,
+}
+
+impl PeerSecurity {
+    /// Reads the certificates, if TLS is enabled.
+    ///
+    /// # Errors
+    /// See [`TlsError`].
+    pub fn new(cfg: &ZooCfg) -> Result<PeerSecurity, TlsError> {
+        let settings = &cfg.quorum_security;
+        let incoming = settings.tls.as_ref().map(Tls::new).transpose()?;
+        Ok(PeerSecurity {
+            outgoing: incoming.clone().filter(|_| settings.connects_with_tls),
+            incoming,
+            is_unified: settings.unified,
+            sasl: settings.sasl.clone(),
+            login_wait: cfg.handshake_timeout / 2,
+        })
+    }
+
+    /// Protects a connection that this server opened to `host`. `greeting` is sent after TLS and before SASL.
+    ///
+    /// # Errors
+    /// See [`HandshakeError`].
+    pub async fn connect(&self, host: &str, stream: TcpStream, greeting: &[u8]) -> Result<Channel, HandshakeError> {
+        let mut channel = match &self.outgoing {
+            None => Channel::plain(stream),
+            Some(tls) => {
+                let remote = stream.peer_addr().ok();
+                let stream = tls.connect(host, stream).await.map_err(|e| match e.kind() {
+                    io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => HandshakeError::TlsClosed,
+                    _ => HandshakeError::Tls(e),
+                })?;
+                Channel::tls(stream, remote)
+            }
+        };
+        channel.writer.write_all(greeting).await?;
+        let Some(login) = self.sasl.as_ref().and_then(|sasl| sasl.login.as_ref()) else { return Ok(channel) };
+        match quorum_sasl::log_in(&mut channel, login).await {
+            Ok(()) => Ok(channel),
+            Err(_) if tls::is_record(&channel.received) => Err(HandshakeError::UnexpectedTls),
+            Err(e) => Err(e.into()),
+        }
+    }
+
+    /// Performs the TLS handshake on an accepted connection, if there has to be one. [`PeerSecurity::authenticate`] must
+    /// follow. `None` if the peer only checked that the port is open.
+    ///
+    /// # Errors
+    /// See [`HandshakeError`].
+    pub async fn accept(&self, stream: TcpStream) -> Result<Option<Channel>, HandshakeError> {
+        if self.incoming.is_none() && self.sasl.is_none() {
+            return Ok(Some(Channel::plain(stream)));
+        }
+        let Some(first) = tls::first_byte(&stream).await? else { return Ok(None) };
+        let is_plain = !tls::is_handshake(first);
+        let Some(tls) = self.incoming.as_ref().filter(|_| !(is_plain && self.is_unified)) else {
+            return if is_plain { Ok(Some(Channel::plain(stream))) } else { Err(HandshakeError::UnexpectedTls) };
+        };
+        let remote = stream.peer_addr().ok();
+        // Plain text gets a TLS alert, from which the peer learns the reason.
+        match tls.accept(stream).await {
+            Ok((stream, _)) => Ok(Some(Channel::tls(stream, remote))),
+            Err(_) if is_plain => Err(HandshakeError::PlainText),
+            Err(e) => Err(HandshakeError::Tls(e)),
+        }
+    }
+
+    /// Checks the login on an accepted connection, if one is required or the peer starts one.
+    ///
+    /// # Errors
+    /// See [`HandshakeError`].
+    pub async fn authenticate(&self, channel: &mut Channel) -> Result<(), HandshakeError> {
+        let Some(sasl) = &self.sasl else { return Ok(()) };
+        // On the election port, a server without SASL may have nothing to send.
+        if sasl.required || timeout(self.login_wait, quorum_sasl::is_next(channel)).await.unwrap_or(Ok(false))? {
+            quorum_sasl::verify(channel, &sasl.users).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Limits the time of a handshake.
+///
+/// # Errors
+/// The handshake failed or took too long.
+pub async fn within<T>(
+    limit: Duration,
+    handshake: impl Future<Output = Result<T, HandshakeError>>,
+) -> Result<T, HandshakeError> {
+    timeout(limit, handshake).await.unwrap_or(Err(HandshakeError::TimedOut))
+}
+
+/// Recognises a peer with other settings by the start of a message.
+///
+/// # Errors
+/// The bytes belong to TLS or SASL.
+pub fn expect_message(received: &[u8]) -> Result<(), HandshakeError> {
+    match received {
+        _ if tls::is_record(received) => Err(HandshakeError::UnexpectedTls),
+        _ if received.starts_with(&quorum_sasl::MAGIC) => Err(HandshakeError::UnexpectedSasl),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,83 @@
+//! Says in an operator's words why a TLS connection was refused.
+
+use jiff::Timestamp;
+use std::io;
+use tokio_rustls::rustls::pki_types::UnixTime;
+use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
+
+const NOTHING_IN_COMMON: &str =
+    "both sides need TLS 1.2 or 1.3 and a common cipher suite with AES-GCM or ChaCha20 (CBC is not supported)";
+
+/// Replaces the text of an error from the TLS library. The kind stays, and other errors are not changed.
+pub fn explain(error: io::Error) -> io::Error {
+    match error.get_ref().and_then(|inner| inner.downcast_ref()).and_then(reason) {
+        Some(reason) => io::Error::new(error.kind(), reason),
+        None => error,
+    }
+}
+
+fn reason(error: &Error) -> Option<String> {
+    match error {
+        Error::InvalidCertificate(error) => refused_here(error),
+        Error::AlertReceived(alert) => refused_there(*alert).map(|why| format!("{why} (alert {alert:?})")),
+        Error::NoCertificatesPresented => Some("it sent no certificate; it needs one from a trusted authority".into()),
+        Error::InvalidMessage(InvalidMessage::InvalidContentType) => Some("it sent plain text instead of TLS".into()),
+        Error::PeerIncompatible(why) => Some(format!("{NOTHING_IN_COMMON}: {why:?}")),
+        _ => None,
+    }
+}
+
+fn refused_here(error: &CertificateError) -> Option<String> {
+    Some(match error {
+        CertificateError::ExpiredContext { not_after, .. } => {
+            format!("its certificate expired at {}; renew it", time(*not_after)?)
+        }
+        CertificateError::NotValidYetContext { not_before, .. } => {
+            format!("its certificate is not valid before {}; check the clocks", time(*not_before)?)
+        }
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+            format!("its certificate is not signed by an authority in the trust store ({error:?})")
+        }
+        CertificateError::Revoked => "its certificate is revoked".into(),
+        CertificateError::UnknownRevocationStatus => {
+            "an authority in its certificate chain has no revocation list; add one to the file in crl.location".into()
+        }
+        CertificateError::ExpiredRevocationListContext { next_update, .. } => {
+            format!("the revocation list expired at {}; renew the file in crl.location", time(*next_update)?)
+        }
+        CertificateError::InvalidPurposeContext { .. } => {
+            format!("its {error}; between servers, a certificate needs both serverAuth and clientAuth")
+        }
+        CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "its certificate has an unsupported signature, such as SHA-1, DSA or P-521; issue it again with SHA-256 \
+             or SHA-384, and RSA, P-256 or P-384"
+                .into()
+        }
+        CertificateError::Other(why) => why.to_string(),
+        _ => return None,
+    })
+}
+
+fn refused_there(alert: AlertDescription) -> Option<&'static str> {
+    Some(match alert {
+        AlertDescription::CertificateExpired => "it refused our certificate as expired or not yet valid",
+        AlertDescription::CertificateRevoked => "it refused our certificate as revoked",
+        AlertDescription::UnknownCA | AlertDescription::DecryptError => {
+            "it refused our certificate; check that its trust store has our authority, and its revocation lists"
+        }
+        AlertDescription::BadCertificate
+        | AlertDescription::CertificateUnknown
+        | AlertDescription::UnsupportedCertificate => {
+            "it refused our certificate; check that it trusts the certificate, and that the certificate is valid and \
+             names this host"
+        }
+        AlertDescription::CertificateRequired => "it requires a certificate",
+        AlertDescription::HandshakeFailure | AlertDescription::ProtocolVersion => NOTHING_IN_COMMON,
+        _ => return None,
+    })
+}
+
+fn time(time: UnixTime) -> Option<Timestamp> {
+    Timestamp::from_second(time.as_secs().try_into().ok()?).ok()
+}

@@ -1,0 +1,26 @@
+//! Tells TLS from plain text by the first bytes of a connection.
+
+use std::io;
+use tokio::net::TcpStream;
+
+const ALERT: u8 = 0x15;
+const HANDSHAKE: u8 = 0x16;
+
+/// Whether a connection that starts with this byte uses TLS. No ZooKeeper frame or four-letter word starts with it.
+pub fn is_handshake(first: u8) -> bool {
+    first == HANDSHAKE
+}
+
+/// Whether the bytes are the start of a TLS handshake, or a TLS port's response to plain text.
+pub fn is_record(bytes: &[u8]) -> bool {
+    matches!(bytes, [ALERT | HANDSHAKE, 3, ..])
+}
+
+/// Waits for the first byte and leaves it in the socket; `None` if the peer closes the connection before.
+///
+/// # Errors
+/// The connection broke.
+pub async fn first_byte(stream: &TcpStream) -> io::Result<Option<u8>> {
+    let mut first = [0];
+    Ok((stream.peek(&mut first).await? > 0).then_some(first[0]))
+}

@@ -1,0 +1,39 @@
+//! What the readers of all store formats return.
+
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+const SET_PASSWORD: &str = "the store's password or passwordPath in zoo.cfg (for zebu cli: --key-password-file)";
+
+/// A private key with its certificate, followed by those of its authorities.
+pub struct KeyEntry {
+    pub key: PrivateKeyDer<'static>,
+    pub chain: Vec<CertificateDer<'static>>,
+}
+
+/// Why the content of a store can't be used.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StoreError {
+    #[error("not a PEM, JKS or PKCS12 file; convert other stores with `keytool -importkeystore -deststoretype PKCS12`")]
+    UnknownFormat,
+    #[error("not a valid {format} file ({why})")]
+    Invalid { format: &'static str, why: String },
+    #[error("there is no certificate in this file")]
+    NoCertificate,
+    #[error("there is no private key in this file; a key store needs the key and its certificate")]
+    NoKey,
+    #[error("the private key is encrypted; set {SET_PASSWORD}")]
+    NoPassword,
+    #[error("the password is wrong, or the file is damaged; check {SET_PASSWORD}")]
+    WrongPassword,
+    #[error("the private key has another password than the store; make them equal with `keytool -keypasswd`")]
+    OtherKeyPassword,
+    #[error("the private key has an unsupported encryption; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
+    OldEncryption,
+}
+
+impl StoreError {
+    /// The file is not what its first bytes promise.
+    pub fn invalid(format: &'static str, why: impl ToString) -> StoreError {
+        StoreError::Invalid { format, why: why.to_string() }
+    }
+}
