@@ -71,6 +71,12 @@ pub struct Config {
     /// Whether that wait ends early if no better vote can come: every voter has sent the same vote, or its election
     /// port refuses connections.
     pub skip_finalize_wait: bool,
+    /// Whether this is a standalone server. Its `/zookeeper/config` lists no members.
+    #[serde(default)]
+    pub standalone: bool,
+    /// Whether the server continues if its digest differs from the leader's (`digest.enabled=false`).
+    #[serde(default)]
+    pub ignore_digests: bool,
     /// Settings of the service for clients.
     pub service: ServiceRules,
     /// The rules of access. They contain passwords, so they are never written anywhere.
@@ -101,6 +107,8 @@ impl Config {
             finalize_wait: Duration::from_millis(200),
             observer_wait: Duration::ZERO,
             skip_finalize_wait: false,
+            standalone: false,
+            ignore_digests: false,
             service: ServiceRules::default(),
             access: Arc::default(),
             broken: None,

@@ -2,8 +2,8 @@
 //! followed by the end mark.
 //!
 //! The written format is that of ZooKeeper 3.8 (parts 1 to 8). The additional parts of 3.9 and later (parts 9 and 10,
-//! with the last zxid at the end of writing) can be read. The digest may be missing. Compressed files have to be
-//! decompressed first.
+//! with the last zxid at the end of writing) can be read, and added with [`SnapshotWriter::last_zxid`]. The digest may
+//! be missing. Compressed files have to be decompressed first.
 //!
 //! [`Snapshot`] reads a whole file in memory, [`SnapshotReader`] reads a file in pieces.
 
@@ -27,7 +27,7 @@ const HEADER_SIZE: usize = 16;
 /// The size of a seal in bytes: a long and the mark.
 const SEAL_SIZE: usize = 13;
 /// The size of the last zxid with its seal in bytes.
-const LAST_ZXID_SIZE: usize = 8 + SEAL_SIZE;
+pub const LAST_ZXID_SIZE: usize = 8 + SEAL_SIZE;
 const MARK: &str = "/";
 /// The last bytes of a complete file: the mark as a string.
 const TAIL: [u8; 5] = [0, 0, 0, 1, b'/'];
@@ -84,6 +84,14 @@ impl SnapshotWriter {
         writer.sum.update(body);
         writer.seal_and_digest(digest);
         (before, writer.out.freeze())
+    }
+
+    /// What ZooKeeper 3.9 appends to a file whose checksum is `sum`: the last zxid and a seal.
+    pub fn last_zxid(sum: Adler32, zxid: Zxid) -> Bytes {
+        let mut writer = SnapshotWriter { out: BytesMut::new(), sum };
+        writer.out.put_i64(zxid.0);
+        writer.seal();
+        writer.out.freeze()
     }
 
     /// The number of bytes that can be taken.

@@ -15,11 +15,11 @@ mod tests;
 
 pub use scanner::LogScanner;
 pub use source::LogSource;
-pub use synced::{LogEncoder, seal};
+pub use synced::{LogEncoder, MARK_SIZE, seal};
 
 use crate::disk::adler::adler32;
 use crate::id::Zxid;
-pub use crate::wire::jute::MAX_ENTRY;
+pub use crate::wire::jute::{MAX_ENTRY, MAX_STORED};
 use crate::wire::txn::TxnHeader;
 use bytes::{BufMut, Bytes, BytesMut};
 use core::fmt;
@@ -53,14 +53,14 @@ pub fn put_header(out: &mut BytesMut) {
 /// Appends a record with `entry`, an encoded transaction.
 ///
 /// # Panics
-/// If the entry is shorter than a [`TxnHeader`] or longer than [`MAX_ENTRY`], since it could not be read again.
+/// If the entry is shorter than a [`TxnHeader`] or longer than [`MAX_STORED`], since it could not be read again.
 pub fn put_record(out: &mut BytesMut, entry: &[u8]) {
     put_marked(out, entry, &[]);
 }
 
 /// Like [`put_record`], with a mark after the transaction.
 fn put_marked(out: &mut BytesMut, entry: &[u8], mark: &[u8]) {
-    assert!((TxnHeader::SIZE..=MAX_ENTRY).contains(&entry.len()), "a log entry of {} bytes", entry.len());
+    assert!((TxnHeader::SIZE..=MAX_STORED).contains(&entry.len()), "a log entry of {} bytes", entry.len());
     let start = out.len();
     out.put_i64(0);
     out.put_i32((entry.len() + mark.len()) as i32);

@@ -197,6 +197,9 @@ impl Service {
     /// Writes the committed configuration into a tree that doesn't have it or a later one. (A reconfiguration does so
     /// through its own transaction.)
     pub(super) fn show_members(&self, tree: &mut Tree, wall_ms: i64) {
+        if self.config.standalone {
+            return;
+        }
         let members = &self.config.ensemble;
         let shown = tree.get(path::CONFIG).map_or(Zxid::ZERO, |node| node.stat().mzxid);
         let changes = self.config.reconfig.is_enabled();

@@ -64,7 +64,7 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
             Err(e) => return self.fail(format!("committed transaction {zxid} can't be decoded: {e}")),
         };
         let (applied, fired) = self.store.apply(|state, fired| state.apply(&txn, fired));
-        if !applied.diverged {
+        if !applied.diverged || self.service.config.ignore_digests {
             self.service.digest_tolerance.on_match();
         } else {
             let tolerance = &mut self.service.digest_tolerance;

@@ -365,6 +365,15 @@ fn sync_is_answered_by_leader_and_follower() {
 /// packet.
 #[test]
 fn digests_of_a_fuzzy_snapshot_are_not_compared() {
+    assert_eq!(wrong_digest_after_a_fuzzy_snapshot(false), Some(HaltReason::Diverged(Zxid::new(Epoch(1), 5))));
+}
+
+#[test]
+fn digests_can_be_ignored() {
+    assert_eq!(wrong_digest_after_a_fuzzy_snapshot(true), None);
+}
+
+fn wrong_digest_after_a_fuzzy_snapshot(ignore_digests: bool) -> Option<HaltReason> {
     use crate::processor::{Prep, PrepRequest};
     use crate::wire::notification::{Notification, Vote};
     use crate::wire::txn::TxnHeader;
@@ -392,7 +401,7 @@ fn digests_of_a_fuzzy_snapshot_are_not_compared() {
 
     let ensemble = Net::new(3, 0).ensemble;
     let now = Now { mono: Instant::ZERO, wall_ms: 0 };
-    let config = Config::new(ServerId(1), ensemble);
+    let config = Config { ignore_digests, ..Config::new(ServerId(1), ensemble) };
     let mut fx = Effects::new();
     let mut server = Server::start(config, 1, Recovered::empty(), Unshared::default(), now, &mut fx);
     let vote = Vote { epoch: Epoch(0), zxid: Zxid::ZERO, leader: ServerId(3) };
@@ -436,8 +445,7 @@ fn digests_of_a_fuzzy_snapshot_are_not_compared() {
     let mut txn = crate::wire::txn::Txn::decode(txn).unwrap();
     txn.header.zxid = Zxid::new(Epoch(1), 5);
     let fifth = PeerMsg::Proposal { zxid: txn.header.zxid, txn: txn.encode() };
-    let (why, _) = halts(late, vec![packet(fifth), packet(commit(5))]);
-    assert_eq!(why, Some(HaltReason::Diverged(Zxid::new(Epoch(1), 5))));
+    halts(late, vec![packet(fifth), packet(commit(5))]).0
 }
 
 /// Otherwise, a server that restarts often would never take a snapshot.

@@ -18,9 +18,13 @@ pub const MAX_FRAME: usize = 0xf_ffff;
 /// equal by default.
 pub const MAX_FIELD: usize = 2 * MAX_FRAME;
 
-/// The largest log entry. Apache's limit is 2 MiB by default, but a closeSession with very many ephemeral znodes may
-/// be larger.
+/// The largest transaction that is accepted with any `jute.maxbuffer`. Apache's limit is 2 MiB by default, but a
+/// closeSession with very many ephemeral znodes may be larger.
 pub const MAX_ENTRY: usize = 16 << 20;
+
+/// The largest transaction in a log and the largest field in a snapshot: the highest `jute.maxbuffer`, and room for what
+/// the leader adds to a request. It doesn't depend on the setting, so files stay readable when that is lowered.
+pub const MAX_STORED: usize = (1 << 30) + MAX_ENTRY;
 
 /// A decoding error: which field of which record, where it is, and what is wrong with it.
 #[derive(Clone, Debug, PartialEq, Eq)]

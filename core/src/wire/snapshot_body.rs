@@ -2,7 +2,7 @@
 //! and SNAP packets contain the same bytes.
 
 use crate::id::Zxid;
-use crate::wire::jute::{DecodeError, Fault, MAX_ENTRY, Put, Reader};
+use crate::wire::jute::{DecodeError, Fault, MAX_STORED, Put, Reader};
 use crate::wire::record::{Acl, SessionEntry};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -393,8 +393,8 @@ fn length(rest: &[u8], at: usize, what: &'static str) -> Result<Option<usize>, D
     let Some(length) = int(rest) else { return Ok(None) };
     match usize::try_from(length) {
         // This is independent of jute.maxbuffer, since no transaction can contain more.
-        Ok(n) if n <= MAX_ENTRY => Ok(Some(n)),
-        _ => Err(DecodeError::new(what, at, Fault::Length { length: i64::from(length), limit: MAX_ENTRY })),
+        Ok(n) if n <= MAX_STORED => Ok(Some(n)),
+        _ => Err(DecodeError::new(what, at, Fault::Length { length: i64::from(length), limit: MAX_STORED })),
     }
 }
 

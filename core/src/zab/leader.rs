@@ -104,7 +104,8 @@ impl Leader {
         }
     }
 
-    pub(super) fn connections(&self) -> impl Iterator<Item = ConnId> + '_ {
+    /// The connections of all learners.
+    pub fn connections(&self) -> impl Iterator<Item = ConnId> + '_ {
         self.learners.keys().copied()
     }
 

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 use zebu_core::disk::names;
-use zebu_core::disk::txn_log::{HEADER_SIZE, LogEncoder, LogEnd, MAX_ENTRY, padded_size, seal};
+use zebu_core::disk::txn_log::{HEADER_SIZE, LogEncoder, LogEnd, MAX_STORED, padded_size, seal};
 use zebu_core::id::Zxid;
 
 /// Buffered records are written to the file when they reach this size.
@@ -75,9 +75,9 @@ impl LogWriter {
 
     /// Appends a record. It is durable after [`LogWriter::sync`].
     pub fn append(&mut self, zxid: Zxid, txn: &Bytes) -> Result<(), FileError> {
-        if txn.len() > MAX_ENTRY {
+        if txn.len() > MAX_STORED {
             let path = self.dir.join(names::log(zxid));
-            let why = format!("transaction {zxid} is too large: {} bytes, the limit is {MAX_ENTRY}", txn.len());
+            let why = format!("transaction {zxid} is too large: {} bytes, the limit is {MAX_STORED}", txn.len());
             return Err(FileError::new("can't append to", &path)(io::Error::other(why)));
         }
         if self.file.is_none() {

@@ -2,8 +2,11 @@
 
 use super::source::{LogSource, Window};
 use super::synced::{Key, MARK_SIZE};
-use super::{END_MARK, HEAD_SIZE, HEADER_SIZE, LogEnd, LogFault, LogRecord, MAGIC, MAX_ENTRY, RECORD_OVERHEAD, SECTOR};
-use crate::disk::adler::adler32;
+use super::{
+    END_MARK, HEAD_SIZE, HEADER_SIZE, LogEnd, LogFault, LogRecord, MAGIC, MAX_ENTRY, MAX_STORED, RECORD_OVERHEAD,
+    SECTOR,
+};
+use crate::disk::adler::{Adler32, adler32};
 use crate::id::Zxid;
 use crate::wire::txn::TxnHeader;
 use bytes::Bytes;
@@ -33,7 +36,7 @@ pub struct LogScanner<S = Bytes> {
     lost_one: bool,
 }
 
-/// The longest entry with its mark.
+/// The longest usual entry with its mark. A higher length is more likely damage, so it needs further evidence.
 const MAX_SIZE: usize = MAX_ENTRY + MARK_SIZE;
 
 /// The result of reading a record: the length of its entry and its zxid. Otherwise what is wrong, and the length in the
@@ -49,8 +52,8 @@ struct Whole {
 }
 
 /// Checks the record at the start of `rest`, which contains at least the whole record or extends to the end of the
-/// file.
-fn record_in(rest: &[u8]) -> Found {
+/// file. Its entry may have `most` bytes.
+fn record_in(rest: &[u8], most: usize) -> Found {
     let (Some(head), Some(length)) = (rest.first_chunk::<8>(), rest.get(8..).and_then(|r| r.first_chunk::<4>())) else {
         return Err((LogFault::Cut, None));
     };
@@ -59,7 +62,7 @@ fn record_in(rest: &[u8]) -> Found {
         return Err((LogFault::Zeroed, None));
     }
     let size = match usize::try_from(length) {
-        Ok(size) if (1..=MAX_SIZE).contains(&size) => size,
+        Ok(size) if (1..=most).contains(&size) => size,
         _ => return Err((LogFault::Length(length), None)),
     };
     let (Some(entry), Some(mark)) = (rest.get(HEAD_SIZE..HEAD_SIZE + size), rest.get(HEAD_SIZE + size)) else {
@@ -75,6 +78,23 @@ fn record_in(rest: &[u8]) -> Found {
     match entry.get(12..20).and_then(|bytes| bytes.first_chunk::<8>()) {
         Some(zxid) if size >= TxnHeader::SIZE => Ok((size, Zxid(i64::from_be_bytes(*zxid)))),
         _ => Err((LogFault::Entry, Some(size))),
+    }
+}
+
+/// The start of a record that claims to be longer than [`MAX_SIZE`].
+#[derive(Clone, Copy)]
+struct LongHead {
+    checksum: u32,
+    size: usize,
+    zxid: Zxid,
+}
+
+impl LongHead {
+    fn of(rest: &[u8]) -> Option<LongHead> {
+        let checksum = u32::try_from(u64::from_be_bytes(*rest.first_chunk()?)).ok()?;
+        let size = u32::from_be_bytes(*rest.get(8..)?.first_chunk()?) as usize;
+        let zxid = Zxid(i64::from_be_bytes(*rest.get(HEAD_SIZE + 12..)?.first_chunk()?));
+        (MAX_SIZE < size && size <= MAX_STORED + MARK_SIZE).then_some(LongHead { checksum, size, zxid })
     }
 }
 
@@ -209,11 +229,31 @@ impl<S: LogSource> LogScanner<S> {
 
     /// Reads the record at `at`.
     fn record(&mut self, at: usize) -> Result<Found, S::Error> {
-        let head = self.file.from(at, HEAD_SIZE)?;
+        let head = self.file.from(at, HEAD_SIZE + TxnHeader::SIZE)?;
         let length =
             head.get(8..).and_then(|rest| rest.first_chunk::<4>()).map_or(0, |length| i32::from_be_bytes(*length));
-        let size = usize::try_from(length).unwrap_or(0).min(MAX_SIZE);
-        Ok(record_in(self.file.from(at, RECORD_OVERHEAD + size)?))
+        let size = match LongHead::of(head) {
+            Some(long) if self.has_end_mark(at, long)? || self.is_incomplete(at, long)? => long.size,
+            _ => usize::try_from(length).unwrap_or(0).min(MAX_SIZE),
+        };
+        Ok(record_in(self.file.from(at, RECORD_OVERHEAD + size)?, size))
+    }
+
+    fn has_end_mark(&mut self, at: usize, long: LongHead) -> Result<bool, S::Error> {
+        Ok(self.file.peek(at + HEAD_SIZE + long.size)? == Some(END_MARK))
+    }
+
+    /// Whether a long record without its end mark was written in part. It is not if only its length is damaged: then the
+    /// checksum fits a shorter entry.
+    fn is_incomplete(&mut self, at: usize, long: LongHead) -> Result<bool, S::Error> {
+        let mut sum = Adler32::new();
+        for byte in self.file.from(at + HEAD_SIZE, MAX_SIZE + 1)? {
+            if *byte == END_MARK && sum.value() == long.checksum {
+                return Ok(false);
+            }
+            sum.update(&[*byte]);
+        }
+        Ok(self.last.is_none_or(|last| long.zxid.follows(last)))
     }
 
     /// Finds the first valid record at or after `from` that is later than the last one. In a file with marks, only a
@@ -226,11 +266,18 @@ impl<S: LogSource> LogScanner<S> {
             if self.key.is_some_and(|key| rest.starts_with(&key.seal())) {
                 self.synced = self.synced.max(at);
             }
-            // The upper half of the checksum is always zero, and nearly always the first byte of the length.
-            if !rest.starts_with(&[0; 4]) || rest.get(8).is_none_or(|byte| *byte > 1) {
+            // The upper half of the checksum is always zero.
+            if !rest.starts_with(&[0; 4]) {
                 continue;
             }
-            let Ok((size, zxid)) = record_in(rest) else { continue };
+            // Checking a long record is expensive, so its zxid has to be plausible first.
+            let is_near = |long: &LongHead| self.last.is_none_or(|last| long.zxid.0.abs_diff(last.0) < 1 << 40);
+            let most = match LongHead::of(rest).filter(is_near) {
+                Some(long) if self.has_end_mark(at, long)? => long.size,
+                _ => MAX_SIZE,
+            };
+            let rest = self.file.from(at, RECORD_OVERHEAD + most)?;
+            let Ok((size, zxid)) = record_in(rest, most) else { continue };
             if self.last.is_some_and(|last| zxid <= last) {
                 continue;
             }

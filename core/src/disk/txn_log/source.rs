@@ -80,6 +80,11 @@ impl<S: LogSource> Window<S> {
         Ok(self.bytes.slice((from - self.at).min(end)..(to - self.at).min(end)))
     }
 
+    /// The byte at `at`. The window stays where it is.
+    pub fn peek(&mut self, at: usize) -> Result<Option<u8>, S::Error> {
+        Ok(self.source.read(at, 1)?.first().copied())
+    }
+
     /// The end of the last byte that is not zero. A preallocated file consists mostly of zeros, so it is compared in
     /// blocks.
     pub fn content_length(&mut self) -> Result<usize, S::Error> {

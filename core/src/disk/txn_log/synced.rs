@@ -26,7 +26,7 @@ const SIGN: [u8; 4] = *b"ZEBU";
 const SEALED: [u8; 4] = *b"SYNC";
 
 /// The size of a mark at the end of an entry in bytes.
-pub(super) const MARK_SIZE: usize = 8;
+pub const MARK_SIZE: usize = 8;
 
 /// The distance in a mark if the real one is too large.
 const FAR: u32 = u32::MAX;

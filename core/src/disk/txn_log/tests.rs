@@ -87,6 +87,26 @@ fn flipped_bits_before_the_end_are_damage() {
 }
 
 #[test]
+fn long_records_are_read_and_found_after_damage() {
+    let (mut file, places) = log(&[5, 5, MAX_ENTRY + 100], 0);
+    assert_eq!(scan(file.clone()), (3, LogEnd::Clean { at: places[3] }));
+    let torn = LogEnd::Torn { at: places[2], why: LogFault::Cut };
+    assert_eq!(scan(file[..places[2] + 5000].to_vec()), (2, torn));
+    file[places[1]..places[2]].fill(0);
+    assert_eq!(scan(file), (1, LogEnd::Damaged { at: places[1], why: LogFault::Zeroed, next: Some(zxid(3)) }));
+}
+
+#[test]
+fn a_damaged_length_is_not_taken_for_a_long_record() {
+    let (file, places) = log(&[5, 600], 512);
+    for bit in 0..8 {
+        let mut bad = file.clone();
+        bad[places[1] + 8] ^= 1 << bit;
+        assert!(matches!(scan(bad), (1, LogEnd::Damaged { why: LogFault::Length(_), .. })), "bit {bit}");
+    }
+}
+
+#[test]
 fn unwritten_sectors_at_the_end_are_a_torn_write() {
     let (file, places) = log(&[5, 3000], 2048);
     let (from, to) = (places[1], places[2]);

@@ -114,13 +114,11 @@ pub fn reply_frame(xid: i32, zxid: Zxid, outcome: &Outcome) -> Bytes {
     })
 }
 
-/// The zxid in the header of all watch events. Apache's servers send this value up to version 3.8, and in answer to a
-/// setWatches. Since 3.9 they send the transaction that fired the watch. Here it is always -1, so that all receivers
-/// can share an encoded event. Clients can't use the zxid for anything: a transaction may fire several events, so only
-/// a reply may advance the last seen zxid. All clients understand -1 as "none".
+/// The zxid in the header of a watch event whose transaction is not known, as in answer to a setWatches. Apache's
+/// servers up to version 3.8 send it in all events.
 pub const EVENT_ZXID: Zxid = Zxid(-1);
 
-/// The frame of a watch event. Servers use [`EVENT_ZXID`]. Clients accept any zxid.
+/// The frame of a watch event. `zxid` is the transaction that fired the watch, or [`EVENT_ZXID`].
 pub fn event_frame(zxid: Zxid, event: &WatcherEvent) -> Bytes {
     frame(|out| {
         ReplyHeader { xid: xid::EVENT, zxid, err: 0 }.encode(out);
