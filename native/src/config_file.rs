@@ -12,8 +12,8 @@ mod members;
 mod membership;
 mod observation;
 pub mod properties;
-mod recording;
 mod quorum_security;
+mod recording;
 mod security;
 mod service;
 #[cfg(test)]
@@ -27,9 +27,10 @@ use keys::{Keys, MILLIS, millis, one_host};
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
 pub use membership::{MembershipFiles, lines};
-pub use observation::{Admin, Prometheus};
-pub use recording::RecordingCfg;
+pub use observation::{Admin, Prometheus, RestorePolicy};
+pub use properties::parse as parse_properties;
 pub use quorum_security::QuorumSasl;
+pub use recording::RecordingCfg;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -87,6 +88,10 @@ pub struct ZooCfg {
     pub pre_alloc: u64,
     /// `db.autocreate`: a server with empty data directories may vote without a file `initialize`.
     pub autocreate: bool,
+    /// `snapshot.trust.empty`: a log without a snapshot is applied to an empty tree.
+    pub trust_empty: bool,
+    /// `digest.enabled`.
+    pub check_digests: bool,
     /// `snapCount`.
     pub snap_count: u32,
     /// `txnLogSizeLimitInKb`, in bytes; 0 for no limit. Unlike Apache's server, Zebu has a limit by default.
@@ -172,7 +177,6 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("admin.portUnification", &["false"], "TLS is not available for admin commands"),
     ("admin.forceHttps", &["false"], "TLS is not available for admin commands"),
     ("admin.needClientAuth", &["false"], "TLS is not available for admin commands"),
-    ("admin.restore.enabled", &["false"], "the data of a running server can't be replaced"),
 ];
 
 impl ZooCfg {
@@ -284,6 +288,8 @@ impl ZooCfg {
             quorum_listen_on_all_ips: keys.flag("quorumListenOnAllIPs", false)?,
             pre_alloc: keys.number("preAllocSize", 0..=4 << 20)?.unwrap_or(65536) as u64 * 1024,
             autocreate: keys.flag("db.autocreate", true)?,
+            trust_empty: keys.flag("snapshot.trust.empty", false)?,
+            check_digests: keys.flag("digest.enabled", true)?,
             snap_count: keys.number("snapCount", 2..=i64::from(i32::MAX))?.unwrap_or(100_000) as u32,
             log_limit: match keys.number("txnLogSizeLimitInKb", i64::from(i32::MIN)..=1 << 40)? {
                 None => 256 << 20,
@@ -329,6 +335,7 @@ impl ZooCfg {
             metrics_https: https::metrics(file, &mut keys)?,
             remarks: Vec::new(),
         };
+        remarks.extend(service::size_remark(&mut keys, max_buffer).filter(|_| !standalone));
         if !cfg.force_sync {
             remarks.push("forceSync=no: a power failure can lose acknowledged writes".to_string());
         }
@@ -357,6 +364,8 @@ impl ZooCfg {
         config.max_notification = self.max_notification;
         config.observer_wait = self.observer_wait;
         config.skip_finalize_wait = true;
+        config.standalone = self.standalone;
+        config.ignore_digests = !self.check_digests;
         config.service = self.service.clone();
         config.access = self.access.clone();
         if self.standalone {

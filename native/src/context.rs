@@ -7,6 +7,7 @@ use crate::metrics::Metrics;
 use crate::net::client_conns::ClientConns;
 use crate::net::limits::Limits;
 use crate::shared_tree::SharedTree;
+use crate::store::request::StoreRequest;
 use crate::store::snapshots::LastSnapshot;
 use crate::trace_mask::TraceMask;
 use parking_lot::Mutex;
@@ -30,6 +31,8 @@ pub type Inspect = dyn FnOnce(&Server<SharedTree>) + Send;
 pub enum OwnerRequest {
     /// Call a function with the server. It must be quick, since the server waits meanwhile.
     Inspect(Box<Inspect>),
+    /// Change the files.
+    Store(StoreRequest),
     /// Stop the server.
     Shutdown,
 }
@@ -38,6 +41,7 @@ impl fmt::Debug for OwnerRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             OwnerRequest::Inspect(_) => "Inspect",
+            OwnerRequest::Store(_) => "Store",
             OwnerRequest::Shutdown => "Shutdown",
         })
     }

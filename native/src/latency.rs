@@ -72,6 +72,8 @@ impl LatencyTracker {
 
     /// Called before an input is processed.
     pub fn input(&mut self, input: &Input, group: &mut OwnerMetrics) {
+        group.observers.input(input);
+        group.prep_processor_request_queued += u64::from(self.is_write(input));
         match input {
             Input::Packet { msg: PeerMsg::Proposal { .. }, .. } => group.learner_proposal_received_count += 1,
             Input::Packet {
@@ -92,6 +94,7 @@ impl LatencyTracker {
 
     /// Called before an effect is executed.
     pub fn effect(&mut self, effect: &Effect, now: Now, group: &mut OwnerMetrics) {
+        group.observers.effect(effect);
         match effect {
             Effect::Store { record: Record::Txn { zxid, txn }, .. } => self.stored(*zxid, txn, now, group),
             Effect::Store { record: Record::Truncate { to }, .. } => self.under_way.retain(|txn| txn.zxid <= *to),
@@ -225,6 +228,7 @@ impl LatencyTracker {
             self.under_way.pop_front();
         }
         let Some(serving) = self.serving else { return };
+        group.request_commit_queued += 1;
         if serving.role == ServerState::Leading {
             group.commit_count += 1;
         }

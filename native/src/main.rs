@@ -22,6 +22,7 @@ mod lab_link;
 mod latency;
 mod leaderless;
 mod mailbox;
+mod maintenance;
 mod metrics;
 mod net;
 mod output;
@@ -79,6 +80,10 @@ enum Command {
     /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
     #[cfg(feature = "tools")]
     Recipe(Box<cmd::recipe::Args>),
+    /// Download a verified copy of all data from a running server.
+    Backup(Box<cmd::backup::save::Args>),
+    /// Restore a backup into the empty data directory of a stopped server.
+    Restore(cmd::backup::restore::Args),
     /// Print, check or truncate transaction logs.
     Log(cmd::disk::log::Args),
     /// Print, check or compare snapshots.
@@ -99,7 +104,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = Cli::parse_from(cmd::cli::zkcli_options::translate(std::env::args_os()));
     match cli.command {
         Command::Init(args) => cmd::init::run(args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
@@ -114,6 +119,8 @@ fn main() -> ExitCode {
         Command::Cli(args) => cmd::cli::run(*args),
         #[cfg(feature = "tools")]
         Command::Recipe(args) => cmd::recipe::run(*args),
+        Command::Backup(args) => cmd::backup::save::run(&args),
+        Command::Restore(args) => cmd::backup::restore::run(&args),
         Command::Log(args) => cmd::disk::log::run(args),
         Command::Snapshot(args) => cmd::disk::snapshot::run(args),
         Command::Data(args) => cmd::disk::data::run(args),

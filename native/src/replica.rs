@@ -7,6 +7,7 @@ use crate::cut_links::CutLinks;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
 use crate::mailbox::OwnerMessage;
+use crate::maintenance::Maintenance;
 use crate::metrics::Metrics;
 use crate::net::election::Election;
 use crate::net::quorum::Quorum;
@@ -101,6 +102,7 @@ pub fn run(
     let mut leaderless = Leaderless::default();
     let mut halted = carry_out(&mut fx, outputs, &mut latency);
     let mut stopped = false;
+    let mut requests = Vec::new();
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
@@ -122,6 +124,7 @@ pub fn run(
                     prepared.extend(begun.map(|begun| begun.elapsed()));
                 }
                 OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => inspect(&server),
+                OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
                 OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
             }
         }
@@ -138,6 +141,17 @@ pub fn run(
         }
         halted = carry_out(&mut fx, outputs, &mut latency);
         readers.flush(&server, now.mono);
+        while let Some(request) = requests.pop().filter(|_| halted.is_none()) {
+            let storage = &outputs.storage;
+            Maintenance { server: &mut server, fx: &mut fx, messages: &mut messages, context, storage }.run(request);
+            // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
+            if !fx.as_slice().is_empty() {
+                drop(recorder.take());
+                recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
+                readers.close_all();
+            }
+            halted = carry_out(&mut fx, outputs, &mut latency);
+        }
     }
     context.conns.close_all(&CloseReason::NotServing);
     *context.serving.lock() = None;

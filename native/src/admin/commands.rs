@@ -2,17 +2,20 @@
 
 use super::json::Pairs;
 use super::response::{failure, refusal, success};
+use super::restore::Restores;
 use super::snapshot::Snapshots;
 use super::{auth, clients, quorum, server};
 use crate::config_file::Admin;
 use crate::context::ServerContext;
 use crate::introspection::NOT_SERVING;
-use axum::body::Body;
+use axum::body::{Body, to_bytes};
 use axum::http::{Response, StatusCode};
-use bytes::Bytes;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+
+/// The longest body of a request, except for `restore`.
+const BODY_MAX: usize = 64 << 10;
 
 /// A request for a command.
 pub struct Call {
@@ -27,7 +30,7 @@ pub struct Call {
     /// The `Authorization` header.
     pub authorization: Option<String>,
     /// The request body.
-    pub body: Bytes,
+    pub body: Body,
 }
 
 /// A command.
@@ -165,12 +168,14 @@ impl Command {
 pub struct Commands {
     context: Arc<ServerContext>,
     snapshots: Snapshots,
+    restores: Arc<Restores>,
 }
 
 impl Commands {
     /// Creates the commands of this server.
     pub fn new(cfg: &Admin, context: Arc<ServerContext>) -> Commands {
-        Commands { context, snapshots: Snapshots::new(cfg) }
+        let restores = Arc::new(Restores::new(cfg, context.clone()));
+        Commands { context, snapshots: Snapshots::new(cfg), restores }
     }
 
     /// Runs a command. As in Apache's server, errors of the older commands also have the status 200.
@@ -223,13 +228,19 @@ impl Commands {
                 None => refusal(name, "server is not initialized"),
             },
             Command::Monitor => success(name, &server::monitor(context, &serving).await),
-            // The leader keeps no statistics of its observers' connections.
-            Command::ObserverConnectionStatReset | Command::Ruok => success(name, &nothing),
+            Command::ObserverConnectionStatReset => {
+                context.metrics.owner.lock().observers.reset();
+                success(name, &nothing)
+            }
             Command::Observers => success(name, &quorum::observers(context).await),
-            Command::Restore => failure(name, StatusCode::SERVICE_UNAVAILABLE, RESTORE),
+            Command::Restore => self.restores.clone().run(name, &call.query, call.body).await,
+            Command::Ruok => success(name, &nothing),
             Command::ServerStats => success(name, &server::stats(context, &serving, false)),
             Command::SetTraceMask => self.set_trace_mask(&call),
-            Command::ShedConnections => clients::shed(context, name, &call.body),
+            Command::ShedConnections => match to_bytes(call.body, BODY_MAX).await {
+                Ok(body) => clients::shed(context, name, &body),
+                Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request is too long"),
+            },
             Command::Snapshot => self.snapshots.take(context, name, &call.query).await,
             Command::StatReset => {
                 context.metrics.reset();
@@ -257,11 +268,6 @@ impl Commands {
         }
     }
 }
-
-/// Why `restore` is refused.
-const RESTORE: &str = "A running server can't restore a snapshot, since its data would differ from that of the \
-     other servers. Stop the servers, replace the content of each data directory with the snapshot, \
-     and start them";
 
 #[cfg(test)]
 mod tests {

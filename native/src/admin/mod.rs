@@ -9,7 +9,9 @@ mod commands;
 mod events;
 mod json;
 mod quorum;
+mod rate_limit;
 mod response;
+mod restore;
 mod server;
 mod snapshot;
 
@@ -19,7 +21,7 @@ use crate::net::http;
 use crate::net::listen::listen;
 use crate::stream::Subscriptions;
 use axum::Router;
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::extract::{ConnectInfo, Query, Request};
 use axum::http::{Method, Response, StatusCode, header};
 use commands::{COMMANDS, Call, Commands};
@@ -28,9 +30,6 @@ use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use tracing::{info, warn};
-
-/// The longest body of a request.
-const BODY_MAX: usize = 64 << 10;
 
 /// Serves the commands forever. If the port can't be opened, the server logs that and runs without AdminServer, like
 /// Apache's.
@@ -75,9 +74,7 @@ async fn respond(base: &str, commands: &Commands, events: &Events, request: Requ
     let Query(query) = Query::<HashMap<String, String>>::try_from_uri(request.uri()).unwrap_or_default();
     let remote = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(address)| address.ip());
     let authorization = request.headers().get(header::AUTHORIZATION).and_then(|v| v.to_str().ok()).map(String::from);
-    let Ok(body) = to_bytes(request.into_body(), BODY_MAX).await else {
-        return plain(StatusCode::PAYLOAD_TOO_LARGE, "the request is too long\n");
-    };
+    let body = request.into_body();
     let remote = remote.unwrap_or(IpAddr::from([0, 0, 0, 0])).to_canonical();
     if name == events::NAME {
         return events.respond(&query, authorization, remote).await;

@@ -2,6 +2,7 @@
 
 use super::json::Pairs;
 use crate::context::ServerContext;
+use crate::metrics::observers::ObserverStats;
 use serde::Serialize;
 
 /// `leader`. `None` on a standalone server, or if the owner thread does not respond.
@@ -28,13 +29,17 @@ pub async fn observers(context: &ServerContext) -> impl Serialize + use<> {
     }
     #[derive(Serialize)]
     struct Observer {
-        sid: i64,
+        #[serde(flatten)]
+        stats: ObserverStats,
         quorum_address: Option<String>,
     }
     let ids = context.status().await.map(|status| context.synced(&status).1).unwrap_or_default();
     let observers: Vec<_> = ids
         .into_iter()
-        .map(|id| Observer { sid: id.0, quorum_address: context.member(id).map(|member| member.quorum_address) })
+        .filter_map(|id| {
+            let stats = context.metrics.owner.lock().observers.of(id)?;
+            Some(Observer { stats, quorum_address: context.member(id).map(|member| member.quorum_address) })
+        })
         .collect();
     Observers { synced_observers: observers.len(), observers }
 }
@@ -46,7 +51,7 @@ pub fn voting_view(context: &ServerContext) -> impl Serialize + use<> {
     struct Voter {
         server_addresses: [String; 1],
         election_addresses: [String; 1],
-        client_address: Option<String>,
+        client_address: String,
         learner_type: &'static str,
     }
     let voters = if context.cfg.standalone { Vec::new() } else { context.voting_view() };
@@ -54,8 +59,8 @@ pub fn voting_view(context: &ServerContext) -> impl Serialize + use<> {
         let voter = Voter {
             server_addresses: [v.quorum_address],
             election_addresses: [v.election_address],
-            client_address: v.client_address,
-            learner_type: "PARTICIPANT",
+            client_address: v.client_address.unwrap_or_default(),
+            learner_type: "participant",
         };
         (v.id.to_string(), voter)
     });

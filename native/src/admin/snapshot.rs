@@ -1,22 +1,29 @@
-//! `snapshot`: streams the current state as a snapshot file.
+//! `snapshot`: streams the current state as a snapshot file, or writes it to the data directory.
 
-use super::response::failure;
+use super::json::Pairs;
+use super::rate_limit::RateLimit;
+use super::response::{failure, success};
 use crate::config_file::Admin;
-use crate::context::ServerContext;
+use crate::context::{OwnerRequest, ServerContext};
+use crate::files::{self, FileError};
+use crate::store::request::StoreRequest;
 use crate::store::snapshot_builder::{Budget, NewState, SnapshotBuildError, build};
 use crate::store::snapshots::Unusable;
 use axum::body::Body;
-use axum::http::{HeaderValue, Response, StatusCode};
+use axum::http::{HeaderValue, Response, StatusCode, header};
 use bytes::Bytes;
 use futures_core::Stream;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::path::Path;
 use std::pin::Pin;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{Receiver, channel};
+use tokio::sync::oneshot;
+use zebu_core::disk::adler::Adler32;
+use zebu_core::disk::snapshot::{LAST_ZXID_SIZE, SnapshotWriter};
 use zebu_core::id::Zxid;
 use zebu_core::server::ReadStore as _;
 
@@ -30,18 +37,17 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Snapshots {
     enabled: bool,
-    interval: Duration,
-    last: Mutex<Option<Instant>>,
+    limit: Mutex<RateLimit>,
 }
 
 impl Snapshots {
     /// Creates it before the first snapshot.
     pub fn new(cfg: &Admin) -> Snapshots {
-        Snapshots { enabled: cfg.snapshots, interval: cfg.snapshot_interval, last: Mutex::new(None) }
+        Snapshots { enabled: cfg.snapshots, limit: Mutex::new(RateLimit::new(cfg.snapshot_interval)) }
     }
 
-    /// Responds with the state at the zxid in the header `last_zxid`. Like the server's own snapshots, it is built from
-    /// files on a separate thread. The tree in memory is not locked, so clients don't wait for it.
+    /// Takes a snapshot of the state at the zxid in the header `last_zxid`. Like the server's own snapshots, it is built
+    /// from files. The tree in memory is not locked, so clients don't wait for it.
     pub async fn take(
         &self,
         context: &ServerContext,
@@ -52,45 +58,62 @@ impl Snapshots {
             let what = "snapshots are disabled by admin.snapshot.enabled=false";
             return failure(command, StatusCode::SERVICE_UNAVAILABLE, what);
         }
-        if query.get("streaming").is_some_and(|streaming| !streaming.eq_ignore_ascii_case("true")) {
-            let what = "only streaming=true is supported; the server writes snapshots to its data directory by itself";
-            return failure(command, StatusCode::BAD_REQUEST, what);
-        }
-        if !self.may_take(Instant::now()) {
-            let what = "the last snapshot was taken less than admin.snapshot.intervalInMS ago";
-            return failure(command, StatusCode::TOO_MANY_REQUESTS, what);
-        }
-        let failed = |what: &str| failure(command, StatusCode::INTERNAL_SERVER_ERROR, what);
-        let Some(now) = Now::durable(context).await else {
-            return failed("the latest transactions are not on disk yet; try again");
+        let Ok(streaming) = query.get("streaming").map_or(Ok(true), |text| text.to_ascii_lowercase().parse()) else {
+            return failure(command, StatusCode::BAD_REQUEST, "streaming must be true or false");
         };
-        let version = |folder: &Path| folder.join("version-2");
-        let (snapshots, logs) = (version(&context.cfg.data_dir), version(&context.cfg.data_log_dir));
-        let (state, size) = match tokio::task::spawn_blocking(move || now.build(&snapshots, &logs)).await {
-            Ok(Ok(made)) => made,
-            Ok(Err(e)) => return failed(&format!("can't make the snapshot: {e}")),
-            Err(_) => return failed("can't make the snapshot"),
-        };
-        let zxid = format!("0x{:x}", state.zxid().0);
-        let mut response = Response::new(stream(state));
-        for (name, value) in [("last_zxid", zxid), ("snapshot_size", size.to_string())] {
-            if let Ok(value) = HeaderValue::from_str(&value) {
-                response.headers_mut().insert(name, value);
-            }
+        if let Err(seconds) = self.admit() {
+            context.metrics.counters.snapshot_rate_limited_count.fetch_add(1, Relaxed);
+            let what = format!(
+                "the next snapshot is allowed in {seconds} s (admin.rateLimiterIntervalInMS or admin.snapshot.intervalInMS)"
+            );
+            return failure(command, StatusCode::TOO_MANY_REQUESTS, &what);
         }
-        let kind = HeaderValue::from_static("application/octet-stream");
-        response.headers_mut().insert(axum::http::header::CONTENT_TYPE, kind);
-        response
+        let taken = if streaming { download(context).await } else { write_on_server(context, command).await };
+        taken.unwrap_or_else(|error| {
+            context.metrics.counters.snapshot_error_count.fetch_add(1, Relaxed);
+            failure(command, StatusCode::INTERNAL_SERVER_ERROR, &format!("can't make the snapshot: {error}"))
+        })
     }
 
-    fn may_take(&self, now: Instant) -> bool {
-        let mut last = self.last.lock();
-        let may = last.is_none_or(|last| now.saturating_duration_since(last) >= self.interval);
-        if may {
-            *last = Some(now);
-        }
-        may
+    /// Counts a snapshot, or returns the seconds until the next one is allowed.
+    fn admit(&self) -> Result<(), u128> {
+        let (mut limit, now) = (self.limit.lock(), Instant::now());
+        limit.seconds_left(now).map_or(Ok(()), Err).inspect(|()| limit.ran(now))
     }
+}
+
+async fn download(context: &ServerContext) -> Result<Response<Body>, BuildError> {
+    let now = Now::durable(context).await.ok_or(BuildError::NotDurable)?;
+    let (snapshots, logs) = (context.cfg.data_dir.join("version-2"), context.cfg.data_log_dir.join("version-2"));
+    let (state, size) = tokio::task::spawn_blocking(move || now.build(&snapshots, &logs)).await??;
+    let zxid = state.zxid();
+    let mut response = Response::new(stream(state));
+    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
+    Ok(with_headers(response, zxid, size))
+}
+
+/// Has the server write a snapshot to its data directory, and waits for the file.
+async fn write_on_server(context: &ServerContext, command: &str) -> Result<Response<Body>, BuildError> {
+    Now::durable(context).await.ok_or(BuildError::NotDurable)?;
+    let (reply, started) = oneshot::channel();
+    context.owner.request(OwnerRequest::Store(StoreRequest::Snapshot(reply)));
+    let wanted = started.await.ok().flatten().ok_or(BuildError::NoLeader)?;
+    while context.last_snapshot.get().0 < wanted {
+        context.serving().ok_or(BuildError::NoLeader)?;
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    let newest = files::snapshots(&context.cfg.data_dir.join("version-2"))?.pop();
+    let (zxid, _, path) = newest.ok_or(BuildError::Differs(wanted))?;
+    let size = path.metadata().map_err(FileError::new("can't read", &path))?.len();
+    Ok(with_headers(success(command, &Pairs::<&str, ()>(Vec::new())), zxid, size))
+}
+
+fn with_headers(mut response: Response<Body>, zxid: Zxid, size: u64) -> Response<Body> {
+    if let Ok(zxid) = HeaderValue::from_str(&format!("0x{:x}", zxid.0)) {
+        response.headers_mut().insert("last_zxid", zxid);
+    }
+    response.headers_mut().insert("snapshot_size", size.into());
+    response
 }
 
 /// The requested state.
@@ -112,6 +135,18 @@ enum BuildError {
     /// They were replaced meanwhile, or are damaged.
     #[error("the data on disk differs from the data in memory at zxid {0}")]
     Differs(Zxid),
+    /// The new file can't be found.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The disk is slow.
+    #[error("the latest transactions are not on disk yet; try again")]
+    NotDurable,
+    /// It is unknown what is committed.
+    #[error("this server has no leader; try again when it has one")]
+    NoLeader,
+    /// The thread panicked.
+    #[error(transparent)]
+    Thread(#[from] tokio::task::JoinError),
 }
 
 impl Now {
@@ -147,7 +182,7 @@ impl Now {
         if state.zxid() == self.zxid && state.digest() != self.digest {
             return Err(BuildError::Differs(self.zxid));
         }
-        let mut size = 0;
+        let mut size = LAST_ZXID_SIZE as u64;
         state.write_file(|piece| size += piece.len() as u64)?;
         Ok((state, size))
     }
@@ -158,12 +193,13 @@ impl Now {
 fn stream(mut state: NewState) -> Body {
     let (pieces, queue) = channel(PIECES);
     tokio::task::spawn_blocking(move || {
-        let mut gone = false;
-        let written = state.write_file(|piece| gone = gone || pieces.blocking_send(Ok(piece)).is_err());
-        if let Err(error) = written {
-            // If this fails, the client has gone.
-            let _ = pieces.blocking_send(Err(error));
-        }
+        let (mut gone, mut sum) = (false, Adler32::new());
+        let written = state.write_file(|piece| {
+            sum.update(&piece);
+            gone = gone || pieces.blocking_send(Ok(piece)).is_err();
+        });
+        // Apache's `restore` has no file name, so it takes the zxid from here. If sending fails, the client has gone.
+        let _ = pieces.blocking_send(written.map(|()| SnapshotWriter::last_zxid(sum, state.zxid())));
     });
     Body::from_stream(Pieces(queue))
 }
@@ -195,9 +231,9 @@ mod tests {
         let (state, size) = now.build(folder.path(), folder.path()).expect("made");
         let mut file = Vec::new();
         tree.write_file(|piece| file.extend_from_slice(&piece));
-        assert_eq!((state.digest(), size), (tree.digest(), file.len() as u64));
         let streamed = axum::body::to_bytes(stream(state), 1 << 20).await.expect("a body");
-        assert_eq!(streamed, file);
+        assert!(streamed.starts_with(&file) && streamed.len() as u64 == size);
+        assert_eq!(zebu_core::disk::snapshot::Snapshot::open(streamed).expect("valid").last_zxid, Some(now.zxid));
         let other = Now { digest: now.digest + 1, ..now };
         assert!(matches!(other.build(folder.path(), folder.path()), Err(BuildError::Differs(at)) if at == now.zxid));
         let later = Now { zxid: Zxid(1 << 32 | 1), ..now };
@@ -205,13 +241,5 @@ mod tests {
             later.build(folder.path(), folder.path()),
             Err(BuildError::Files(SnapshotBuildError::Short { .. }))
         ));
-    }
-
-    #[test]
-    fn snapshots_have_a_minimum_interval() {
-        let snapshots = Snapshots { enabled: true, interval: Duration::from_secs(300), last: Mutex::new(None) };
-        let begin = Instant::now();
-        let at = |seconds| snapshots.may_take(begin + Duration::from_secs(seconds));
-        assert_eq!([at(0), at(1), at(299), at(300), at(301)], [true, false, false, true, false]);
     }
 }

@@ -1,5 +1,6 @@
 //! The subcommands of `zebu`.
 
+pub mod backup;
 #[cfg(feature = "tools")]
 pub mod bench;
 pub mod cli;

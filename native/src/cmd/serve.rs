@@ -19,7 +19,7 @@ use crate::replica::{self, Outputs};
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::dir::{DirError, Dirs};
 use crate::store::purge::purge;
-use crate::store::recovery::{RecoveryError, ServerMode, recover};
+use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::{Settings, Storage};
 use crate::stream::Readers;
@@ -138,6 +138,9 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let descriptors = Descriptors::reserve();
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     let metrics = Arc::new(Metrics::new());
+    if cfg.trust_empty {
+        trust_empty(&dirs)?;
+    }
     let recovered = if cfg.standalone {
         recover(&dirs, &metrics, ServerMode::Standalone)?
     } else {

@@ -20,8 +20,23 @@ pub struct Admin {
     pub idle: Duration,
     /// `admin.snapshot.enabled`.
     pub snapshots: bool,
-    /// `admin.snapshot.intervalInMS`: the minimum time between two snapshots.
+    /// The minimum time between two snapshots: `admin.snapshot.intervalInMS`, or else `admin.rateLimiterIntervalInMS`.
     pub snapshot_interval: Duration,
+    /// `admin.restore.enabled`.
+    pub restore: RestorePolicy,
+    /// `admin.rateLimiterIntervalInMS`: the minimum time between two restores.
+    pub restore_interval: Duration,
+}
+
+/// What the command `restore` may replace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestorePolicy {
+    /// Nothing: `admin.restore.enabled=false`.
+    Disabled,
+    /// An empty tree. This is the default, since the root's default ACL lets everybody run the command.
+    OnlyEmpty,
+    /// Any tree, if the request asks for that: `admin.restore.enabled=true`.
+    MayOverwrite,
 }
 
 /// The settings of the port for Prometheus.
@@ -47,6 +62,7 @@ pub fn admin(keys: &mut Keys<'_>) -> Result<Option<Admin>, ConfigError> {
             base.to_string()
         }
     };
+    let interval = keys.number("admin.rateLimiterIntervalInMS", 0..=i64::from(i32::MAX))?.unwrap_or(300_000);
     let admin = Admin {
         host: keys.host("admin.serverAddress")?.unwrap_or_else(|| Some("127.0.0.1".into())),
         port: keys.number("admin.serverPort", 1..=i64::from(u16::MAX))?.unwrap_or(8080) as u16,
@@ -54,8 +70,14 @@ pub fn admin(keys: &mut Keys<'_>) -> Result<Option<Admin>, ConfigError> {
         idle: millis(keys.number("admin.idleTimeout", MILLIS)?.unwrap_or(30_000)),
         snapshots: keys.flag("admin.snapshot.enabled", true)?,
         snapshot_interval: millis(
-            keys.number("admin.snapshot.intervalInMS", 0..=i64::from(i32::MAX))?.unwrap_or(300_000),
+            keys.number("admin.snapshot.intervalInMS", 0..=i64::from(i32::MAX))?.unwrap_or(interval),
         ),
+        restore: match keys.word("admin.restore.enabled", &["false", "true"])? {
+            None => RestorePolicy::OnlyEmpty,
+            Some(0) => RestorePolicy::Disabled,
+            Some(_) => RestorePolicy::MayOverwrite,
+        },
+        restore_interval: millis(interval),
     };
     Ok(enabled.then_some(admin))
 }

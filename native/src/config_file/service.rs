@@ -3,8 +3,9 @@
 use super::error::ConfigError;
 use super::keys::{Keys, millis};
 use zebu_core::config::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
-use zebu_core::disk::txn_log::MAX_ENTRY;
+use zebu_core::disk::txn_log::{MARK_SIZE, MAX_ENTRY, MAX_STORED};
 use zebu_core::id::ServerId;
+use zebu_core::wire::jute::MAX_FRAME;
 
 /// Reads the rules for server `id`, with a `jute.maxbuffer` of `max_buffer` bytes.
 pub fn rules(keys: &mut Keys<'_>, id: ServerId, max_buffer: usize) -> Result<ServiceRules, ConfigError> {
@@ -14,8 +15,29 @@ pub fn rules(keys: &mut Keys<'_>, id: ServerId, max_buffer: usize) -> Result<Ser
         enforce_quota: keys.flag("enforceQuota", false)?,
         local_sessions: local_sessions(keys)?,
         read_only: keys.flag("readonlymode.enabled", false)?,
-        // Other servers with the same setting accept this size, and the log can store it.
-        max_txn: max_buffer.saturating_mul(2).min(MAX_ENTRY),
+        max_txn: max_txn(keys, max_buffer)?,
+    })
+}
+
+/// The largest transaction that every server with the same settings can read, from its leader and from Zebu's log.
+fn max_txn(keys: &mut Keys<'_>, max_buffer: usize) -> Result<usize, ConfigError> {
+    // Apache's server raises a lower value to this one.
+    const LEAST_EXTRA: usize = 1024;
+    let extra = keys.number("jute.maxbuffer.extrasize", 0..=i64::from(i32::MAX))?;
+    let apache_reads = max_buffer.saturating_add(extra.map_or(max_buffer, |bytes| bytes as usize).max(LEAST_EXTRA));
+    let zebu_reads = max_buffer.saturating_mul(2).clamp(MAX_ENTRY, MAX_STORED);
+    // For Apache's server, the sync mark is a part of the log record.
+    Ok((apache_reads - MARK_SIZE).min(zebu_reads))
+}
+
+/// A warning for an ensemble whose `zoo.cfg` raises the size limit for Zebu alone.
+pub fn size_remark(keys: &mut Keys<'_>, max_buffer: usize) -> Option<String> {
+    let line = keys.find("jute.maxbuffer")?.line;
+    (line > 0 && max_buffer > MAX_FRAME).then(|| {
+        format!(
+            "line {line}: Apache's server ignores jute.maxbuffer in zoo.cfg. If this ensemble has such servers, start \
+             them with -Djute.maxbuffer={max_buffer}, or they can't read large transactions"
+        )
     })
 }
 
@@ -75,7 +97,7 @@ mod tests {
 
     #[test]
     fn each_key_sets_its_rule() {
-        let default = ServiceRules::default();
+        let default = ServiceRules { max_txn: 2 * 0xf_ffff - MARK_SIZE, ..ServiceRules::default() };
         let containers =
             ContainerRules { check_interval: Duration::from_millis(5), max_per_minute: 7, never_used: Duration::ZERO };
         for (text, expected) in [
@@ -94,8 +116,10 @@ mod tests {
                 "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true",
                 ServiceRules { local_sessions: LocalSessions::Upgrading, ..default.clone() },
             ),
-            ("jute.maxbuffer=5000", ServiceRules { max_txn: 10_000, ..default.clone() }),
-            ("jute.maxbuffer=0x3fffffff", ServiceRules { max_txn: 16 << 20, ..default.clone() }),
+            ("jute.maxbuffer=5000", ServiceRules { max_txn: 9992, ..default.clone() }),
+            ("jute.maxbuffer=5000\njute.maxbuffer.extrasize=2000", ServiceRules { max_txn: 6992, ..default.clone() }),
+            ("jute.maxbuffer=5000\njute.maxbuffer.extrasize=0", ServiceRules { max_txn: 6016, ..default.clone() }),
+            ("jute.maxbuffer=0x3fffffff", ServiceRules { max_txn: MAX_STORED, ..default.clone() }),
             (
                 "znode.container.checkIntervalMs=5\nznode.container.maxPerMinute=7\n\
                  znode.container.maxNeverUsedIntervalMs=0",

@@ -2,6 +2,7 @@
 
 use super::environment::file_descriptors;
 use crate::context::ServerContext;
+use crate::metrics::process;
 use crate::metrics::report::{Number, Report};
 use std::collections::BTreeSet;
 use zebu_core::effect::Serving;
@@ -24,6 +25,10 @@ impl ServerContext {
         let (open, most) = file_descriptors();
         open.into_iter().for_each(|open| out.gauge("open_file_descriptor_count", open));
         most.into_iter().for_each(|most| out.gauge("max_file_descriptor_count", most));
+        open.into_iter().for_each(|open| out.gauge("process_open_fds", open));
+        most.into_iter().for_each(|most| out.gauge("process_max_fds", most));
+        out.gauge("process_start_time_seconds", self.metrics.start_time);
+        process::write_to(&mut out);
         out.gauge("num_alive_connections", self.conns.len());
         let (local, remote) = self.connections_by_place();
         out.gauge("non_mtls_local_conn_count", local);
@@ -46,6 +51,9 @@ impl ServerContext {
         local.into_iter().for_each(|local| out.gauge("local_sessions", local));
         if !self.cfg.standalone {
             out.gauge("quorum_size", self.voters());
+        }
+        if serving.role == ServerState::Observing {
+            out.gauge("observer_master_id", serving.leader.0);
         }
         if self.leads(&serving) {
             self.report_of_leader(&mut out).await;

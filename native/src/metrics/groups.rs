@@ -1,6 +1,7 @@
 //! Groups of metrics. Each thread updates its own group, once per batch of work. The fields have the names of Apache's
 //! metrics.
 
+use super::observers::Observers;
 use super::report::Report;
 use super::summary::{Keyed, Summary};
 use zebu_core::wire::op::OpCode;
@@ -48,6 +49,33 @@ impl Sizes {
         self.0.map_or([-1; 3], |sizes| sizes.map(|size| i64::try_from(size).unwrap_or(i64::MAX)))
     }
 }
+
+/// The `op_count_` metrics of ZooKeeper 3.10, and the operations that each of them counts.
+const OP_GROUPS: [(&str, &[OpCode]); 23] = [
+    ("add_watch", &[OpCode::AddWatch]),
+    ("check", &[OpCode::Check]),
+    ("check_watches", &[OpCode::CheckWatches]),
+    ("close_session", &[OpCode::CloseSession]),
+    ("create", &[OpCode::Create, OpCode::Create2, OpCode::CreateContainer, OpCode::CreateTtl]),
+    ("create_session", &[OpCode::CreateSession]),
+    ("delete", &[OpCode::Delete, OpCode::DeleteContainer]),
+    ("exists", &[OpCode::Exists]),
+    ("get_acl", &[OpCode::GetAcl]),
+    ("get_all_children_number", &[OpCode::GetAllChildrenNumber]),
+    ("get_children", &[OpCode::GetChildren, OpCode::GetChildren2]),
+    ("get_data", &[OpCode::GetData]),
+    ("get_ephemerals", &[OpCode::GetEphemerals]),
+    ("multi", &[OpCode::Multi]),
+    ("multi_read", &[OpCode::MultiRead]),
+    ("ping", &[OpCode::Ping]),
+    ("reconfig", &[OpCode::Reconfig]),
+    ("remove_watches", &[OpCode::RemoveWatches]),
+    ("set_acl", &[OpCode::SetAcl]),
+    ("set_data", &[OpCode::SetData]),
+    ("set_watches", &[OpCode::SetWatches, OpCode::SetWatches2]),
+    ("sync", &[OpCode::Sync]),
+    ("who_am_i", &[OpCode::WhoAmI]),
+];
 
 /// The number of requests by operation.
 #[derive(Clone, Debug)]
@@ -167,7 +195,11 @@ impl ClientMetrics {
         out.gauge("packets_sent", self.packets_sent);
         out.gauge("auth_failed_count", self.auth_failed);
         out.counter("op_count_total", self.ops.iter().map(|(_, count)| count).sum());
-        for (op, count) in self.ops.iter() {
+        for (name, ops) in OP_GROUPS {
+            let counts = self.ops.iter().filter(|(op, _)| ops.contains(op)).map(|(_, count)| count);
+            out.counter(format!("op_count_{name}"), counts.sum());
+        }
+        for (op, count) in self.ops.iter().filter(|(op, _)| OP_GROUPS.iter().all(|(name, _)| *name != op.name())) {
             out.counter(format!("op_count_{}", op.name()), count);
         }
         let [last, min, max] = self.response_sizes.values();
@@ -180,6 +212,12 @@ impl ClientMetrics {
 /// The metrics of the owner thread: elections, proposals, commits.
 #[derive(Clone, Debug)]
 pub struct OwnerMetrics {
+    /// Leader: the connections of observers.
+    pub observers: Observers,
+    /// Leader: writes and handshakes that it has received.
+    pub prep_processor_request_queued: u64,
+    /// Transactions committed while this server served clients.
+    pub request_commit_queued: u64,
     /// Leader: transactions proposed.
     pub proposal_count: u64,
     /// Leader: transactions committed.
@@ -241,6 +279,9 @@ pub struct OwnerMetrics {
 impl Default for OwnerMetrics {
     fn default() -> OwnerMetrics {
         OwnerMetrics {
+            observers: Observers::default(),
+            prep_processor_request_queued: 0,
+            request_commit_queued: 0,
             proposal_count: 0,
             commit_count: 0,
             snap_count: 0,
@@ -274,11 +315,17 @@ impl Default for OwnerMetrics {
 }
 
 impl OwnerMetrics {
+    /// Resets everything except the observers, which have their own command.
+    pub(super) fn reset(&mut self) {
+        *self = OwnerMetrics { observers: std::mem::take(&mut self.observers), ..OwnerMetrics::default() };
+    }
+
     pub(super) fn write_to(&self, out: &mut Report) {
         write_fields!(out, self;
             counter: proposal_count, commit_count, snap_count, diff_count, looking_count, stale_sessions_expired,
                 learner_proposal_received_count, learner_commit_received_count, revalidate_count,
-                digest_mismatches_count, unrecoverable_error_count;
+                digest_mismatches_count, unrecoverable_error_count, prep_processor_request_queued,
+                request_commit_queued;
             summary: prep_processor_queue_size, prep_process_time, quorum_ack_latency, proposal_latency,
                 proposal_ack_creation_latency, commit_propagation_latency, propagation_latency, election_time,
                 follower_sync_time, observer_sync_time, inflight_snap_count, inflight_diff_count, unavailable_time,
@@ -345,6 +392,10 @@ pub struct DiskMetrics {
     pub fsynctime: Summary,
     /// The time to make a snapshot.
     pub snapshottime: Summary,
+    /// The time to restore a backup.
+    pub restore_time: Summary,
+    /// The time from taking effects out of the queue until they are durable.
+    pub sync_process_time: Summary,
     /// The time to load all data at the start.
     pub dbinittime: Summary,
     /// The time to load the snapshot at the start.
@@ -367,6 +418,8 @@ impl Default for DiskMetrics {
             sync_processor_queue_and_flush_time_ms: Summary::time_in_detail(),
             fsynctime: Summary::time(),
             snapshottime: Summary::time(),
+            restore_time: Summary::time(),
+            sync_process_time: Summary::time(),
             dbinittime: Summary::time(),
             startup_snap_load_time: Summary::time(),
             startup_txns_loaded: Summary::plain(),
@@ -381,7 +434,8 @@ impl DiskMetrics {
             counter: sync_processor_request_queued;
             summary: sync_processor_queue_size, sync_processor_batch_size, sync_processor_queue_time_ms,
                 sync_processor_queue_flush_time_ms, sync_processor_queue_and_flush_time_ms, fsynctime, snapshottime,
-                dbinittime, startup_snap_load_time, startup_txns_loaded, startup_txns_load_time;
+                dbinittime, startup_snap_load_time, startup_txns_loaded, startup_txns_load_time, restore_time,
+                sync_process_time;
         );
     }
 }

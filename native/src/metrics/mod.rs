@@ -5,6 +5,8 @@
 
 pub mod groups;
 pub mod namespace;
+pub mod observers;
+pub mod process;
 pub mod prometheus;
 pub mod report;
 mod sharded;
@@ -58,12 +60,22 @@ counters! {
     stale_replies,
     /// Connections closed because the server was not serving clients.
     cnxn_closed_without_zk_server_running,
+    /// Failed calls of AdminServer's `snapshot`.
+    snapshot_error_count,
+    /// Calls of `snapshot` that came too early.
+    snapshot_rate_limited_count,
+    /// Failed calls of AdminServer's `restore`.
+    restore_error_count,
+    /// Calls of `restore` that came too early.
+    restore_rate_limited_count,
 }
 
 /// All metrics of the server.
 #[derive(Debug)]
 pub struct Metrics {
     started: Instant,
+    /// The start of the server in seconds since 1970.
+    pub start_time: i64,
     /// The number of outstanding requests.
     pub outstanding: AtomicI64,
     /// Since when this server leads.
@@ -96,6 +108,7 @@ impl Metrics {
     pub fn new() -> Metrics {
         Metrics {
             started: Instant::now(),
+            start_time: crate::clock::wall_millis() / 1000,
             outstanding: AtomicI64::new(0),
             leading: Mutex::default(),
             counters: Counters::default(),
@@ -151,7 +164,7 @@ impl Metrics {
     pub fn reset(&self) {
         self.counters.reset();
         self.clients.each(|group| *group = ClientMetrics::default());
-        *self.owner.lock() = OwnerMetrics::default();
+        self.owner.lock().reset();
         *self.applied.lock() = ApplyMetrics::default();
         *self.disk.lock() = DiskMetrics::default();
     }

@@ -10,13 +10,16 @@ pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The whole page: the metrics sorted by name, each with its type.
 pub fn page(report: &Report) -> String {
-    let mut by_name: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    let mut by_name: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
     for (name, value) in report.iter() {
-        by_name.entry(name).or_default().push(value);
+        by_name.entry(clean(name)).or_default().push(value);
+        // Since ZooKeeper 3.10, the names of counters have this suffix.
+        if matches!(value, Value::Counter(_)) && !name.ends_with("_total") {
+            by_name.entry(clean(name) + "_total").or_default().push(value);
+        }
     }
     let mut out = String::new();
     for (name, values) in by_name {
-        let name = clean(name);
         let kind = match values.first() {
             Some(Value::Gauge(_) | Value::KeyedGauge(..)) => "gauge",
             Some(Value::Counter(_)) => "counter",
@@ -26,8 +29,9 @@ pub fn page(report: &Report) -> String {
         let _ = writeln!(out, "# HELP {name} {name}\n# TYPE {name} {kind}");
         for value in values {
             match value {
-                Value::Gauge(number) => drop(writeln!(out, "{name} {}", float(number.as_f64()))),
-                Value::Counter(count) => drop(writeln!(out, "{name} {}", float(*count as f64))),
+                Value::Gauge(number) | Value::Counter(number) => {
+                    let _ = writeln!(out, "{name} {}", float(number.as_f64()));
+                }
                 Value::Summary(summary) => lines(&mut out, &name, "", summary),
                 Value::KeyedGauge(key, number) => {
                     let _ = writeln!(out, "{name}{{key=\"{}\"}} {}", escaped(key), float(number.as_f64()));
@@ -99,6 +103,9 @@ fsynctime_sum 0.0
 # HELP proposal_count proposal_count
 # TYPE proposal_count counter
 proposal_count 12.0
+# HELP proposal_count_total proposal_count_total
+# TYPE proposal_count_total counter
+proposal_count_total 12.0
 # HELP quota_bytes_usage_per_namespace quota_bytes_usage_per_namespace
 # TYPE quota_bytes_usage_per_namespace gauge
 quota_bytes_usage_per_namespace{key=\"q\"} 8.0

@@ -76,7 +76,7 @@ pub enum Value {
     /// A number that can go up and down.
     Gauge(Number),
     /// A number that only increases.
-    Counter(u64),
+    Counter(Number),
     /// A distribution.
     Summary(Box<Summary>),
     /// A distribution with a key.
@@ -99,6 +99,11 @@ impl Report {
 
     /// Adds a counter.
     pub fn counter(&mut self, name: impl Into<Cow<'static, str>>, value: u64) {
+        self.metrics.push((name.into(), Value::Counter(value.into())));
+    }
+
+    /// Adds a counter that need not be an integer.
+    pub fn real_counter(&mut self, name: &'static str, value: Number) {
         self.metrics.push((name.into(), Value::Counter(value)));
     }
 
@@ -129,8 +134,7 @@ impl Report {
         let mut out = Vec::with_capacity(self.metrics.len() * 3);
         for (name, value) in &self.metrics {
             match value {
-                Value::Gauge(number) => out.push((name.to_string(), *number)),
-                Value::Counter(count) => out.push((name.to_string(), Number::from(*count))),
+                Value::Gauge(number) | Value::Counter(number) => out.push((name.to_string(), *number)),
                 Value::Summary(summary) => expand(name, summary, &mut out),
                 Value::Keyed(key, summary) => expand(&format!("{key}_{name}"), summary, &mut out),
                 Value::KeyedGauge(key, number) => out.push((format!("{key}_{name}"), *number)),

@@ -25,6 +25,14 @@ pub fn install(
     finish(snapshot_dir, log_dir, &Begun { zxid, compression, path })
 }
 
+/// Replaces all data by an uncompressed, durable snapshot `file` in the folder of snapshots. Keeps the old files.
+pub fn install_file(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid, file: &Path) -> Result<(), FileError> {
+    replaced_files::make_folders(snapshot_dir, log_dir, zxid)?;
+    let path = snapshot_dir.join(format!("{PREFIX}{:x}", zxid.0));
+    files::rename(file, &path)?;
+    finish(snapshot_dir, log_dir, &Begun { zxid, compression: Compression::None, path })
+}
+
 /// A state that is not yet renamed to a snapshot.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Begun {

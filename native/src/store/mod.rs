@@ -4,6 +4,7 @@
 //! start. [`compactor`] makes snapshots from files on its own thread. Any I/O error ends the server: after a failed write
 //! or sync the content of the disk is unknown, so nothing is retried.
 
+pub mod backup;
 pub mod compactor;
 pub mod compression;
 pub mod damage_marker;
@@ -18,6 +19,7 @@ mod log_file;
 pub mod purge;
 pub mod recovery;
 mod replaced_files;
+pub mod request;
 pub mod snapshot_builder;
 pub mod snapshot_process;
 pub mod snapshots;

@@ -43,7 +43,8 @@ pub enum RecoveryError {
     #[error("{0}. {ADVICE}")]
     Epochs(EpochError),
     /// There is a log, but no snapshot to apply it to.
-    #[error("{log}: there is no snapshot before these transactions, so part of the data is missing. {ADVICE}", log = log.display())]
+    #[error("{log}: there is no snapshot before these transactions, so part of the data is missing (if this server has \
+         never made a snapshot, start it once with snapshot.trust.empty=true). {ADVICE}", log = log.display())]
     NoSnapshot { log: PathBuf },
     /// A synced record is damaged.
     #[error(
@@ -167,6 +168,26 @@ pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recov
     epochs.repair(&dirs.snapshots)?;
     let integrity = DiskIntegrity::of_disk(current, last);
     Ok(Recovered { accepted, current, tree, snapshot, replayed: applied, entries: tail, integrity })
+}
+
+/// Writes an empty snapshot before a log that has none (`snapshot.trust.empty`). Servers before ZooKeeper 3.5 made
+/// their first snapshot only after many transactions.
+///
+/// # Errors
+/// A file can't be listed or written.
+pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
+    // If the start of the log is missing, there was a snapshot, and recovery has to report its loss.
+    let is_whole = files::logs(&dirs.logs)?.first().is_some_and(|(first, _)| first.follows(Zxid::ZERO));
+    let has_state = !files::snapshots(&dirs.snapshots)?.is_empty() || install::pending(&dirs.snapshots)?.is_some();
+    if is_whole && !has_state && dirs.mismatch.is_none() {
+        warn!(
+            "{}: there is no snapshot, so the log is applied to an empty tree. Remove snapshot.trust.empty=true now: \
+             it can hide the loss of a snapshot",
+            dirs.snapshots.display()
+        );
+        snapshots::write(&dirs.snapshots, &Tree::new(), Compression::None, &AtomicBool::new(false))?;
+    }
+    Ok(())
 }
 
 /// Syncs all files before they are read. The server votes and acknowledges based on what it reads, so that has to be

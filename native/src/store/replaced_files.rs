@@ -36,6 +36,17 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
     if last <= zxid {
         return Ok(false);
     }
+    make_folders(snapshot_dir, log_dir, zxid)?;
+    warn!(
+        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are \
+         kept in {} until this happens again; remove them if you don't need them",
+        folder(snapshot_dir, zxid).display()
+    );
+    Ok(true)
+}
+
+/// Creates the folders for the files that the state at `zxid` replaces, and removes earlier ones.
+pub fn make_folders(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<(), FileError> {
     for dir in [log_dir, snapshot_dir] {
         for (name, earlier) in files::listing(dir)? {
             if name.starts_with(PREFIX) {
@@ -46,12 +57,7 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
         fs::create_dir_all(&new).map_err(FileError::new("can't create the directory", &new))?;
         files::sync_dir(dir)?;
     }
-    warn!(
-        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are \
-         kept in {} until this happens again; remove them if you don't need them",
-        folder(snapshot_dir, zxid).display()
-    );
-    Ok(true)
+    Ok(())
 }
 
 /// Moves a file to the folder.

@@ -211,8 +211,12 @@ fn load(zxid: Zxid, compression: Compression, path: &Path, read_ahead: ReadAhead
 /// Writes `snapshot.<applied>` atomically and durably. If `cancelled` becomes true before the end, no file is written and
 /// the result is `Ok(false)`.
 pub fn write(dir: &Path, tree: &Tree, compression: Compression, cancelled: &AtomicBool) -> Result<bool, FileError> {
-    let path = dir.join(names::snapshot(tree.applied(), compression));
-    write_whole(&path, |file| {
+    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression, cancelled)
+}
+
+/// Like [`write`], with any name.
+pub fn write_as(path: &Path, tree: &Tree, compression: Compression, cancelled: &AtomicBool) -> Result<bool, FileError> {
+    write_whole(path, |file| {
         let file = pack(file, compression, cancelled, |take| {
             tree.write_file(take);
             Ok(())

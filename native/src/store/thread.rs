@@ -8,7 +8,7 @@ use super::{damage_marker, epochs, install};
 use crate::config_file::MembershipFiles;
 use crate::files::{self, FileError};
 use crate::metrics::Metrics;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use tracing::{error, info};
 use zebu_core::disk::names::Compression;
 use zebu_core::effect::Record;
-use zebu_core::id::{Lsn, Zxid};
+use zebu_core::id::{Epoch, Lsn, Zxid};
 use zebu_core::input::Input;
 
 /// After this long without a write, the log file is sealed.
@@ -56,6 +56,12 @@ enum Work {
     /// Effects, and when they were queued.
     Records(Vec<(Lsn, Record)>, Instant),
     Compact(Zxid),
+    Restore {
+        file: PathBuf,
+        zxid: Zxid,
+        accepted: Epoch,
+        finished: Sender<()>,
+    },
     Stop,
 }
 
@@ -93,6 +99,13 @@ impl Storage {
     /// Requests a snapshot of everything up to `upto`.
     pub fn compact(&self, upto: Zxid) {
         let _ = self.work.send(Work::Compact(upto));
+    }
+
+    /// Replaces all data by the snapshot `file` after the queued tasks, and waits until that is durable. Nothing is
+    /// reported about earlier tasks afterwards. False if the thread has failed, which it reports itself.
+    pub fn restore(&self, file: PathBuf, zxid: Zxid, accepted: Epoch) -> bool {
+        let (finished, result) = channel();
+        self.work.send(Work::Restore { file, zxid, accepted, finished }).is_ok() && result.recv().is_ok()
     }
 
     /// Finishes the queued tasks and ends the thread.
@@ -177,6 +190,12 @@ impl Executor {
                     }
                 }
                 Work::Compact(upto) => self.compact(upto)?,
+                Work::Restore { file, zxid, accepted, finished } => {
+                    self.restore(&file, zxid, accepted)?;
+                    done = None;
+                    // If nobody waits, the server is ending.
+                    let _ = finished.send(());
+                }
                 Work::Stop => {
                     continues = false;
                     break;
@@ -241,8 +260,19 @@ impl Executor {
         }
     }
 
+    fn restore(&mut self, file: &Path, zxid: Zxid, accepted: Epoch) -> Result<(), FileError> {
+        if let Some(compactor) = self.compactor.take() {
+            compactor.cancel();
+        }
+        // First, so that no crash leaves znodes whose zxids are above those of the next epoch.
+        self.write_epoch(epochs::ACCEPTED, accepted)?;
+        self.log.roll()?;
+        self.log.discard();
+        install::install_file(&self.settings.snapshot_dir, &self.settings.log_dir, zxid, file)
+    }
+
     /// Writes an epoch file. The log before it is synced first.
-    fn write_epoch(&mut self, name: &'static str, epoch: zebu_core::id::Epoch) -> Result<(), FileError> {
+    fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
         let _ = self.log.sync()?;
         epochs::write(&self.settings.snapshot_dir, name, epoch)
     }
@@ -306,6 +336,7 @@ impl Batch {
             group.slow_syncs += u64::from(took > settings.fsync_warning);
         }
         for (waiting, _, queued, taken) in self.tasks {
+            group.sync_process_time.took(now - taken);
             group.sync_processor_queue_size.add(waiting);
             group.sync_processor_queue_time_ms.took(taken - queued);
             group.sync_processor_queue_and_flush_time_ms.took(now - queued);

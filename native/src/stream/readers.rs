@@ -160,6 +160,11 @@ impl Readers {
         }
     }
 
+    /// Ends all streams. The readers have to connect again.
+    pub fn close_all(&mut self) {
+        self.readers.clear();
+    }
+
     /// When [`Readers::flush`] should be called at the latest.
     pub fn deadline(&self) -> Option<Instant> {
         self.readers.iter().filter_map(|reader| reader.observer.as_ref()).map(Observer::next_report).min()

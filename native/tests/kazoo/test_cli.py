@@ -13,7 +13,10 @@ import termios
 import time
 import unittest
 
-from ensemble import PATIENCE, OwnEnsembleTest, SharedEnsembleTest, free_ports
+from cryptography.x509.oid import NameOID
+
+from certificates import Authority
+from ensemble import PATIENCE, Ensemble, OwnEnsembleTest, SharedEnsembleTest, free_ports
 
 STAT_FIELDS = [
     "cZxid",
@@ -112,6 +115,33 @@ class Commands(SharedEnsembleTest):
 
     def json(self, *words, server=None):
         return json.loads(self.good("--json", *words, server=server))
+
+    def test_binary_data(self):
+        self.good("set", "-b", self.top, "AP9oaQ==")
+        self.assertIn(f"\n|00000000| 00 ff 68 69{' ' * 37}|..hi{' ' * 12}|\n", self.good("get", "-x", self.top))
+        self.assertIn("expected base64", self.bad("set", "-b", self.top, "?"))
+
+    def test_options_of_zkcli(self):
+        command = [os.environ["ZEBU"], "cli", "-server", self.leader, "-timeout", "30000", "-waitforconnection"]
+        self.assertEqual(subprocess.check_output([*command, "sync", "/"], timeout=PATIENCE), b"Sync is OK\n")
+        nobody = f"127.0.0.1:{free_ports(1)[0]}"
+        self.assertIn("no server", self.bad("-timeout", "300", "-waitforconnection", "version", server=nobody))
+
+    def test_tls_settings_of_the_java_client(self):
+        authority = Authority(self.ensemble.folder)
+        store, _ = authority.issue("store", (NameOID.COMMON_NAME, "me"), password="secret")
+        tls = {"ssl.keyStore.location": store, "ssl.keyStore.password": "secret", "ssl.trustStore.location": authority.path}
+        (port,) = free_ports(1)
+        secure = Ensemble("secure", size=1, secureClientPort=port, secureClientPortAddress="127.0.0.1", **tls)
+        self.addCleanup(secure.close)
+        secure.start()
+        file = secure.folder / "client.properties"
+        text = "".join(f"zookeeper.{key}={value}\n" for key, value in {**tls, "client.secure": "true"}.items())
+        file.write_text(text)
+        self.assertIn("x509: CN=me", self.good("-client-configuration", file, "whoami", server=f"127.0.0.1:{port}"))
+        for line, error in (("ssl.ocsp=true", "is not supported"), ("client.secure=yes", "true or false")):
+            file.write_text(f"{text}zookeeper.{line}\n")
+            self.assertIn(error, self.bad("-client-configuration", file, "whoami"))
 
     def test_one_command_each(self):
         a = self.top + "/a"

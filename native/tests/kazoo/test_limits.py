@@ -224,11 +224,12 @@ class LargeRequests(OwnEnsembleTest):
 class LargeBuffer(OwnEnsembleTest):
     """More than Apache's 1 MiB, where jute.maxbuffer allows it: on the wire, in the log and in snapshots."""
 
-    settings = {"jute.maxbuffer": str(4 << 20), "snapCount": "10"}
+    settings = {"jute.maxbuffer": str(20 << 20), "snapCount": "10", "tickTime": 3000, "syncLimit": 40}
 
     def test_large_data_come_through_and_back(self):
-        large = os.urandom(3 << 20)
-        client = self.ensemble.client(self.ensemble.followers()[0])
+        self.assertEqual(len(self.ensemble.log_lines("ignores jute.maxbuffer in zoo.cfg")), 3)
+        large = os.urandom(17 << 20)
+        client = self.ensemble.client(self.ensemble.followers()[0], timeout=60)
         client.create("/large", large)
         transaction = client.transaction()
         transaction.create("/other", large)
@@ -242,10 +243,10 @@ class LargeBuffer(OwnEnsembleTest):
             server.start()
         self.ensemble.all_serve()
         for server in self.ensemble.servers.values():
-            reader = self.ensemble.client(server)
+            reader = self.ensemble.client(server, timeout=60)
             for path in ("/large", "/other"):
                 reader.sync(path)
-                self.assertEqual(reader.get(path)[0], large)
+                self.assertTrue(reader.get(path)[0] == large, path)
             reader.stop()
 
 

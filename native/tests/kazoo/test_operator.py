@@ -67,7 +67,8 @@ GAUGES = """
     znode_count watch_count ephemerals_count approximate_data_size global_sessions local_sessions
     open_file_descriptor_count max_file_descriptor_count last_client_response_size max_client_response_size
     min_client_response_size auth_failed_count non_mtls_remote_conn_count non_mtls_local_conn_count quorum_size
-    outstanding_tls_handshake connection_drop_probability
+    outstanding_tls_handshake connection_drop_probability process_open_fds process_max_fds process_start_time_seconds
+    process_resident_memory_bytes process_virtual_memory_bytes
 """.split()
 LEADERS = """
     learners synced_followers synced_non_voting_followers synced_observers pending_syncs leader_uptime
@@ -80,14 +81,15 @@ COUNTERS = """
     ttl_node_created_count ttl_node_deleted_count digest_mismatches_count unrecoverable_error_count throttled_ops
     learner_proposal_received_count learner_commit_received_count revalidate_count sync_processor_request_queued
     op_count_total large_requests_rejected tls_handshake_exceeded request_throttle_wait_count stale_requests_dropped
-    stale_replies
+    stale_replies snapshot_error_count snapshot_rate_limited_count restore_error_count restore_rate_limited_count
+    prep_processor_request_queued request_commit_queued process_cpu_seconds_total op_count_who_am_i
 """.split()
 BASIC = """
     fsynctime snapshottime dbinittime startup_txns_loaded startup_txns_load_time startup_snap_load_time election_time
     follower_sync_time observer_sync_time sync_processor_queue_size sync_processor_batch_size prep_processor_queue_size
     prep_process_time commit_process_time inflight_snap_count inflight_diff_count node_created_watch_count
     node_deleted_watch_count node_changed_watch_count node_children_watch_count unavailable_time leader_unavailable_time
-    connection_token_deficit
+    connection_token_deficit restore_time sync_process_time
 """.split()
 ADVANCED = """
     readlatency updatelatency propagation_latency proposal_latency proposal_ack_creation_latency
@@ -326,7 +328,7 @@ class Words(Operated):
         self.assertGreater(monitor(self.follower)["op_count_exists"], 19)
         self.assertEqual(self.follower.four_letters("srst"), "Server stats reset.\n")
         after = monitor(self.follower)
-        self.assertNotIn("op_count_exists", after)
+        self.assertEqual(after["op_count_exists"], 0)
         self.assertLess(after["packets_received"], 10)
         self.assertEqual(after["cnt_fsynctime"] + after["cnt_election_time"], 0)
 
@@ -353,6 +355,7 @@ class Measured(Operated):
         for server in self.everyone:
             samples = scrape(server)
             wanted = set(GAUGES + COUNTERS)
+            wanted.update(name.removesuffix("_total") + "_total" for name in COUNTERS)
             for name in BASIC + ADVANCED:
                 wanted.update([f"{name}_count", f"{name}_sum", f'{name}{{quantile="0.5"}}'])
             for name in ADVANCED:
@@ -391,6 +394,8 @@ class Measured(Operated):
 
         for name, least in {
             "proposal_count": 53,
+            "prep_processor_request_queued": 53,
+            "cnt_sync_process_time": 10,
             "commit_count": 53,
             "cnt_quorum_ack_latency": 53,
             "cnt_propagation_latency": 53,
@@ -412,7 +417,10 @@ class Measured(Operated):
             "op_count_total": 105,
             "op_count_setData": 51,
             "op_count_getData": 51,
+            "op_count_get_data": 51,
             "op_count_create": 1,
+            "request_commit_queued": 53,
+            "process_cpu_seconds_total": 0.0001,
             "cnt_readlatency": 53,
             "cnt_updatelatency": 53,
             "cnt_read_commitproc_time_ms": 53,
@@ -521,7 +529,8 @@ class Admin(Operated):
             own = view[str(server.id)]
             self.assertEqual(own["serverAddresses"], [f"127.0.0.1:{server.quorum_port}"])
             self.assertEqual(own["electionAddresses"], [f"127.0.0.1:{server.election_port}"])
-            self.assertEqual(own["learnerType"], "PARTICIPANT")
+            self.assertEqual(own["learnerType"], "participant")
+            self.assertEqual(view[str(server.id % 3 + 1)]["clientAddress"], "")
             self.assertEqual(command(server, "observers")["observers"], [])
             shown = command(server, "icfg")["initial_configuration"]
             self.assertIn(f"clientPort={server.client_port}\n", shown)
@@ -569,12 +578,6 @@ class Admin(Operated):
         alone.start()
         self.assertEqual(alone.client().get("/kept")[0], b"in the snapshot")
 
-    def test_restore_says_why_not(self):
-        headers = {"Authorization": "ip"}
-        status, _, body = ask_http(self.leader.admin_port, "/commands/restore", "POST", headers, b"x")
-        self.assertEqual(status, 503)
-        self.assertIn("Stop the servers", json.loads(body)["error"])
-
     def test_connections_are_shed(self):
         client = self.client_of(self.follower)
         before = client.client_id
@@ -591,6 +594,30 @@ class Admin(Operated):
         wait_for("the connection ends and comes back", lambda: "SUSPENDED" in states and "CONNECTED" in states)
         self.assertEqual(client.client_id, before, "the session lives on")
         self.assertIsNotNone(client.exists("/"))
+
+
+class Members(EnsembleTest):
+    def test_a_standalone_server_lists_no_members(self):
+        self.ensemble = Ensemble("alone", size=1)
+        self.addCleanup(self.ensemble.close)
+        data, stat = self.ensemble.start().client().get("/zookeeper/config")
+        self.assertEqual((data, stat.version, stat.mtime), (b"", 0, 0))
+
+    def test_the_leader_has_statistics_of_its_observers(self):
+        self.ensemble = Ensemble("observed", size=3, observers=1, **OPERATED)
+        self.addCleanup(self.ensemble.close)
+        leader, observer = self.ensemble.start().leader(), self.ensemble[3]
+        client = self.ensemble.client(observer)
+        for _ in range(10):
+            zxid = client.set("/", b"").mzxid
+        command(leader, "srst")
+        (before,) = command(leader, "observers")["observers"]
+        self.assertEqual((before["sid"], before["last_zxid"]), (3, zxid))
+        self.assertGreater(min(before["requests"], before["packets_sent"], before["packets_received"]), 10)
+        command(leader, "orst")
+        (after,) = command(leader, "observers")["observers"]
+        self.assertEqual((after["requests"], after["last_zxid"], after["established"]), (0, -1, before["established"]))
+        self.assertEqual(monitor(observer)["observer_master_id"], leader.id)
 
 
 class Refusals(EnsembleTest):

@@ -1,6 +1,7 @@
 //! How `zebu cli` authenticates: TLS with certificates, and SASL. Passwords are only read from files, since every user
 //! of the machine can see the command line.
 
+use super::client_configuration;
 use crate::config_file::{self, Store};
 use crate::tls::{ClientTls, ClientTlsCfg};
 use std::fs;
@@ -33,6 +34,9 @@ pub struct TlsAccess {
 pub struct Access {
     #[command(flatten)]
     tls: TlsAccess,
+    /// Take the TLS settings from a properties file of Apache's Java client.
+    #[arg(long, value_name = "FILE", conflicts_with = "ca")]
+    client_configuration: Option<PathBuf>,
     /// Authenticate with SASL as the user in the Client section of this JAAS file.
     #[arg(long, value_name = "FILE", conflicts_with = "sasl_user")]
     jaas: Option<PathBuf>,
@@ -68,7 +72,9 @@ impl Access {
     /// # Errors
     /// As [`TlsAccess::tls`].
     pub fn tls(&self) -> Result<Option<ClientTls>, String> {
-        self.tls.tls()
+        let Some(file) = &self.client_configuration else { return self.tls.tls() };
+        let cfg = client_configuration::tls(file).map_err(|e| format!("--client-configuration: {e}"))?;
+        cfg.as_ref().map(ClientTls::new).transpose().map_err(|e| e.to_string())
     }
 
     /// The SASL user, if one was given.

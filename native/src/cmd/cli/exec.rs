@@ -4,6 +4,7 @@ use super::failure::Failure;
 use super::session::{Session, check_path, odd};
 use super::show;
 use super::table::{Name, Parsed, UsageError};
+use base64ct::{Base64, Base64Unpadded, Encoding as _};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use zebu_core::client::access;
@@ -70,6 +71,11 @@ fn data(text: Option<&str>) -> Option<Bytes> {
     text.map(|text| Bytes::copy_from_slice(text.as_bytes()))
 }
 
+fn from_base64(text: &str) -> Result<Bytes, Failure> {
+    let decoded = Base64::decode_vec(text).or_else(|_| Base64Unpadded::decode_vec(text));
+    decoded.map(Bytes::from).map_err(|_| wrong("invalid data for -b: expected base64"))
+}
+
 fn acl(text: &str) -> Result<Vec<Acl>, Failure> {
     access::parse(text).map_err(|e| wrong(e.to_string()))
 }
@@ -106,6 +112,7 @@ impl Session {
                 let (data, stat) = self.get(path, parsed.has("-w")).await?;
                 let text = match &data {
                     None => "null".into(),
+                    Some(data) if parsed.has("-x") => show::hex_dump(data),
                     Some(data) if parsed.has("-b") => show::base64(data),
                     Some(data) => String::from_utf8_lossy(data).into_owned(),
                 };
@@ -152,7 +159,9 @@ impl Session {
             Name::Reconfig => self.reconfig(parsed).await,
             Name::RemoveWatches => self.remove_watches(parsed, path).await,
             Name::Set => {
-                let (data, version) = (data(parsed.arg(1)), version(parsed)?);
+                let text = parsed.arg(1);
+                let data = if parsed.has("-b") { text.map(from_base64).transpose()? } else { data(text) };
+                let version = version(parsed)?;
                 match self.ask(path, Request::SetData { path: path.into(), data, version }).await? {
                     Response::Stat(stat) => Ok(Output::done(path).with_stat(&stat, parsed.has("-s"))),
                     other => Err(odd(&other)),

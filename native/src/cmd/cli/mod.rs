@@ -1,6 +1,7 @@
 //! `zebu cli`: a shell for any ZooKeeper server, with zkCli's commands.
 
 pub mod access;
+mod client_configuration;
 mod complete;
 mod exec;
 mod failure;
@@ -10,6 +11,7 @@ mod shell;
 pub mod show;
 mod table;
 mod words;
+pub mod zkcli_options;
 
 use crate::client::Options;
 use crate::output::say_error;
@@ -33,6 +35,9 @@ pub struct Args {
     /// Accept a read-only server (one without a quorum).
     #[arg(short, long)]
     read_only: bool,
+    /// Wait for a session before the first command, and end with an error if there is none.
+    #[arg(long, alias = "waitforconnection")]
+    wait_for_connection: bool,
     /// Authenticate first, for example with digest:user:password. Can be repeated.
     #[arg(long, value_name = "SCHEME:AUTH", value_parser = credential)]
     auth: Vec<Credential>,
@@ -93,7 +98,9 @@ pub fn run(args: Args) -> ExitCode {
     };
     let _guard = runtime.enter();
     let mut shell = Shell::new(options, args.json);
-    let good = if !args.command.is_empty() {
+    let good = if args.wait_for_connection && !runtime.block_on(shell.wait_for_connection()) {
+        false
+    } else if !args.command.is_empty() {
         let turn = runtime.block_on(shell.words(&words::of_arguments(&args.command)));
         matches!(turn, LineResult::Done | LineResult::Quit)
     } else if std::io::stdin().is_terminal() {

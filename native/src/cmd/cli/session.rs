@@ -60,13 +60,18 @@ impl Session {
         answer.map(|(_, response)| response).map_err(|error| self.failure(error, path))
     }
 
+    /// Waits until a server responds. The content of its response doesn't matter.
+    pub async fn reach_server(&self) -> Result<(), Failure> {
+        match self.ask_outside_chroot("", Request::Exists { path: path::ROOT.into(), watch: false }).await {
+            Err(failure @ Failure::NoAnswer(..)) => Err(failure),
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
     /// Authenticates this session and all later ones.
     pub async fn authenticate(&mut self, credential: Credential) -> Result<(), Failure> {
-        // Makes sure that there is a server to check the credentials. The response to this request doesn't matter.
-        let asked = self.ask_outside_chroot("", Request::Exists { path: path::ROOT.into(), watch: false }).await;
-        if let Err(failure @ Failure::NoAnswer(..)) = asked {
-            return Err(failure);
-        }
+        // Makes sure that there is a server to check the credentials.
+        self.reach_server().await?;
         self.options.credentials.push(credential.clone());
         self.client.authenticate(credential).await.map_err(|error| self.failure(error, ""))
     }

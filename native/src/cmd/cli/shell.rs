@@ -80,6 +80,11 @@ impl Shell {
         }
     }
 
+    /// Waits for a session. Prints the error and returns false if there is none.
+    pub async fn wait_for_connection(&self) -> bool {
+        self.session.reach_server().await.inspect_err(|failure| self.fail("connect", failure)).is_ok()
+    }
+
     /// Prints an error to standard error.
     pub fn fail(&self, command: &str, failure: &Failure) {
         if self.json {

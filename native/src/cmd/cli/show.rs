@@ -61,6 +61,24 @@ pub fn base64(data: &[u8]) -> String {
     Base64::encode_string(data)
 }
 
+/// Data as a table with 16 bytes in a row, as zkCli prints it.
+pub fn hex_dump(data: &[u8]) -> String {
+    if data.is_empty() {
+        return String::new();
+    }
+    let dashes = "-".repeat(49);
+    let border = format!("+--------+{dashes}+----------------+");
+    let columns: String = (0..16).map(|column| format!("{column:3x}")).collect();
+    let mut lines = vec![format!("         +{dashes}+"), format!("         |{columns} |"), border.clone()];
+    for (row, bytes) in data.chunks(16).enumerate() {
+        let hex: String = bytes.iter().map(|byte| format!(" {byte:02x}")).collect();
+        let shown = |byte: &u8| if (b' '..=b'~').contains(byte) { char::from(*byte) } else { '.' };
+        lines.push(format!("|{:08x}|{hex:48} |{:16}|", row * 16, bytes.iter().map(shown).collect::<String>()));
+    }
+    lines.push(border);
+    lines.join("\n")
+}
+
 /// Data as JSON: a string, an object with base64 if it isn't text, or null if there is none.
 pub fn data_json(data: Option<&[u8]>) -> Value {
     match data.map(std::str::from_utf8) {

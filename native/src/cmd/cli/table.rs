@@ -51,6 +51,13 @@ pub struct Flag {
     pub help: &'static str,
 }
 
+impl Flag {
+    /// Whether `word` is this flag, with one dash or two.
+    fn is_named(&self, word: &str) -> bool {
+        word == self.text || word.strip_prefix('-') == Some(self.text)
+    }
+}
+
 /// A command as users type it.
 #[derive(Debug)]
 pub struct Command {
@@ -149,7 +156,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         name: Name::Get,
         texts: &["get"],
-        flags: &[STAT, WATCH, flag("-b", "print the data as base64")],
+        flags: &[STAT, WATCH, flag("-b", "print the data as base64"), flag("-x", "print the data as a hex dump")],
         args: &["path"],
         help: "print a znode's data, or null if it has none",
     },
@@ -242,7 +249,11 @@ pub const COMMANDS: &[Command] = &[
     Command {
         name: Name::Set,
         texts: &["set"],
-        flags: &[STAT, value("-v", "version", "only if the znode has this version")],
+        flags: &[
+            STAT,
+            value("-v", "version", "only if the znode has this version"),
+            flag("-b", "the data is given as base64"),
+        ],
         args: &["path", "data"],
         help: "set a znode's data; prints nothing",
     },
@@ -414,7 +425,7 @@ pub fn parse(words: &[Word]) -> Result<Option<Parsed>, UsageError> {
             args.push(word.text.clone());
         } else if word.text == "--" {
             flags_end = true;
-        } else if let Some(flag) = command.flags.iter().find(|flag| flag.text == word.text) {
+        } else if let Some(flag) = command.flags.iter().find(|flag| flag.is_named(&word.text)) {
             let value = match flag.value {
                 None => String::new(),
                 Some(_) => rest.next().ok_or(UsageError::NoValue(name, flag.text))?.text.clone(),
@@ -507,6 +518,7 @@ mod tests {
             ("addwatch -m PERSISTENT /a", Name::AddWatch, vec![("-m", "PERSISTENT")], vec!["/a"]),
             ("exit", Name::Quit, vec![], vec![]),
             ("reconfig -add a,b -remove 1", Name::Reconfig, vec![("-add", "a,b"), ("-remove", "1")], vec![]),
+            ("reconfig --add a --remove 1", Name::Reconfig, vec![("-add", "a"), ("-remove", "1")], vec![]),
             ("getEphemerals", Name::GetEphemerals, vec![], vec![]),
         ] {
             let parsed = read(line).unwrap_or_else(|e| panic!("{line}: {e}")).expect(line);

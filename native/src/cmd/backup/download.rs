@@ -1,0 +1,203 @@
+//! Downloads a snapshot from the AdminServer of Zebu, or of Apache ZooKeeper 3.9 and later.
+
+use crate::tls::ClientTls;
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderValue, Request, Response, StatusCode, Uri, header};
+use futures_core::Stream as _;
+use std::fmt;
+use std::future::poll_fn;
+use std::io::{self, Write};
+use std::pin::Pin;
+use std::str::FromStr;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::time::error::Elapsed;
+use tokio::time::timeout;
+
+/// How long connecting may take, so that the next server is tried soon.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The longest response with JSON that is read.
+const JSON_MAX: usize = 64 << 10;
+
+/// The address of an AdminServer.
+#[derive(Clone, Debug)]
+pub struct AdminUrl {
+    /// `None` if the address has no scheme.
+    https: Option<bool>,
+    host: String,
+    port: u16,
+    /// `admin.commandURL`.
+    base: String,
+}
+
+impl FromStr for AdminUrl {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<AdminUrl, &'static str> {
+        const EXPECTED: &str = "expected host:port, or a URL such as https://zk1:8080/commands";
+        let uri: Uri = text.parse().map_err(|_| EXPECTED)?;
+        let https = match uri.scheme_str() {
+            None => None,
+            Some("http") => Some(false),
+            Some("https") => Some(true),
+            Some(_) => return Err(EXPECTED),
+        };
+        let authority = uri.authority().filter(|_| uri.query().is_none()).ok_or(EXPECTED)?;
+        let host = authority.host();
+        let port = match authority.as_str().strip_prefix(host).ok_or(EXPECTED)? {
+            "" => 8080,
+            _ => authority.port_u16().ok_or(EXPECTED)?,
+        };
+        let base = Some(uri.path().trim_end_matches('/')).filter(|path| !path.is_empty()).unwrap_or("/commands");
+        Ok(AdminUrl { https, host: host.into(), port, base: base.into() })
+    }
+}
+
+impl fmt::Display for AdminUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.host, self.port)
+    }
+}
+
+/// Why a download failed.
+#[derive(Debug, thiserror::Error)]
+pub enum DownloadError {
+    #[error("an https URL needs --ca, and an http URL can't have it")]
+    Scheme,
+    #[error("can't connect: {0}; check admin.serverAddress and admin.serverPort of the server")]
+    Connect(io::Error),
+    #[error("TLS handshake failed: {0}")]
+    Handshake(io::Error),
+    #[error("no valid HTTP response ({0}); check that this is the port of the AdminServer, and whether it uses TLS")]
+    Http(axum::Error),
+    #[error("the server did not respond in time")]
+    Timeout(#[from] Elapsed),
+    #[error("access denied ({0}); use --auth-file with an identity that has all permissions on the znode /")]
+    Denied(StatusCode),
+    #[error("the server refused: {0}")]
+    Refused(String),
+    #[error("the server has no leader, so its data may be out of date")]
+    ReadOnly,
+    #[error("the download ended after {received} of {expected} bytes")]
+    Incomplete { received: u64, expected: u64 },
+    #[error("can't write the file: {0}")]
+    Write(io::Error),
+    #[cfg(not(feature = "http-client"))]
+    #[error("this program was built without the feature http-client; use a build with the default features")]
+    Disabled,
+}
+
+/// A client for AdminServers.
+pub struct AdminClient {
+    /// The header `Authorization`.
+    pub authorization: HeaderValue,
+    /// The settings for HTTPS.
+    pub tls: Option<ClientTls>,
+    /// How long a server may be silent.
+    pub patience: Duration,
+}
+
+impl AdminClient {
+    /// Writes a snapshot of the server's current state to `out`.
+    ///
+    /// # Errors
+    /// See [`DownloadError`].
+    pub async fn snapshot(&self, url: &AdminUrl, out: &mut impl Write) -> Result<(), DownloadError> {
+        if self.json(self.get(url, "is_read_only").await?).await?["read_only"] == true {
+            return Err(DownloadError::ReadOnly);
+        }
+        let response = self.get(url, "snapshot?streaming=true").await?;
+        let size = response.headers().get("snapshot_size").and_then(|size| size.to_str().ok()?.parse().ok());
+        let Some(expected) = size.filter(|_| response.status().is_success()) else {
+            self.json(response).await?;
+            return Err(DownloadError::Refused("its response is not a snapshot".into()));
+        };
+        let (mut pieces, mut received) = (response.into_body().into_data_stream(), 0);
+        // A broken connection shows in the size.
+        while let Some(Ok(piece)) = timeout(self.patience, poll_fn(|cx| Pin::new(&mut pieces).poll_next(cx))).await? {
+            received += piece.len() as u64;
+            if received > expected {
+                break;
+            }
+            out.write_all(&piece).map_err(DownloadError::Write)?;
+        }
+        if received == expected { Ok(()) } else { Err(DownloadError::Incomplete { received, expected }) }
+    }
+
+    /// The fields of a successful response. AdminServer reports some errors with the status 200.
+    async fn json(&self, response: Response<Body>) -> Result<serde_json::Value, DownloadError> {
+        let status = response.status();
+        if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
+            return Err(DownloadError::Denied(status));
+        }
+        let body = timeout(self.patience, to_bytes(response.into_body(), JSON_MAX)).await?;
+        let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();
+        match fields["error"].as_str() {
+            Some(error) => Err(DownloadError::Refused(error.into())),
+            None if status.is_success() => Ok(fields),
+            None => Err(DownloadError::Refused(status.to_string())),
+        }
+    }
+
+    async fn get(&self, url: &AdminUrl, command: &str) -> Result<Response<Body>, DownloadError> {
+        if url.https.is_some_and(|https| https != self.tls.is_some()) {
+            return Err(DownloadError::Scheme);
+        }
+        let request = Request::get(format!("{}/{command}", url.base))
+            .header(header::HOST, url.to_string())
+            .header(header::AUTHORIZATION, &self.authorization)
+            .body(Body::empty())
+            .map_err(|error| DownloadError::Http(axum::Error::new(error)))?;
+        let host = url.host.trim_matches(['[', ']']);
+        let stream =
+            timeout(CONNECT_TIMEOUT, TcpStream::connect((host, url.port))).await?.map_err(DownloadError::Connect)?;
+        let exchange = async {
+            match &self.tls {
+                Some(tls) => send(tls.connect(host, stream).await.map_err(DownloadError::Handshake)?, request).await,
+                None => send(stream, request).await,
+            }
+        };
+        timeout(self.patience, exchange).await?
+    }
+}
+
+#[cfg(feature = "http-client")]
+async fn send(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    request: Request<Body>,
+) -> Result<Response<Body>, DownloadError> {
+    let failed = |error| DownloadError::Http(axum::Error::new(error));
+    let stream = hyper_util::rt::TokioIo::new(stream);
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.map_err(failed)?;
+    // The response reports the errors of the connection.
+    tokio::spawn(connection);
+    Ok(sender.send_request(request).await.map_err(failed)?.map(Body::new))
+}
+
+#[cfg(not(feature = "http-client"))]
+async fn send(_: impl AsyncRead + AsyncWrite, _: Request<Body>) -> Result<Response<Body>, DownloadError> {
+    Err(DownloadError::Disabled)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_get_the_default_port_and_path() {
+        for (text, expected) in [
+            ("zk1", Some("zk1:8080/commands")),
+            ("[::1]:9", Some("[::1]:9/commands")),
+            ("https://zk1:9/admin/", Some("zk1:9/admin")),
+            ("zk1:99999", None),
+            ("ftp://zk1", None),
+            ("http://user:password@zk1:9", None),
+            ("/commands", None),
+        ] {
+            let url = text.parse::<AdminUrl>().ok().map(|url| format!("{url}{}", url.base));
+            assert_eq!(url.as_deref(), expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! `zebu backup` and `zebu restore`.
+
+mod download;
+mod outcome;
+pub mod restore;
+pub mod save;

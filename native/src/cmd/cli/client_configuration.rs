@@ -1,0 +1,75 @@
+//! Reads the TLS settings in a properties file of Apache's Java client (`zkCli.sh -client-configuration`).
+
+use crate::config_file::{ConfigError, Store, parse_properties};
+use crate::output::say_error;
+use crate::tls::ClientTlsCfg;
+use std::collections::BTreeMap;
+use std::path::Path;
+use zebu_core::config::Secret;
+
+/// Why the file can't be used.
+#[derive(Debug, thiserror::Error)]
+pub enum ClientConfigError {
+    #[error(transparent)]
+    File(#[from] ConfigError),
+    #[error("zookeeper.{0} must be true or false")]
+    NotAFlag(&'static str),
+    #[error("zookeeper.client.secure=true needs zookeeper.ssl.trustStore.location")]
+    NoTrustStore,
+    #[error("{0} is not supported by zebu cli; remove the line")]
+    Unsupported(String),
+}
+
+/// The entries that have not been read yet.
+struct Properties(BTreeMap<String, String>);
+
+impl Properties {
+    fn take(&mut self, key: &str) -> Option<String> {
+        self.0.remove(&format!("zookeeper.{key}"))
+    }
+
+    fn flag(&mut self, key: &'static str, default: bool) -> Result<bool, ClientConfigError> {
+        let text = self.take(key).map(|text| text.to_ascii_lowercase());
+        text.map_or(Ok(default), |text| text.parse().map_err(|_| ClientConfigError::NotAFlag(key)))
+    }
+
+    fn store(&mut self, key: &str) -> Result<Option<Store>, ConfigError> {
+        // The content of the file shows its type.
+        self.take(&format!("{key}.type"));
+        let mut password = self.take(&format!("{key}.password"));
+        if let Some(file) = self.take(&format!("{key}.passwordPath")) {
+            password = Some(String::from_utf8_lossy(&read(file.as_ref())?).trim_end_matches(['\r', '\n']).into());
+        }
+        let password = password.filter(|text| !text.is_empty()).map(|text| Secret::new(text.as_str()));
+        Ok(self.take(&format!("{key}.location")).map(|file| Store { file: file.into(), password }))
+    }
+}
+
+fn read(file: &Path) -> Result<Vec<u8>, ConfigError> {
+    std::fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
+}
+
+/// The TLS settings, if the file turns TLS on. Prints a warning for each key without an effect.
+///
+/// # Errors
+/// The file is not valid, or asks for protection that this client doesn't have.
+pub fn tls(file: &Path) -> Result<Option<ClientTlsCfg>, ClientConfigError> {
+    let entries = parse_properties(file, &read(file)?)?;
+    let mut properties = Properties(entries.into_iter().map(|entry| (entry.key, entry.value)).collect());
+    let secure = properties.flag("client.secure", false)?;
+    let check_names = properties.flag("ssl.hostnameVerification", true)?;
+    let (ca, key) = (properties.store("ssl.trustStore")?, properties.store("ssl.keyStore")?);
+    // Java needs Netty for TLS.
+    properties.take("clientCnxnSocket");
+    for (key, value) in properties.0 {
+        if (key.contains("ssl.") || key.contains("secure")) && !value.eq_ignore_ascii_case("false") {
+            return Err(ClientConfigError::Unsupported(key));
+        }
+        say_error!("{}: {key} is ignored", file.display());
+    }
+    if !secure {
+        return Ok(None);
+    }
+    let ca = ca.ok_or(ClientConfigError::NoTrustStore)?;
+    Ok(Some(ClientTlsCfg { ca, identity: key.map(|store| (store.clone(), store)), check_names }))
+}

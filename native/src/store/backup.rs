@@ -1,0 +1,161 @@
+//! Checks and loads backups: snapshot files of Zebu or Apache's server that are used without a log.
+
+use super::inspect::kind_of_snapshot;
+use super::snapshots::{SnapshotFile, Unusable};
+use crate::files::ReadAhead;
+use bytes::Bytes;
+use std::collections::HashSet;
+use std::fmt;
+use std::path::Path;
+use zebu_core::disk::snapshot::SnapshotPart;
+use zebu_core::id::{Epoch, Zxid};
+use zebu_core::tree::{SnapshotError, Tree, acl, digest, path};
+
+/// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
+/// again: applications use them as fencing tokens, and servers take equal zxids for equal data.
+const SKIPPED_EPOCHS: i64 = 1000;
+
+/// Whether a backup is the state at one zxid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Consistency {
+    /// Yes: the digest in the file matches its znodes.
+    Exact,
+    /// No: Apache's server wrote it while the tree changed.
+    Fuzzy,
+    /// The file has no digest.
+    Unknown,
+}
+
+/// A backup that was read completely and has valid checksums.
+#[derive(Debug)]
+pub struct Backup {
+    file: SnapshotFile,
+    /// The highest zxid in it.
+    pub zxid: Zxid,
+    /// The digest of its znodes.
+    pub digest: i64,
+    /// The number of znodes.
+    pub znodes: u64,
+    /// The number of sessions.
+    pub sessions: usize,
+    /// Whether it is the state at one zxid.
+    pub consistency: Consistency,
+}
+
+impl Backup {
+    /// Checks a file without keeping its znodes in memory.
+    ///
+    /// # Errors
+    /// It can't be read, or can't be used without a log.
+    pub fn open(path: &Path) -> Result<Backup, Unusable> {
+        let (_, compression) = kind_of_snapshot(path)?;
+        let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
+        let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, 0_i64, 0, 0);
+        let mut acl_keys = HashSet::from([acl::OPEN]);
+        let mut parts = file.parts()?;
+        let end = loop {
+            match parts.next_part()? {
+                SnapshotPart::Lists { sessions: list, acls } => {
+                    sessions = list.len();
+                    acl_keys.extend(acls.iter().map(|(key, _)| *key));
+                }
+                SnapshotPart::Node(node) if !acl_keys.contains(&node.acl_key) => {
+                    return Err(Unusable::Wrong(format!(
+                        "the ACL of {:?} is missing, since it was set while the snapshot was written",
+                        node.path
+                    )));
+                }
+                SnapshotPart::Node(node) => {
+                    let path = path::key(&node.path);
+                    if digest::is_counted(path) {
+                        let content = digest::of_content(path, node.data.as_deref());
+                        sum = sum.wrapping_add(digest::of_node(content, &node.stat).into());
+                    }
+                    zxid = zxid.max(node.stat.mzxid).max(node.stat.pzxid);
+                    znodes += 1;
+                }
+                SnapshotPart::End(end) => break end,
+            }
+        };
+        drop(parts);
+        let zxid = [end.last_zxid, end.digest.map(|stored| stored.zxid)].into_iter().flatten().fold(zxid, Zxid::max);
+        if znodes == 0 {
+            return Err(SnapshotError::NoRoot.into());
+        }
+        if zxid.epoch().0 > Epoch::LAST.0 - 2 * SKIPPED_EPOCHS {
+            return Err(Unusable::Wrong(format!("too few epochs are left after its zxid {zxid}")));
+        }
+        let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
+            Some(stored) if stored.tree == sum => Consistency::Exact,
+            Some(_) => Consistency::Fuzzy,
+            None => Consistency::Unknown,
+        };
+        Ok(Backup { file, zxid, digest: sum, znodes, sessions, consistency })
+    }
+
+    /// The epoch after which a restored ensemble continues.
+    pub fn accepted_epoch(&self) -> Epoch {
+        Epoch(self.zxid.epoch().0 + SKIPPED_EPOCHS)
+    }
+
+    /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
+    /// a server would take them over and connect to that ensemble.
+    ///
+    /// # Errors
+    /// The file can't be read again, or its znodes don't form a tree.
+    pub fn load(&self, zxid: Zxid) -> Result<Tree, Unusable> {
+        let (mut tree, _) = self.file.tree(Some(zxid))?;
+        tree.install_config(Bytes::new(), 0, 0);
+        Ok(tree)
+    }
+}
+
+impl fmt::Display for Backup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let check = match self.consistency {
+            Consistency::Exact => "digest matches",
+            Consistency::Fuzzy => "taken during writes, so it has only a part of the last transactions",
+            Consistency::Unknown => "no digest to compare",
+        };
+        write!(f, "zxid 0x{:x}, {} znodes, {} sessions, {check}", self.zxid.0, self.znodes, self.sessions)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::disk::body::{NodeSink as _, StatPersisted};
+    use zebu_core::disk::snapshot::{SnapshotDigest, SnapshotWriter};
+
+    fn open(bytes: &[u8]) -> Result<Backup, Unusable> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, bytes).expect("written");
+        Backup::open(file.path())
+    }
+
+    #[test]
+    fn the_digest_shows_whether_a_backup_is_exact() {
+        let tree = Tree::new();
+        for (stored, expected) in [
+            (Some(tree.digest()), Consistency::Exact),
+            (Some(tree.digest() + 1), Consistency::Fuzzy),
+            (Some(0), Consistency::Unknown),
+            (None, Consistency::Unknown),
+        ] {
+            let stored = stored.map(|tree| SnapshotDigest { zxid: Zxid(7), version: digest::VERSION, tree });
+            let backup = open(&SnapshotWriter::around(&tree.write_body(), stored)).expect("valid");
+            assert_eq!((backup.consistency, backup.digest, backup.znodes), (expected, tree.digest(), 4));
+        }
+    }
+
+    #[test]
+    fn a_backup_needs_its_acls_and_room_for_more_epochs() {
+        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "too few epochs")] {
+            let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
+            writer.node("", None, acl_key, &StatPersisted { mzxid: Zxid(mzxid), ..StatPersisted::default() });
+            let error = open(&writer.finish(None)).expect_err("refused").to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Requests of operators that change the files of a running server.
+
+use std::path::PathBuf;
+use tokio::sync::oneshot;
+use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::tree::Tree;
+
+/// A request that the owner thread passes to the storage thread, in order with the core's effects.
+pub enum StoreRequest {
+    /// Start a snapshot. The reply is its zxid, or `None` if the server has no leader.
+    Snapshot(oneshot::Sender<Option<Zxid>>),
+    /// Replace all data.
+    Restore(Box<StagedBackup>, oneshot::Sender<Result<(), RestoreRefusal>>),
+}
+
+/// A backup that is ready to replace all data.
+pub struct StagedBackup {
+    /// The new state, at a zxid of the leader's epoch that no transaction has.
+    pub tree: Tree,
+    /// The same state as a durable file in the folder of snapshots.
+    pub file: PathBuf,
+    /// The next epoch has to be above this one.
+    pub accepted: Epoch,
+    /// The version of the configuration in the new state.
+    pub config_version: i64,
+    /// Whether existing znodes may be lost.
+    pub overwrite: bool,
+}
+
+/// Why the data was not replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreRefusal {
+    /// The backup was staged for another leader or configuration.
+    #[error("the leader or the members have changed meanwhile, so nothing was restored; try again")]
+    EnsembleChanged,
+    /// A member would not get the new state at once.
+    #[error(
+        "server {0} is not in sync with the leader; start it and try again, or stop all servers and use zebu restore"
+    )]
+    MemberMissing(ServerId),
+    /// There are znodes, and the request doesn't allow their loss.
+    #[error(
+        "this server has znodes that a restore would delete. To replace them, set admin.restore.enabled=true in \
+         zoo.cfg and add ?overwrite=true to the request"
+    )]
+    NotEmpty,
+}

@@ -1,0 +1,156 @@
+"""`zebu backup`, `zebu restore`, and AdminServer's `snapshot` and `restore`."""
+
+import gzip
+import shutil
+
+from backups import ADMIN, BackupTest, admin_port, post, znodes
+from ensemble import Ensemble, free_ports, wait_for
+from test_operator import ask_http
+from trees import CONFIG
+
+OVERWRITE = {"admin.restore.enabled": "true"}
+
+
+class Backups(BackupTest):
+    def new(self, size=3, **settings):
+        self.ensemble = Ensemble(self._testMethodName, size=size, **{**ADMIN, **settings})
+        self.addCleanup(self.ensemble.close)
+        return self.ensemble
+
+    def small_backup(self, path="/saved"):
+        source = self.new(1).start()
+        source.client().create(path, b"in the backup")
+        return self.backup(source[1])[0], znodes(source, source[1])
+
+    def restore_on_leader(self, ensemble, file, query=""):
+        def restored():
+            status, answer = post(ensemble.all_serve(), file.read_bytes(), query)
+            # On a busy machine, another server can win the election.
+            self.assertTrue(status == 200 or "try again" in answer["error"] or "the leader" in answer["error"], answer)
+            return answer.get("last_zxid")
+
+        return wait_for("the backup is restored", restored)
+
+    def restart(self, ensemble):
+        for server in ensemble.servers.values():
+            server.kill()
+        ensemble.start()
+
+    def test_a_backup_under_load_is_restored_in_both_ways(self):
+        source = self.new(reconfigEnabled="true", snapCount=100).start()
+        file, zxid, expected = self.backup_under_load(source, 300)
+        self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+        source.close()
+
+        stopped = self.new(reconfigEnabled="true", dataLogDir=lambda server: server.folder / "log")
+        for server in stopped.servers.values():
+            self.zebu("restore", file, server.config)
+        self.assert_has(stopped.start(), expected)
+
+        running = self.new(4, observers=1, reconfigEnabled="true").start()
+        self.assertEqual(self.restore_on_leader(running, file), zxid)
+        running.all_serve()
+        self.assertEqual(post(running[4], file.read_bytes())[0], 200, "it has this backup already")
+        self.restart(running)
+        self.assert_has(running, expected)
+
+        for ensemble in (stopped, running):
+            client = ensemble.client()
+            self.assertGreater(client.set("/deep", b"").mzxid >> 32, (zxid >> 32) + 1000)
+            members = client.get(CONFIG)[0].decode()
+            self.assertIn(f":{ensemble[1].quorum_port}:", members)
+            self.assertNotIn(f":{source[1].quorum_port}:", members)
+
+    def test_existing_data_is_only_replaced_on_request(self):
+        file, expected = self.small_backup()
+        ensemble = self.new(**OVERWRITE).start()
+        ensemble.client().create("/acknowledged")
+        leader, absent = ensemble.leader(), ensemble.followers()[0]
+        before = znodes(ensemble, leader)
+        for server, query, reason in ((leader, "", "would delete"), (absent, "?overwrite=true", "to the leader")):
+            status, answer = post(server, file.read_bytes(), query)
+            self.assertEqual(status, 409)
+            self.assertIn(reason, answer["error"])
+        self.assertIn("stop all servers", self.zebu("restore", file, absent.config, code=1))
+        self.assert_has(ensemble, before)
+
+        absent.kill()
+        wait_for("the leader notices it", lambda: leader.monitored()["zk_synced_followers"] == "1")
+        self.assertIn("is not in sync", post(leader, file.read_bytes(), "?overwrite=true")[1]["error"])
+        self.restore_on_leader(ensemble.start(), file, "?overwrite=true")
+        self.assertTrue(list(ensemble.folder.glob("*/version-2/replaced-by.*/log.*")))
+        self.assert_has(ensemble, expected)
+
+    def test_one_restored_member_does_not_replace_the_data_of_the_others(self):
+        file, _ = self.small_backup()
+        ensemble = self.new().start()
+        ensemble.client().create("/acknowledged")
+        before = znodes(ensemble, ensemble[1])
+        self.assert_has(ensemble, before)
+        for server in ensemble.servers.values():
+            server.stop()
+        self.assertIn("is not empty", self.zebu("restore", file, ensemble[3].config, code=1))
+        shutil.rmtree(ensemble[3].folder / "version-2")
+        self.zebu("restore", file, ensemble[3].config)
+        self.assert_has(ensemble.start(), before)
+
+    def test_members_with_different_backups_of_one_zxid_end_with_the_same_data(self):
+        (one, first), (other, second) = self.small_backup("/one"), self.small_backup("/other")
+        ensemble = self.new()
+        for server, file in zip(ensemble.servers.values(), (one, other, one), strict=True):
+            self.zebu("restore", file, server.config)
+        chosen = znodes(ensemble.start(), ensemble[1])
+        self.assertIn(chosen, (first, second))
+        self.assert_has(ensemble, chosen)
+
+    def test_a_standalone_server_refuses_bad_backups_and_takes_a_good_one(self):
+        file, expected = self.small_backup()
+        good = file.read_bytes()
+        stopped, running = self.new(1), self.new(1).start()
+        for bad in (b"", b"{}", good[:100], good[:-1], good.replace(b"in the", b"In the")):
+            file.write_bytes(bad)
+            self.assertEqual(post(running[1], bad)[0], 400)
+            self.assertIn("not a usable backup", self.zebu("restore", file, stopped[1].config, code=1))
+        self.assertEqual(list(running.folder.rglob("*.tmp")), [])
+        self.assertEqual(ask_http(running[1].admin_port, "/commands/restore", "POST", body=good)[0], 401)
+        file.write_bytes(gzip.compress(good))
+        self.zebu("restore", file, stopped[1].config)
+        self.restore_on_leader(running, file)
+        self.assertEqual(post(running[1], good, "?overwrite=true")[0], 409, "zoo.cfg doesn't allow it")
+        for ensemble in (stopped.start(), running):
+            self.assert_has(ensemble, expected)
+            self.restart(ensemble)
+            self.assert_has(ensemble, expected)
+
+    def test_commands_are_limited_and_can_be_disabled(self):
+        file, _ = self.small_backup()
+        server = self.new(1, **{"admin.rateLimiterIntervalInMS": 3_600_000}).start()[1]
+        self.assertEqual([post(server, file.read_bytes())[0] for _ in range(2)], [200, 429])
+        made, _ = self.backup(server)
+        content, address = made.read_bytes(), f"127.0.0.1:{server.admin_port}"
+        self.assertIn("exists", self.zebu("backup", made, "-s", address, code=1))
+        self.assertIn("next snapshot is allowed", self.zebu("backup", made, "-s", address, "--overwrite", code=1))
+        self.assertEqual((made.read_bytes(), list(server.folder.glob("*.tmp"))), (content, []))
+        for name in ("snapshot_rate_limited_count", "restore_rate_limited_count", "cnt_restore_time"):
+            self.assertEqual(server.monitored()[f"zk_{name}"], "1")
+        disabled = self.new(1, **{"admin.restore.enabled": "false"}).start()[1]
+        self.assertEqual(post(disabled, content)[0], 503)
+
+    def test_a_backup_authenticates_and_tries_the_next_server(self):
+        server = self.new(1).start()[1]
+        self.zebu("cli", "-s", server.address, "--auth", "digest:root:a b", "setAcl", "/", "auth::cdrwa")
+        ports = (*free_ports(1), server.client_port, admin_port(server))
+        backup = ("backup", server.folder / "backup", "-s", ",".join(f"127.0.0.1:{port}" for port in ports))
+        self.assertRegex(self.zebu(*backup, code=1), "can't connect.*\n.*no valid HTTP response.*\n.*access denied")
+        (server.folder / "auth").write_text("digest:root:a b\n")
+        self.assertIn("digest matches", self.zebu(*backup, "--auth-file", server.folder / "auth"))
+
+    def test_a_snapshot_without_streaming_is_written_on_the_server(self):
+        server = self.new(1).start()[1]
+        written = self.ensemble.client().set("/", b"x").mzxid
+        for _ in range(2):
+            path = "/commands/snapshot?streaming=false"
+            status, headers, _ = ask_http(admin_port(server), path, headers={"Authorization": "ip"})
+            self.assertEqual((status, int(headers["last_zxid"], 16)), (200, written))
+            file = server.folder / f"version-2/snapshot.{written:x}"
+            self.assertEqual(file.stat().st_size, int(headers["snapshot_size"]))
