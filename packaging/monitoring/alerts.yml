@@ -1,0 +1,88 @@
+# Prometheus alert rules for Zebu and Apache ZooKeeper. Each ensemble needs its own job, whose name starts with zebu or
+# zookeeper. Counters have the suffix _total since ZooKeeper 3.10, so the rules accept both names.
+groups:
+  - name: zookeeper
+    rules:
+      - alert: ZooKeeperServerDown
+        expr: |
+          up{job=~"(zebu|zookeeper).*"} == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} can't be reached. Check that it runs, and read its log.
+      - alert: ZooKeeperNoLeader
+        expr: |
+          max by (job) (max_over_time(quorum_size{job=~"(zebu|zookeeper).*"}[1d]))
+            unless max by (job) (leader_uptime)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.job }} has no leader and accepts no writes. Start the missing servers, or check the network.
+      - alert: ZooKeeperFollowerMissing
+        expr: |
+          synced_followers{job=~"(zebu|zookeeper).*"} < quorum_size - 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Not all voters follow the leader {{ $labels.instance }}. Find the missing one with zebu status.
+      - alert: ZooKeeperFrequentElections
+        expr: |
+          (increase(looking_count_total{job=~"(zebu|zookeeper).*"}[15m])
+            or increase(looking_count{job=~"(zebu|zookeeper).*"}[15m])) > 5
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} took part in more than 5 elections in 15 minutes. Check its network and its disk.
+      - alert: ZooKeeperSlowDisk
+        expr: |
+          rate(fsynctime_sum{job=~"(zebu|zookeeper).*"}[5m]) / rate(fsynctime_count[5m]) > 100
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A log sync on {{ $labels.instance }} takes more than 100 ms. Give dataLogDir its own disk.
+      - alert: ZooKeeperRequestsQueued
+        expr: |
+          outstanding_requests{job=~"(zebu|zookeeper).*"} > 500
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            More than 500 requests wait on {{ $labels.instance }}. Check its CPU and its disk.
+      - alert: ZooKeeperFileDescriptorsLow
+        expr: |
+          open_file_descriptor_count{job=~"(zebu|zookeeper).*"} / max_file_descriptor_count > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses more than 80% of its file descriptors. Raise the limit.
+      - alert: ZooKeeperConnectionsRefused
+        expr: |
+          (increase(connection_rejected_total{job=~"(zebu|zookeeper).*"}[5m])
+            or increase(connection_rejected{job=~"(zebu|zookeeper).*"}[5m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} refuses clients. Its log names the limit.
+      - alert: ZooKeeperDigestMismatch
+        expr: |
+          (increase(digest_mismatches_count_total{job=~"(zebu|zookeeper).*"}[15m])
+            or increase(digest_mismatches_count{job=~"(zebu|zookeeper).*"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The digest of {{ $labels.instance }} differed from the leader's. Compare the output of hash on both.
