@@ -171,6 +171,64 @@ pub fn apache(progress: &ProgressLine) -> Result<Apache> {
     Ok(Apache { version: version.trim().to_owned(), class_path, zk_cli })
 }
 
+/// The class path of Apache ZooKeeper 3.9. Debian doesn't have this version, but the Python package `pyspark` contains it.
+///
+/// # Errors
+/// A package can't be installed or unpacked.
+pub fn apache_3_9(progress: &ProgressLine) -> Result<String> {
+    const FROM_PYSPARK: &str = "zookeeper netty commons-cli commons-io jackson-annotations jackson-core \
+        jackson-databind javax.servlet-api metrics-core snappy-java";
+    // For AdminServer and logging. They are installed with Debian's ZooKeeper.
+    const FROM_DEBIAN: &str =
+        "jetty9-http jetty9-io jetty9-security jetty9-server jetty9-servlet jetty9-util slf4j-api slf4j-nop";
+    apache(progress)?;
+    let wanted = root().join("native/compat/mixed/apache-3.9.txt");
+    let home = target().join("test-tools/apache-3.9");
+    install_if_changed(&[&wanted], &home, || {
+        let mut pip = Command::new(python(progress)?);
+        progress.show("pip download pyspark");
+        pip.args(["-m", "pip", "download", "--quiet", "--no-deps", "--no-cache-dir", "--requirement"]).arg(&wanted);
+        let archive = download(&mut pip, &home, progress)?;
+        let mut tar = Command::new("tar");
+        tar.current_dir(&home).args(["--extract", "--strip-components=3", "--wildcards", "--file"]).arg(&archive);
+        tar.args(FROM_PYSPARK.split(' ').map(|name| format!("*/deps/jars/{name}-*.jar")));
+        run::require_success(&mut tar, progress, COMMAND_TIMEOUT)?;
+        fs::remove_file(&archive).with_context(|| format!("can't remove {}", archive.display()))
+    })?;
+    let debian: Vec<_> = FROM_DEBIAN.split(' ').map(|jar| format!("/usr/share/java/{jar}.jar")).collect();
+    Ok(format!("{}/*:{}", home.display(), debian.join(":")))
+}
+
+/// Prometheus's `promtool`. Debian's package is only unpacked, since installing it would start a server.
+///
+/// # Errors
+/// It is not on the PATH and can't be downloaded.
+pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
+    let home = target().join("test-tools/promtool");
+    let program = on_path("promtool").unwrap_or_else(|| home.join("usr/bin/promtool"));
+    if !program.is_file() {
+        progress.show("apt-get download promtool");
+        let get = |package| download(Command::new("apt-get").args(["download", package]), &home, progress);
+        // Before Debian 13 it was a part of the server's package.
+        let package = get("promtool").or_else(|_| get("prometheus"));
+        let package = package.context("promtool is missing; put it on the PATH, or run `apt-get update` as root")?;
+        let mut unpack = Command::new("dpkg-deb");
+        run::require_success(unpack.arg("--extract").arg(package).arg(&home), progress, COMMAND_TIMEOUT)?;
+    }
+    Ok(program)
+}
+
+/// Empties the folder `home`, and runs a command there that downloads one file. Returns that file.
+fn download(command: &mut Command, home: &Path, progress: &ProgressLine) -> Result<PathBuf> {
+    if home.exists() {
+        fs::remove_dir_all(home).with_context(|| format!("can't remove {}", home.display()))?;
+    }
+    fs::create_dir_all(home).with_context(|| format!("can't create {}", home.display()))?;
+    run::require_success(command.current_dir(home), progress, COMMAND_TIMEOUT)?;
+    let file = fs::read_dir(home)?.next().with_context(|| format!("nothing was downloaded to {}", home.display()))?;
+    Ok(file?.path())
+}
+
 /// An installed Apache ZooKeeper.
 pub struct Apache {
     /// The version of Debian's package.

@@ -13,10 +13,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from systems import ApacheServer  # noqa: E402
 
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, wait_for  # noqa: E402
+from trees import CONFIG, tree_of  # noqa: E402
 
 KINDS = {"apache": ApacheServer, "zebu": Server}
-WINDOW = 500
-CONFIG = "/zookeeper/config"
 
 
 def become(server, kind):
@@ -95,28 +94,6 @@ class MixedTest(EnsembleTest):
             for server in servers
         }
         return {name: count for name, count in counts.items() if count != "0"}
-
-
-def tree_of(ensemble, server):
-    """All znodes of a server, by path."""
-    client = ensemble.client(server)
-    client.sync("/")
-    found = {}
-    level = ["/"]
-    while level:
-        below = []
-        for part in (level[at:at + WINDOW] for at in range(0, len(level), WINDOW)):
-            asked = [(path, client.get_async(path), client.get_acls_async(path), client.get_children_async(path))
-                     for path in part]
-            for path, node, acls, children in asked:
-                data, stat = node.get(timeout=PATIENCE)
-                access, _ = acls.get(timeout=PATIENCE)
-                found[path] = (data, tuple(stat), tuple(sorted(map(str, access))))
-                top = "" if path == "/" else path
-                below += [f"{top}/{name}" for name in children.get(timeout=PATIENCE)]
-        level = below
-    client.stop()
-    return found
 
 
 def java(main, *arguments):

@@ -39,6 +39,7 @@ pub const STAGES: &[Stage] = &[
         about: "Zebu and Apache ZooKeeper in one ensemble, and on each other's files",
         run: mixed::run,
     },
+    Stage { name: "mixed-3.9", about: "the same with Apache ZooKeeper 3.9, and backups", run: mixed::run_3_9 },
     Stage { name: "power", about: "100 power failures of one server, and of three", run: power::run },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
