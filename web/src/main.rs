@@ -1,8 +1,6 @@
-//! Starts the lab in the page that loaded it.
+//! The complete lab.
 
 fn main() {
-    if let Err(why) = zebu_web::browser::digest_check::offer() {
-        zebu_web::browser::log_error(&why);
-    }
-    yew::Renderer::<zebu_web::root::Root>::new().render();
+    zebu_web::live::include();
+    zebu_web::root::start();
 }

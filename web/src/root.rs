@@ -11,6 +11,14 @@ use yew::prelude::*;
 /// The address of the comparison.
 pub const COMPARE: &str = "/compare";
 
+/// Starts the lab in the page that loaded it.
+pub fn start() {
+    if let Err(why) = browser::digest_check::offer() {
+        browser::log_error(&why);
+    }
+    yew::Renderer::<Root>::new().render();
+}
+
 /// The page.
 #[component]
 pub fn Root() -> Html {
@@ -48,7 +56,7 @@ fn is_comparison(hash: &str) -> bool {
 /// Whether the page can't be shown before all scenarios are loaded. The first visit and free mode can.
 fn needs_scenarios(hash: &str, query: &str) -> bool {
     let path = hash.trim_start_matches('#').trim_start_matches('/');
-    !(path.is_empty() || path.starts_with('?')) || !query.is_empty()
+    !(path.is_empty() || path.starts_with('?') || hash == crate::live::ADDRESS) || !query.is_empty()
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ async function leave(...labs) {
 test('the lab shows real writes and a real election, and going back shows the state of that time', async (context) => {
   const demo = await zebuDemo(context);
   const lab = await fresh(on, { address: demo.url });
-  await lab.press('Live');
+  await lab.button('Live').click();
   await bar(lab, 'Real servers');
   const first = await lab.leader();
   assert.equal(first.id, demo.leader);
@@ -115,7 +115,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await leave(lab);
 
   const other = await fresh(on);
-  await other.press('Live');
+  await other.button('Live').click();
   await bar(other, 'No real servers are connected');
   const open = (buffer) => other.page.locator('.live-bar input').setInputFiles({ name: 'a.zebu', mimeType: 'application/octet-stream', buffer });
   await open(Buffer.from('something else'));

@@ -24,6 +24,13 @@ use crate::{fingerprint, run, setup};
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
 
+/// The complete lab, and the smaller program that a first visit loads.
+const COMPLETE: &str = "zebu-web";
+const WITHOUT_LIVE: &str = "without-live";
+
+/// The name of the complete program in the built lab.
+const LIVE: &str = "live-app";
+
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Extensions of files that are already compressed.
@@ -58,9 +65,9 @@ pub struct FileSize {
 
 impl Lab {
     /// The number of bytes that a browser needs, with gzip, to show the first picture. It doesn't wait for fonts or for
-    /// the other lessons (`.txt`).
+    /// the other lessons (`.txt`), and it doesn't need the live mode.
     pub fn gzip_bytes(&self) -> usize {
-        let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/");
+        let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/") && !name.starts_with(LIVE);
         self.sizes.iter().filter(|size| is_needed(&size.name)).map(|size| size.gzip).sum()
     }
 }
@@ -108,7 +115,7 @@ pub fn build_for_development() -> Result<QuickLab> {
 /// As [`build`].
 pub fn build_quickly(progress: &ProgressLine) -> Result<QuickLab> {
     let page = read_text(&root().join("static/index.html"))?;
-    let wasm = compile("dev", progress)?;
+    let wasm = compile("dev", COMPLETE, progress)?;
     let parts = Parts::read(&wasm, &page)?;
     let dir = target().join("demo-lab");
     publish(&dir, &parts.folder()?)?;
@@ -127,11 +134,13 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = read_text(&root().join("static/index.html"))?;
-    let wasm = compile(PROFILE, progress)?;
+    let wasm = compile(PROFILE, COMPLETE, progress)?;
     let mut parts = Parts::read(&wasm, &page)?;
+    let (code, script) = bind(&compile(PROFILE, WITHOUT_LIVE, progress)?)?;
     let compressor = Compressor::build(progress)?;
     progress.show("compressing");
     parts.code = compressor.run(Method::Reorder, &parts.code)?;
+    parts.without_live = Some((compressor.run(Method::Reorder, &code)?, script));
     let (files, sizes) = compress(parts.folder()?, dir, |method, bytes| compressor.run(method, bytes))?;
     let code = files.get(&format!("{}.gz", parts.code_name())).context("the lab has no compressed program")?;
     let single_file = dir.parent().unwrap_or(dir).join(SINGLE_FILE);
@@ -142,10 +151,10 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
 }
 
 /// Compiles the program and returns the path of the file.
-fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
+fn compile(profile: &str, program: &str, progress: &ProgressLine) -> Result<PathBuf> {
     setup::rust_target(TARGET, progress)?;
     let mut build = quick_cargo();
-    build.args(["rustc", "--package", "zebu-web", "--bin", "zebu-web", "--profile", profile, "--target", TARGET]);
+    build.args(["rustc", "--package", "zebu-web", "--bin", program, "--profile", profile, "--target", TARGET]);
     if profile == PROFILE {
         // Otherwise link-time optimisation merges all functions with one caller into a few huge ones, which compress worse.
         build.args(["--", "-Cllvm-args=-inline-max-stacksize=0"]);
@@ -155,7 +164,7 @@ fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     progress.show("combining program and page");
     // The folder of the profile `dev` has another name.
     let folder = if profile == "dev" { "debug" } else { profile };
-    Ok(target().join(TARGET).join(folder).join("zebu-web.wasm"))
+    Ok(target().join(TARGET).join(folder).join(program).with_extension("wasm"))
 }
 
 /// Everything that the page consists of.
@@ -164,6 +173,8 @@ struct Parts<'a> {
     /// The program, and the script of wasm-bindgen that loads it.
     code: Vec<u8>,
     script: String,
+    /// The same for the smaller program. A quick build has none.
+    without_live: Option<(Vec<u8>, String)>,
     /// The text of each style sheet, by its `href`.
     styles: BTreeMap<String, String>,
     /// The scenarios, which the page loads after the program. Each line has a name and the scenario as JSON.
@@ -196,11 +207,11 @@ impl<'a> Parts<'a> {
                 }
             }
         }
-        Ok(Self { page, code, script, styles, scenarios: scenarios()?, others })
+        Ok(Self { page, code, script, without_live: None, styles, scenarios: scenarios()?, others })
     }
 
     fn code_name(&self) -> String {
-        hashed("app_bg.wasm", &self.code)
+        hashed(&format!("{LIVE}_bg.wasm"), &self.code)
     }
 
     /// The files of the folder that a web server serves.
@@ -212,22 +223,29 @@ impl<'a> Parts<'a> {
             tags.insert(href.clone(), format!("<link rel=\"stylesheet\" href=\"./{name}\">"));
             files.insert(name, text.clone().into_bytes());
         }
-        let (code_name, script_name) = (self.code_name(), hashed("app.js", self.script.as_bytes()));
+        let (live_code, live_script) = (self.code_name(), hashed(&format!("{LIVE}.js"), self.script.as_bytes()));
+        let (mut code_name, mut script_name) = (live_code.clone(), live_script.clone());
+        if let Some((code, script)) = &self.without_live {
+            (code_name, script_name) = (hashed("app_bg.wasm", code), hashed("app.js", script.as_bytes()));
+            files.insert(code_name.clone(), code.clone());
+            files.insert(script_name.clone(), script.clone().into_bytes());
+        }
         let scenarios_name = hashed("scenarios.txt", self.scenarios.as_bytes());
         let loader = format!(
-            "<link rel=\"modulepreload\" href=\"./{script_name}\">\n    \
-             <link rel=\"preload\" href=\"./{code_name}\" as=\"fetch\" type=\"application/wasm\" crossorigin>\n    \
-             <link rel=\"prefetch\" href=\"./{scenarios_name}\">\n    \
-             <script type=\"module\">import init from './{script_name}'; \
-             await init({{ module_or_path: './{code_name}' }}); \
+            "<link rel=\"prefetch\" href=\"./{scenarios_name}\">\n    \
+             <script type=\"module\">const [script, code] = location.hash === '#/live' \
+             ? ['./{live_script}', './{live_code}'] : ['./{script_name}', './{code_name}']; \
+             window.zebuFiles = [script, code]; \
+             const program = fetch(code); \
+             await (await import(script)).default({{ module_or_path: program }}); \
              const answer = await fetch('./{scenarios_name}'); \
              if (!answer.ok) throw new Error(`The scenarios can't be loaded: ${{answer.status}}`); \
              window.zebuScenarios = await answer.text(); \
              dispatchEvent(new Event('zebu-scenarios'));</script>"
         );
         files.insert(scenarios_name, self.scenarios.clone().into_bytes());
-        files.insert(code_name, self.code.clone());
-        files.insert(script_name, self.script.clone().into_bytes());
+        files.insert(live_code, self.code.clone());
+        files.insert(live_script, self.script.clone().into_bytes());
         let source = fingerprint::comment(root()).context("can't read the source of the lab")?;
         let page = format!("{}{source}\n", self.page.render(&tags, &loader));
         files.insert("index.html".to_owned(), page.into_bytes());

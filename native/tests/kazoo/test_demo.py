@@ -163,7 +163,7 @@ class DemoTest(unittest.TestCase):
         demo.says("http://")
         page, body = self.get(demo, "/")
         self.assertEqual((page.status, page.getheader("content-type")), (200, "text/html; charset=utf-8"))
-        names = [part.split('"')[0] for part in body.decode().split('href="./')[1:]]
+        names = [part.split("'")[0] for part in body.decode().split("'./")[1:]]
         program = next(name for name in names if name.endswith(".wasm"))
         plain, code = self.get(demo, "/" + program)
         self.assertEqual((plain.getheader("content-type"), code[:4]), ("application/wasm", b"\0asm"))

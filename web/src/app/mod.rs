@@ -28,6 +28,7 @@ use crate::components::stage::views;
 use crate::components::timeline::time_travel::{self, TimeMenu};
 use crate::components::{Button, Dispatch, header, icons, stage_text};
 use crate::history::event_index::Entry;
+use crate::live::{ADDRESS as LIVE, is_included as has_live};
 use crate::scenarios;
 use crate::scene::layout::LayoutCache;
 use crate::scene::packets::Motion;
@@ -120,6 +121,9 @@ impl Component for App {
         }
         state.view_options.take_answers(&browser::stored("zebu-answers").unwrap_or_default());
         state.reduce(Action::Route(query.route(browser::hash())));
+        if !has_live() && browser::hash() == LIVE {
+            load_live();
+        }
         let send: Dispatch = ctx.link().callback(Msg::Do);
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
         let laser = browser::follow_pointer("laser");
@@ -162,10 +166,12 @@ impl Component for App {
                 scenarios::add(&lines);
                 self.state.dialog == Some(Dialog::Scenarios)
             }
-            Msg::Polled(from, result) => self.polled(from, result),
+            Msg::Polled(from, result) => has_live() && self.polled(from, result),
             Msg::Frame(at) => {
                 // A hidden page has no frames, and so asks for nothing.
-                self.exchange(ctx);
+                if has_live() {
+                    self.exchange(ctx);
+                }
                 let passed = self.frames.next(at);
                 let dt = match &self.film {
                     None => passed,
@@ -222,6 +228,8 @@ impl Component for App {
                 self.taken(taken);
                 true
             }
+            Msg::Do(Action::Live(_)) if !has_live() => load_live(),
+            Msg::Do(Action::Route(hash)) if hash == LIVE && !has_live() => load_live(),
             Msg::Do(action) => {
                 if let Action::Film(what) = &action {
                     self.film(ctx, what);
@@ -312,7 +320,7 @@ impl Component for App {
                 }) }
                 { self.parts.show(Part::Left, || self.left()) }
                 <main class="centre">
-                    { self.live_bar() }
+                    if has_live() { { self.live_bar() } }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         <Stage texts={t.clone()} stage={self.stage.clone()} selected={s.selected} send={self.send.clone()}
                             packets={self.painter.root()}/>
@@ -350,6 +358,13 @@ impl Component for App {
             </div>
         }
     }
+}
+
+/// Loads the page again with the program that has the live mode. Nothing has to be drawn before.
+fn load_live() -> bool {
+    browser::go(LIVE);
+    browser::reload();
+    false
 }
 
 /// What of the page a change has to draw anew at once, the stage apart.

@@ -83,8 +83,16 @@ pub struct WhatIf {
 }
 
 impl State {
+    /// The live mode, while it is shown.
+    #[inline(always)]
+    pub fn live(&self) -> Option<&Live> {
+        if crate::live::is_included() { self.live.as_ref() } else { None }
+    }
+
     /// What the real servers had reported at this moment.
+    #[inline(always)]
     pub fn mirror(&self) -> Option<&Mirror> {
+        self.live()?;
         self.timeline.driver().mirror()
     }
 

@@ -26,6 +26,7 @@ use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
 use crate::history::timeline::Timeline;
+use crate::live::is_included as has_live;
 use crate::scenarios;
 use crate::scene::view_options::{ViewAction, ViewOptions};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
@@ -235,19 +236,19 @@ impl State {
         }
         match action {
             Action::Frame(dt, limit) => return self.frame(dt, limit),
-            Action::Live(action) => return self.reduce_live(action),
-            Action::Reset if self.what_if.is_some() => return self.reduce_live(LiveAction::Restart),
+            Action::Live(action) => return has_live() && self.reduce_live(action),
+            Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
             Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
                 self.notify("live.no.link", Vec::new())
             }
-            Action::Ask { client, via, line } if self.live.is_some() => {
+            Action::Ask { client, via, line } if self.live().is_some() => {
                 self.command_real_servers(Command::Ask { client, line, via })
             }
             // Real servers have no lesson and nothing to undo.
             Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
-                if self.live.is_some() => {}
+                if self.live().is_some() => {}
             Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
-            Action::Language(lang) if self.live.is_some() => self.texts = Texts::about_real_servers(lang),
+            Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
             Action::View(choice) => {
                 let answers = matches!(choice, ViewAction::Answer(..));
                 self.view_options.choose(choice);
@@ -411,7 +412,7 @@ impl State {
             }
             return true;
         }
-        if self.live.as_ref().is_some_and(|live| live.follows) {
+        if self.live().is_some_and(|live| live.follows) {
             return self.catch_up();
         }
         if self.continue_run(limit) {
@@ -431,7 +432,7 @@ impl State {
         let told = self.player.told();
         let frame = self.player.frame(&mut self.timeline, dt, limit);
         if frame.rests
-            && let Some(live) = &self.live
+            && let Some(live) = self.live()
         {
             if live.connection == live::Connection::Complete {
                 self.pause()
@@ -496,7 +497,7 @@ impl State {
 
     fn seek(&mut self, moment: u64) {
         // Nothing is known about real servers before their first step.
-        self.timeline.seek(moment.max(self.live.is_some().into()));
+        self.timeline.seek(moment.max(self.live().is_some().into()));
         self.player.jumped(&self.timeline);
         self.jumped = true;
         self.refresh();
@@ -535,7 +536,7 @@ impl State {
             return self.open();
         }
         if hash == crate::live::ADDRESS {
-            self.reduce_live(LiveAction::Open);
+            self.reduce(Action::Live(LiveAction::Open));
             return;
         }
         let saved = match address::saved_run(hash) {
@@ -608,7 +609,7 @@ impl State {
 
     fn command(&mut self, command: Command) -> bool {
         self.notice = None;
-        if self.live.is_some() {
+        if self.live().is_some() {
             self.command_real_servers(command);
             return false;
         }
