@@ -32,7 +32,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 use tracing_subscriber::EnvFilter;
@@ -186,6 +186,11 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         }
     });
 
+    // Before any client is served, so that a signal always leads to a clean exit.
+    let signals = {
+        let _entered = runtime.enter();
+        [signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?]
+    };
     let (readers, subscriptions) = Readers::new();
     let mailbox = context.owner.clone();
     let cut_links = args.in_demo.then(|| CutLinks::from_stdin(move || mailbox.push(Input::Tick))).transpose()?;
@@ -219,7 +224,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         runtime.spawn(purge_regularly(dirs.snapshots.clone(), dirs.logs.clone(), cfg.snap_retain, interval));
     }
 
-    let halted = runtime.block_on(run_until_stopped(&context, end))?;
+    let halted = runtime.block_on(run_until_stopped(&context, signals, end));
     runtime.shutdown_timeout(Duration::from_millis(200));
     peer_runtime.shutdown_timeout(Duration::from_millis(200));
     // If the owner thread panicked, its channel was dropped.
@@ -284,12 +289,11 @@ type Ended = Result<Option<HaltReason>, oneshot::error::RecvError>;
 /// Waits until the owner thread ends. Stops it if the process gets a signal.
 async fn run_until_stopped(
     context: &ServerContext,
+    [mut terminate, mut interrupt]: [Signal; 2],
     mut end: oneshot::Receiver<Option<HaltReason>>,
-) -> std::io::Result<Ended> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
+) -> Ended {
     let name = tokio::select! {
-        ended = &mut end => return Ok(ended),
+        ended = &mut end => return ended,
         _ = terminate.recv() => "SIGTERM",
         _ = interrupt.recv() => "SIGINT",
     };
@@ -298,7 +302,7 @@ async fn run_until_stopped(
     let ended = end.await;
     // Connections get a moment to send their last responses.
     tokio::time::sleep(Duration::from_millis(50)).await;
-    Ok(ended)
+    ended
 }
 
 /// A runtime with `workers` threads of this name.
