@@ -4,7 +4,7 @@
 use crate::metrics::groups::OwnerMetrics;
 use crate::metrics::namespace::namespace;
 use bytes::{Buf as _, Bytes};
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use zebu_core::effect::{Effect, HaltReason, Record, Serving};
 use zebu_core::id::{ConnId, ServerId, Zxid};
 use zebu_core::input::{Input, Submission};
@@ -38,7 +38,7 @@ pub struct LatencyTracker {
     /// Leader: learners that are syncing.
     syncing: HashMap<ConnId, SyncKind>,
     /// Server ids as text, as the metrics need them.
-    names: HashMap<ServerId, Box<str>>,
+    names: BTreeMap<ServerId, Box<str>>,
 }
 
 impl LatencyTracker {
@@ -52,7 +52,7 @@ impl LatencyTracker {
             election_began: None,
             election_ended: None,
             syncing: HashMap::new(),
-            names: HashMap::new(),
+            names: BTreeMap::new(),
         }
     }
 
@@ -156,7 +156,9 @@ impl LatencyTracker {
 
     /// When an uncommitted transaction was created.
     fn made(&self, zxid: Zxid) -> Option<i64> {
-        let at = self.under_way.partition_point(|txn| txn.zxid < zxid);
+        // The proposals of a leader have consecutive zxids.
+        let after = usize::try_from(self.under_way.back()?.zxid.0.checked_sub(zxid.0)?).ok()?;
+        let at = (self.under_way.len() - 1).checked_sub(after)?;
         self.under_way.get(at).filter(|txn| txn.zxid == zxid).map(|txn| txn.made_ms)
     }
 

@@ -1,4 +1,4 @@
-//! Adler-32, the checksum of log records and snapshots, as in zlib. The `adler2` crate computes it.
+//! Adler-32, the checksum of log records and snapshots, as in zlib. The `simd-adler32` crate computes it.
 
 /// An Adler-32 that is being computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,9 +18,9 @@ impl Adler32 {
 
     /// Adds bytes.
     pub fn update(&mut self, bytes: &[u8]) {
-        let mut sum = adler2::Adler32::from_checksum(self.0);
-        sum.write_slice(bytes);
-        self.0 = sum.checksum();
+        let mut sum = simd_adler32::Adler32::from_checksum(self.0);
+        sum.write(bytes);
+        self.0 = sum.finish();
     }
 
     /// The checksum of all bytes so far.

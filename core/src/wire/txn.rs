@@ -7,7 +7,7 @@ use crate::wire::op::OpCode;
 use crate::wire::record::Acl;
 use alloc::string::String;
 use alloc::vec::Vec;
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf as _, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 /// The header of a transaction.
@@ -183,7 +183,12 @@ impl TxnHeader {
     /// # Errors
     /// See [`TxnHeader::decode`].
     pub fn peek(entry: &Bytes) -> Result<(TxnHeader, i32), DecodeError> {
-        TxnHeader::decode(&mut Reader::new(entry.clone()))
+        let Some(mut head) = entry.get(..TxnHeader::SIZE) else {
+            return TxnHeader::decode(&mut Reader::new(entry.clone()));
+        };
+        // A `Reader` would count a reference to the bytes, which other threads use too.
+        let (session, cxid) = (SessionId(head.get_i64()), head.get_i32());
+        Ok((TxnHeader { session, cxid, zxid: Zxid(head.get_i64()), time_ms: head.get_i64() }, head.get_i32()))
     }
 }
 

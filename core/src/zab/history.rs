@@ -227,6 +227,11 @@ impl History {
     }
 
     fn position_after(&self, zxid: Zxid) -> usize {
+        // This runs several times for each commit. Within an epoch, the position follows from the zxid.
+        let guess = self.first().and_then(|first| usize::try_from(zxid.0.checked_sub(first.0)?).ok());
+        if let Some(index) = guess.filter(|index| self.entries.get(*index).is_some_and(|e| e.zxid == zxid)) {
+            return index + 1;
+        }
         self.entries.partition_point(|e| e.zxid <= zxid)
     }
 }
