@@ -38,6 +38,8 @@ impl fmt::Display for Host {
 pub struct Certificate {
     pub is_version_3: bool,
     pub is_self_signed: bool,
+    /// Whether it may issue certificates: it has `CA:true`, or its version has no extensions.
+    pub is_authority: bool,
     pub not_before: Timestamp,
     pub not_after: Timestamp,
     /// The subject alternative names. If there are none, the common name, as in Apache's server.
@@ -64,6 +66,7 @@ impl Certificate {
         Ok(Certificate {
             is_version_3: parsed.version() == X509Version::V3,
             is_self_signed: parsed.subject().as_raw() == parsed.issuer().as_raw(),
+            is_authority: parsed.version() != X509Version::V3 || parsed.is_ca(),
             not_before: time(parsed.validity().not_before),
             not_after: time(parsed.validity().not_after),
             hosts,

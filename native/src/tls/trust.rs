@@ -22,6 +22,10 @@ pub struct Trust {
     /// The certificates in the trust store.
     pub certificates: Vec<CertificateDer<'static>>,
     checks_revocation: bool,
+    /// Without an authority, no chain is valid, whatever `servers` and `clients` say.
+    has_authority: bool,
+    /// The subjects of all certificates. Clients choose their certificate by them.
+    subjects: Vec<DistinguishedName>,
     servers: Arc<WebPkiServerVerifier>,
     clients: Arc<dyn ClientCertVerifier>,
 }
@@ -52,7 +56,19 @@ impl Trust {
                 TlsError::in_file(file, format!("a certificate can't be used as a certificate authority: {e}"))
             })?;
         }
-        let roots = Arc::new(roots);
+        let subjects = roots.subjects();
+        // The library lets every root issue certificates, so it only gets the authorities.
+        let mut authorities = RootCertStore::empty();
+        for (der, root) in certificates.iter().zip(&roots.roots) {
+            let certificate = Certificate::parse(der)
+                .map_err(|e| TlsError::in_file(file, format!("a certificate can't be read: {e}")))?;
+            if certificate.is_authority {
+                authorities.roots.push(root.clone());
+            }
+        }
+        // Its verifiers also check the signatures of handshakes, and can't be built without a root.
+        let has_authority = !authorities.is_empty();
+        let roots = Arc::new(if has_authority { authorities } else { roots });
         let lists = crl.map(store::revocation_lists).transpose()?.unwrap_or_default();
         let unusable = |e: VerifierBuilderError| match crl {
             Some(crl) => TlsError::in_file(crl, format!("expected revocation lists of version 2, as PEM or DER ({e})")),
@@ -62,7 +78,7 @@ impl Trust {
         let servers = servers.with_crls(lists.clone()).enforce_revocation_expiration().build().map_err(unusable)?;
         let clients = WebPkiClientVerifier::builder_with_provider(roots, provider.clone());
         let clients = clients.with_crls(lists).enforce_revocation_expiration().build().map_err(unusable)?;
-        Ok(Trust { certificates, checks_revocation: crl.is_some(), servers, clients })
+        Ok(Trust { certificates, checks_revocation: crl.is_some(), has_authority, subjects, servers, clients })
     }
 }
 
@@ -83,6 +99,10 @@ impl Verifier {
         if !certificate.is_version_3 {
             return Err(refusal(Untrusted::OldVersion));
         }
+        let chain = match chain {
+            Ok(()) if !self.trust.has_authority => Err(Error::from(CertificateError::UnknownIssuer)),
+            other => other,
+        };
         if let Err(error) = chain {
             let is_listed = self.trust.certificates.iter().any(|trusted| trusted == der);
             if certificate.is_self_signed && !is_listed {
@@ -150,7 +170,7 @@ impl ClientCertVerifier for Verifier {
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.trust.clients.root_hint_subjects()
+        &self.trust.subjects
     }
 
     fn verify_client_cert(

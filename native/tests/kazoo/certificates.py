@@ -17,11 +17,11 @@ def name(*parts):
 class Authority:
     """Signs certificates and writes them into a folder."""
 
-    def __init__(self, folder, common_name="Test Authority"):
+    def __init__(self, folder, common_name="Test Authority", is_authority=True):
         self.folder = folder
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.name = name((NameOID.COMMON_NAME, common_name))
-        self.certificate = self.sign(self.name, self.key, is_authority=True)
+        self.certificate = self.sign(self.name, self.key, is_authority=is_authority)
         self.path = folder / f"{common_name.replace(' ', '-')}.pem"
         self.path.write_bytes(self.certificate.public_bytes(serialization.Encoding.PEM))
 

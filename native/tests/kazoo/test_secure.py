@@ -86,7 +86,7 @@ class Sasl(Servers):
         address = self.ensemble[1].address
         self.refused(address, sasl_options=sasl("bob", "wrong"))
         self.refused(address, sasl_options=sasl("eve", "eve"))
-        self.assertIn('the password of "bob" is wrong', self.ensemble[1].log.read_text())
+        self.ensemble[1].wait_for_log('the password of "bob" is wrong')
         self.ensemble.client().create("/others-are-served")
 
     def test_whoever_must_use_sasl(self):
@@ -190,8 +190,20 @@ class Tls(Servers):
         self.refused(secure, **self.user("mallory", stranger))
         self.refused(secure, use_ssl=True, ca=str(self.authority.path))
         self.refused(secure)
-        self.assertIn("TLS handshake failed", self.ensemble[1].log.read_text())
+        self.ensemble[1].wait_for_log("TLS handshake failed")
         self.connect(secure, **self.user("ann")).create("/others-are-served")
+
+    def test_a_trusted_certificate_that_is_no_authority_only_counts_for_itself(self):
+        leaf = Authority(self.folder, "Leaf", is_authority=False)
+        own, trusted = self.folder / "own.pem", self.folder / "trusted.pem"
+        own.write_bytes(leaf.own_store())
+        for others in (b"", Authority(self.folder, "Other").path.read_bytes()):
+            trusted.write_bytes(leaf.path.read_bytes() + others)
+            self.start_tls(**{"ssl.trustStore.location": trusted})
+            secure, issued = f"127.0.0.1:{self.port}", self.user("mallory", leaf)
+            self.connect(secure, **issued | {"certfile": str(own), "keyfile": str(own)}).create("/itself")
+            self.refused(secure, **issued)
+            self.ensemble[1].wait_for_log("not signed by an authority in the trust store")
 
     def test_the_shell_speaks_tls(self):
         self.start_tls()
@@ -244,13 +256,15 @@ class Tls(Servers):
         plain = self.ensemble.client()
         ann = self.connect(secure, **self.user("ann"))
         unnamed = self.connect(secure, use_ssl=True, ca=str(self.authority.path))
+        server.wait_for_log("AdminServer: listening")
         url = f"http://127.0.0.1:{server.admin_port}/commands/"
         for command in ("connections", "stats"):
             told = json.loads(urllib.request.urlopen(url + command, timeout=20).read())
             self.assertEqual((len(told["connections"]), len(told["secure_connections"])), (1, 2), command)
         # Of them and of the one that asks, only one has shown a certificate.
+        counts = {"num_alive_connections": "4", "non_mtls_local_conn_count": "3", "outstanding_tls_handshake": "0"}
+        wait_for(f"the metrics are {counts}", lambda: counts.items() <= numbers().items())
         seen = numbers()
-        self.assertEqual((seen["num_alive_connections"], seen["non_mtls_local_conn_count"]), ("4", "3"))
         self.assertEqual((seen["outstanding_tls_handshake"], seen["tls_handshake_exceeded"]), ("0", "0"))
         with socket.create_connection(("127.0.0.1", self.port), timeout=20):
             wait_for("a handshake is under way", lambda: numbers()["outstanding_tls_handshake"] == "1")
@@ -284,6 +298,7 @@ class Tls(Servers):
         self.assertTrue(self.ask("conf").startswith(f"clientPort=-1\nsecureClientPort={self.port}\n"))
 
         def told(command):
+            server.wait_for_log("AdminServer: listening")
             url = f"http://127.0.0.1:{server.admin_port}/commands/{command}"
             return json.loads(urllib.request.urlopen(url, timeout=20).read())
 
