@@ -16,7 +16,7 @@ import unittest
 from cryptography.x509.oid import NameOID
 
 from certificates import Authority
-from ensemble import PATIENCE, Ensemble, OwnEnsembleTest, SharedEnsembleTest, free_ports
+from ensemble import PATIENCE, Ensemble, OwnEnsembleTest, SharedEnsembleTest, free_ports, synced
 
 STAT_FIELDS = [
     "cZxid",
@@ -302,7 +302,7 @@ class Commands(SharedEnsembleTest):
         seq = "/0000000001"
         want = f"Created /a\n[a]\n1\n{event}Created {seq}\n/\n{seq}\n/a\nCreated /e\n[/e]\n"
         self.assertTrue(out.startswith(want), out)
-        self.assertEqual(self.client.get(self.top + "/a")[0], b"2")
+        self.assertEqual(synced(self.client).get(self.top + "/a")[0], b"2")
 
     def test_quotas(self):
         a = self.top + "/a"
@@ -324,7 +324,7 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(self.good("delquota", "-n", "-N", a), "")
         self.assertEqual(self.json("listquota", a)["limits"]["count"], None)
         self.assertEqual(self.good("delquota", a), "")
-        self.assertIsNone(self.client.exists(f"/zookeeper/quota{self.top}"), "what only the quota needed is gone")
+        self.assertIsNone(synced(self.client).exists(f"/zookeeper/quota{self.top}"), "what only the quota needed is gone")
         # Below a chroot the quota is still the server's.
         self.assertEqual(self.good("setquota", "-n", "3", "/a", server=self.leader + self.top), "")
         self.assertEqual(self.json("listquota", a)["limits"]["count"], 3)
@@ -357,6 +357,7 @@ class Commands(SharedEnsembleTest):
         shell.expect("get -w")
         shell.type("\n")
         shell.expect("green")
+        shell.expect(r"\d\] ")
         shell.type("quit\n")
         self.assertEqual(shell.end(), 0)
         self.assertIn(f"get -w {self.top}/apple", history.read_text())
@@ -395,7 +396,7 @@ class Failover(OwnEnsembleTest):
             server.start()
             self.ensemble.all_serve()
         # The session is the same wherever it is now, and so are its watches.
-        self.assertEqual(watcher.exists("/mine").ephemeralOwner, owner)
+        self.assertEqual(synced(watcher).exists("/mine").ephemeralOwner, owner)
         script.stdin.write("sync /\nsync /\nset /mine y\nget /mine\nquit\n")
         out, err = script.communicate(timeout=PATIENCE)
         self.assertTrue(out.endswith("\ny\n"), (out, err))

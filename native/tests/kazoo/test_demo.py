@@ -116,6 +116,12 @@ class DemoTest(unittest.TestCase):
         demo.says(f" status 127.0.0.1:{demo.client_ports},")
         demo.says(f"http://127.0.0.1:{demo.admin}/commands")
         for port in range(demo.admin, demo.admin + 3):
+
+            def listens(port=port):
+                with socket.socket() as probe:
+                    return probe.connect_ex(("127.0.0.1", port)) == 0
+
+            wait_for("AdminServer listens", listens)
             response, body = self.get(demo, "/commands/ruok", port)
             self.assertEqual((response.status, b'"command" : "ruok"' in body), (200, True))
         client = self.client(demo)
@@ -155,7 +161,7 @@ class DemoTest(unittest.TestCase):
         line = demo.says("SIGKILL")
         self.assertIn(children[0], line)
         wait_for("the client is connected", lambda: client.connected)
-        client.retry(client.create, "/after")
+        client.retry(client.ensure_path, "/after")
         self.assertIsNone(demo.process.poll())
 
     def test_the_lab_is_served_as_a_browser_wants_it(self):

@@ -95,9 +95,10 @@ class ReadOnly(OwnEnsembleTest):
 
     def test_a_minority_serves_reads_until_there_is_a_quorum(self):
         writer = self.ensemble.client()
-        writer.create("/kept", b"1")
+        _, kept = writer.create("/kept", b"1", include_data=True)
         writer.stop()
         alone, *others = self.ensemble.followers()
+        wait_for("the follower has /kept", lambda: (alone.zxid() or 0) >= kept.czxid)
         leader = self.ensemble.leader()
         rest = [server for server in self.ensemble.servers.values() if server is not alone]
         leader.kill()
@@ -128,25 +129,29 @@ class ReadOnly(OwnEnsembleTest):
         self.assertEqual(alone.four_letters("isro"), "rw")
 
 
+def admitted(server):
+    """A client, once there is room for it. A closed connection counts until the server has noticed its end."""
+
+    def connected():
+        try:
+            return RawClient(server.client_port)
+        except (EOFError, ConnectionError):
+            return None
+
+    return wait_for("there is room for a client", connected)
+
+
 class Connections(OwnEnsembleTest):
     settings = {"maxCnxns": 5, "maxClientCnxns": 3}
 
     def test_too_many_of_one_address(self):
         server = self.ensemble.leader()
-        raws = [RawClient(server.client_port) for _ in range(3)]
+        raws = [admitted(server) for _ in range(3)]
         fourth = open_port(server.client_port)
         self.assertTrue(is_closed(fourth))
         fourth.close()
         raws.pop().close()
-
-        def is_taken():
-            try:
-                raws.append(RawClient(server.client_port))
-            except (EOFError, ConnectionError):
-                return False
-            return True
-
-        wait_for("there is room again", is_taken)
+        raws.append(admitted(server))
         for raw in raws:
             raw.close()
 
@@ -156,7 +161,7 @@ class AllConnections(OwnEnsembleTest):
 
     def test_too_many_in_all(self):
         server = self.ensemble.leader()
-        raws = [RawClient(server.client_port) for _ in range(4)]
+        raws = [admitted(server) for _ in range(4)]
         fifth = open_port(server.client_port)
         self.assertTrue(is_closed(fifth))
         fifth.close()
@@ -324,7 +329,7 @@ class SlowReaders(OwnEnsembleTest):
 
         wait_for("all that take too much are ended", are_ended)
         self.assertEqual(reader.client_id, session, "the one that reads stays")
-        self.assertIn("clientMemoryLimitInKb", server.log.read_text())
+        server.wait_for_log("clientMemoryLimitInKb")
 
 
 class Tokens(OwnEnsembleTest):

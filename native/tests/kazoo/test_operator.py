@@ -211,6 +211,8 @@ class Operated(EnsembleTest):
         wait_for("both others follow", lambda: len(cls.ensemble.followers()) == 2)
         cls.follower = cls.ensemble.followers()[0]
         cls.everyone = list(cls.ensemble.servers.values())
+        for server in cls.everyone:
+            server.wait_for_log("AdminServer: listening")
 
     def client_of(self, server):
         client = self.ensemble.client(server)
@@ -252,6 +254,7 @@ class Words(Operated):
     def test_watches_on_data(self):
         client = self.client_of(self.follower)
         client.ensure_path("/watched/a")
+        wait_for("earlier watches are gone", lambda: command(self.follower, "wchs")["num_total_watches"] == 0)
         before = command(self.follower, "wchs")
         client.get("/watched", watch=lambda _event: None)
         client.get("/watched/a", watch=lambda _event: None)
@@ -326,11 +329,15 @@ class Words(Operated):
         line = next(line for line in self.follower.four_letters("cons").splitlines() if session in line)
         self.assertLess(int(re.search(r"recved=(\d+)", line)[1]), 5)
         self.assertGreater(monitor(self.follower)["op_count_exists"], 19)
-        self.assertEqual(self.follower.four_letters("srst"), "Server stats reset.\n")
-        after = monitor(self.follower)
-        self.assertEqual(after["op_count_exists"], 0)
-        self.assertLess(after["packets_received"], 10)
-        self.assertEqual(after["cnt_fsynctime"] + after["cnt_election_time"], 0)
+
+        def is_reset():
+            # A late write to the log can be counted between the two commands.
+            self.assertEqual(self.follower.four_letters("srst"), "Server stats reset.\n")
+            after = monitor(self.follower)
+            counted = after["op_count_exists"] + after["cnt_fsynctime"] + after["cnt_election_time"]
+            return counted == 0 and after["packets_received"] < 10
+
+        wait_for("the statistics are reset", is_reset)
 
 
 class Measured(Operated):
@@ -362,7 +369,10 @@ class Measured(Operated):
                 wanted.update([f'{name}{{quantile="0.95"}}', f'{name}{{quantile="0.99"}}'])
             if server is self.leader:
                 wanted.update(LEADERS)
-                self.assertGreaterEqual(sum(sample.startswith("ack_latency_count{key=") for sample in samples), 2)
+                wait_for(
+                    "two servers have acknowledged",
+                    lambda: sum(name.startswith("ack_latency_count{key=") for name in scrape(self.leader)) >= 2,
+                )
             self.assertEqual(wanted - set(samples), set())
         samples = scrape(self.leader)
         self.assertGreaterEqual(samples['write_per_namespace_count{key="scraped"}'], 2)
@@ -499,7 +509,10 @@ class Admin(Operated):
             self.assertEqual(list(stats), [*fields, "command", "error"])
             self.assertEqual(list(stats["server_stats"]), SERVER_STATS)
             self.assertEqual(list(stats["client_response"]), BUFFERS)
-            self.assertEqual(stats["server_stats"]["last_processed_zxid"], server.zxid())
+            wait_for(
+                "server_stats has the server's zxid",
+                lambda at=server: command(at, "server_stats")["server_stats"]["last_processed_zxid"] == at.zxid(),
+            )
             stats = command(server, "stats")
             self.assertEqual(list(stats), [*fields, "connections", "secure_connections", "command", "error"])
             self.assertEqual([list(c) for c in stats["connections"]], [CONNECTION[:5]] * len(stats["connections"]))
@@ -655,8 +668,8 @@ class Refusals(EnsembleTest):
                 self.assertEqual(list(answer.items()), [("command", name), ("error", NOT_SERVING)])
         for name in ("environment", "get_trace_mask", "system_properties"):
             self.assertIsNone(command(server, name)["error"])
+        wait_for("the election is counted", lambda: scrape(server)["looking_count"] >= 1)
         samples = scrape(server)
-        self.assertGreaterEqual(samples["looking_count"], 1)
         self.assertNotIn("znode_count", samples)
 
     def test_read_only_and_local_sessions(self):

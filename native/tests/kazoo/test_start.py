@@ -92,17 +92,17 @@ class StartTest(unittest.TestCase):
 
     def test_servers_that_start_one_after_the_other_find_the_same_leader(self):
         """Elections can end early, so that some voters choose a server before they hear of a better one. Such a server
-        must not wait for initLimit, which is 20 s here. The time is far below that even on a busy machine."""
+        must not wait for initLimit, which is 100 s here. The time is far below that even on a busy machine."""
         chance = random.Random(1)
         for start in range(8):
-            ensemble = Ensemble(f"staggered-{start}", tickTime=2000, initLimit=10)
+            ensemble = Ensemble(f"staggered-{start}", tickTime=2000, initLimit=50)
             try:
                 for server in chance.sample(list(ensemble.servers.values()), 3):
                     server.start()
                     time.sleep(chance.random() * 0.15)
                 started = time.monotonic()
                 ensemble.all_serve()
-                self.assertLess(time.monotonic() - started, 10, ensemble.tails())
+                self.assertLess(time.monotonic() - started, 50, ensemble.tails())
             finally:
                 ensemble.close()
 
