@@ -6,10 +6,15 @@
 #[path = "../../native/src/config_file/jaas.rs"]
 mod jaas;
 
+mod error {
+    pub use super::ConfigError;
+}
+
 /// Replaces the error type of `native`, because only the parser is compiled here.
 #[derive(Debug)]
 pub enum ConfigError {
     Unreadable { file: PathBuf, error: std::io::Error },
+    Missing { file: PathBuf, key: String, what: String },
     Syntax { file: PathBuf, line: usize, what: String },
     Unsupported { file: PathBuf, line: usize, key: String, value: String, what: String },
 }
@@ -28,6 +33,7 @@ fuzz_target!(|text: &str| {
         Err(ConfigError::Syntax { line, .. } | ConfigError::Unsupported { line, .. }) => {
             assert!((1..=lines).contains(&line), "line {line} of {lines}");
         }
+        Err(ConfigError::Missing { .. }) => panic!("a missing section is no error here"),
         Err(ConfigError::Unreadable { .. }) => panic!("there is no file to read"),
     }
 });

@@ -4,6 +4,13 @@
 
 #[path = "../../native/src/config_file/properties.rs"]
 mod properties;
+#[expect(dead_code, reason = "what is read here is no file")]
+#[path = "../../native/src/config_file/text.rs"]
+mod text;
+
+mod error {
+    pub use super::ConfigError;
+}
 
 /// Replaces the error type of `native`, because only the parser is compiled here.
 #[derive(Debug)]
@@ -15,7 +22,7 @@ use libfuzzer_sys::fuzz_target;
 use std::path::Path;
 
 fuzz_target!(|data: &[u8]| {
-    let lines = data.iter().filter(|byte| **byte == b'\n').count() + 1;
+    let lines = data.iter().filter(|byte| matches!(byte, b'\n' | b'\r')).count() + 1;
     match properties::parse(Path::new("zoo.cfg"), data) {
         Ok(entries) => assert!(entries.iter().all(|entry| entry.line <= lines && entry.value.len() <= data.len() * 3)),
         Err(ConfigError::Syntax { file, line, what }) => {

@@ -1,36 +1,54 @@
 //! Reads `zoo.cfg`, the configuration file of Apache's server.
 //!
-//! Apache's server silently replaces some wrong values. Here every wrong value is an error that names the file, the line,
-//! the key, the value and what is allowed. Unknown keys become remarks for the log.
+//! A wrong value is an error that names the file, the line, the key, the value and what is allowed. Java properties
+//! from Apache's start scripts become entries like those of the file. Unknown keys become warnings for the log.
 
+mod apache_keys;
 mod error;
+mod finding;
 mod https;
 mod jaas;
+mod java;
 mod keys;
 mod limits;
+mod literals;
 mod members;
 mod membership;
+mod mistakes;
 mod observation;
+mod operation;
+mod origin;
 pub mod properties;
 mod quorum_security;
 mod recording;
+mod review;
+#[cfg(test)]
+mod review_tests;
 mod security;
 mod service;
+mod settings;
+mod shell;
 #[cfg(test)]
 mod tests;
+mod text;
 mod tls;
+mod usage;
 pub mod words;
 
 pub use error::ConfigError;
+pub use finding::{Finding, Verdict};
 pub use jaas::login;
+pub use java::JavaArgs;
 use keys::{Keys, MILLIS, millis, one_host};
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
 pub use membership::{MembershipFiles, lines};
 pub use observation::{Admin, Prometheus, RestorePolicy};
+pub use operation::AuditTarget;
 pub use properties::parse as parse_properties;
 pub use quorum_security::QuorumSasl;
 pub use recording::RecordingCfg;
+pub use review::{Review, warnings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -92,6 +110,14 @@ pub struct ZooCfg {
     pub trust_empty: bool,
     /// `digest.enabled`.
     pub check_digests: bool,
+    /// `datadir.autocreate`: missing data directories are created.
+    pub create_dirs: bool,
+    /// `leaderServes`.
+    pub leader_serves: bool,
+    /// `observerMasterPort`.
+    pub observer_master_port: Option<u16>,
+    /// The audit log, if `audit.enable` is set.
+    pub audit: Option<AuditTarget>,
     /// `snapCount`.
     pub snap_count: u32,
     /// `txnLogSizeLimitInKb`, in bytes; 0 for no limit. Unlike Apache's server, Zebu has a limit by default.
@@ -153,7 +179,7 @@ pub struct ZooCfg {
     pub quorum_security: quorum_security::QuorumSecurity,
     /// TLS for the metrics, if it is configured.
     pub metrics_https: Option<https::MetricsHttps>,
-    /// Warnings for the log, for example about unknown keys.
+    /// Warnings for the log, besides those of the findings.
     pub remarks: Vec<String>,
 }
 
@@ -168,11 +194,8 @@ const ONLY: &[(&str, &[&str], &str)] = &[
         &["SUBJECT"],
         "clients are identified by the subject of their certificate",
     ),
-    ("observerMasterPort", &["0"], "observers always connect to the leader"),
     ("multiAddress.enabled", &["false"], "each server can have only one address"),
     ("oraclePath", &[], "the oracle quorum is not available"),
-    ("syncEnabled", &["true"], "observers always write to disk"),
-    ("leaderServes", &["yes"], "the leader always accepts clients"),
     ("request_throttle_drop_stale", &["true"], "requests of closed connections are always dropped"),
     ("admin.portUnification", &["false"], "TLS is not available for admin commands"),
     ("admin.forceHttps", &["false"], "TLS is not available for admin commands"),
@@ -180,18 +203,44 @@ const ONLY: &[(&str, &[&str], &str)] = &[
 ];
 
 impl ZooCfg {
-    /// Reads and checks `file`, and the file `myid` in the data directory.
+    /// Reads and checks `path`, which is `zoo.cfg` or its directory, the Java settings, and the file `myid`.
     ///
     /// # Errors
-    /// The first error, see [`ConfigError`].
+    /// `zoo.cfg` or a script can't be read, or has a syntax error. All other errors are in the review.
+    pub fn review(path: &Path, args: &JavaArgs) -> Result<Review<ZooCfg>, ConfigError> {
+        let file = if path.is_dir() { path.join("zoo.cfg") } else { path.into() };
+        let bytes = fs::read(&file).map_err(|error| ConfigError::Unreadable { file: file.clone(), error })?;
+        ZooCfg::review_bytes(&file, &bytes, java::JavaSettings::read(&file, args, java::environment())?)
+    }
+
+    fn review_bytes(file: &Path, bytes: &[u8], java: java::JavaSettings) -> Result<Review<ZooCfg>, ConfigError> {
+        let entries = properties::parse(file, bytes)?;
+        Ok(review::run(file, entries, java, |entries, usage, id| ZooCfg::parse(file, entries, usage, id)))
+    }
+
+    /// Reads `file` without Java settings. All warnings are in the remarks.
+    #[cfg(test)]
     pub fn load(file: &Path) -> Result<ZooCfg, ConfigError> {
         let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
         ZooCfg::from_bytes(file, &bytes)
     }
 
+    #[cfg(test)]
     fn from_bytes(file: &Path, bytes: &[u8]) -> Result<ZooCfg, ConfigError> {
-        let entries = properties::parse(file, bytes)?;
-        let mut keys = Keys::new(file, &entries);
+        let review = ZooCfg::review_bytes(file, bytes, java::JavaSettings::default())?;
+        let mut cfg = review.result?;
+        cfg.remarks.extend(warnings(file, &review.findings));
+        Ok(cfg)
+    }
+
+    fn parse(
+        file: &Path,
+        entries: Vec<properties::Entry>,
+        usage: &usage::Usage,
+        id_source: members::IdSource,
+    ) -> Result<ZooCfg, ConfigError> {
+        let mut keys = Keys::new(file, &entries).recorded_in(usage);
+        literals::check(file, &mut keys)?;
         let mut remarks = Vec::new();
         refuse_unsupported(file, &mut keys)?;
 
@@ -214,12 +263,13 @@ impl ZooCfg {
         } else if standalone {
             servers.keys().next().copied().unwrap_or(ServerId(1))
         } else {
-            members::my_id(&data_dir, &servers)?
+            id_source.id(&data_dir, &servers, &mut keys)?
         };
         if standalone && servers.is_empty() {
             let host = "127.0.0.1".to_string();
             let kind = MemberKind::Participant;
-            let line = ServerLine { line: 0, host, quorum_port: 2888, election_port: 3888, kind, client: None };
+            let line =
+                ServerLine { line: 0, host, quorum_port: 2888, election_port: 3888, kind, client: None, secure: None };
             servers.insert(id, line);
             let member = zebu_core::config::Member::new(kind, "127.0.0.1:2888:3888".into());
             ensemble = Ensemble::new([(id, member)].into_iter().collect());
@@ -231,6 +281,8 @@ impl ZooCfg {
             (true, false) => Reconfig::Enabled { least: 1 },
         };
         check_peer_type(&mut keys, &servers, id, &mut remarks)?;
+        let secure_address = members::secure_entries(&mut keys, servers.get(&id))?;
+        keys.imply(&secure_address);
         let client_port_address = keys.host("clientPortAddress")?.flatten();
         let (client_host, client_port) = client_address(&mut keys, servers.get(&id).and_then(|s| s.client.clone()))?;
 
@@ -284,13 +336,17 @@ impl ZooCfg {
             sync_limit,
             min_session_ms,
             max_session_ms,
-            max_client_cnxns: keys.number("maxClientCnxns", 0..=i64::from(i32::MAX))?.unwrap_or(60) as usize,
+            max_client_cnxns: keys.count("maxClientCnxns", 0, 0)?.unwrap_or(60) as usize,
             quorum_listen_on_all_ips: keys.flag("quorumListenOnAllIPs", false)?,
             pre_alloc: keys.number("preAllocSize", 0..=4 << 20)?.unwrap_or(65536) as u64 * 1024,
             autocreate: keys.flag("db.autocreate", true)?,
             trust_empty: keys.flag("snapshot.trust.empty", false)?,
             check_digests: keys.flag("digest.enabled", true)?,
-            snap_count: keys.number("snapCount", 2..=i64::from(i32::MAX))?.unwrap_or(100_000) as u32,
+            create_dirs: keys.flag("datadir.autocreate", true)?,
+            leader_serves: operation::unless_no(&mut keys, "leaderServes")?,
+            observer_master_port: operation::observer_master_port(&mut keys)?,
+            audit: operation::audit(&mut keys)?,
+            snap_count: keys.count("snapCount", 2, 2)?.unwrap_or(100_000),
             log_limit: match keys.number("txnLogSizeLimitInKb", i64::from(i32::MIN)..=1 << 40)? {
                 None => 256 << 20,
                 Some(limit) => u64::try_from(limit).unwrap_or(0) << 10,
@@ -309,22 +365,15 @@ impl ZooCfg {
             recording: recording::settings(file, &mut keys)?,
             shown: observation::shown(&entries),
             properties: observation::as_properties(&entries),
-            force_sync: keys.word("forceSync", &["no", "yes"])? != Some(0),
+            force_sync: operation::unless_no(&mut keys, "forceSync")?,
             fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
-            snap_retain: keys.number("autopurge.snapRetainCount", 3..=i64::from(i32::MAX))?.unwrap_or(3) as usize,
-            purge_interval: keys
-                .number("autopurge.purgeInterval", 0..=24 * 366)?
-                .filter(|hours| *hours > 0)
-                .map(|hours| Duration::from_secs(hours as u64 * 3600)),
+            snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
+            purge_interval: operation::purge_interval(&mut keys)?,
             limits: limits::limits(&mut keys, voters)?,
             sessionless_timeout: millis(keys.number("nio.sessionlessCnxnTimeout", MILLIS)?.unwrap_or(10_000)),
             connect_timeout: millis(keys.number("cnxTimeout", MILLIS)?.unwrap_or(5000)),
             handshake_timeout: millis(handshake_ms),
-            bind_retries: match keys.number("electionPortBindRetry", 0..=i64::from(i32::MAX))? {
-                Some(0) => None,
-                Some(n) => Some(n as u32),
-                None => Some(3),
-            },
+            bind_retries: Some(keys.count("electionPortBindRetry", 0, 3)?.unwrap_or(3)).filter(|n| *n > 0),
             min_notification,
             max_notification,
             observer_wait: observer_wait(&mut keys)?,
@@ -335,6 +384,7 @@ impl ZooCfg {
             metrics_https: https::metrics(file, &mut keys)?,
             remarks: Vec::new(),
         };
+        check_observer_port(&cfg, &mut keys)?;
         remarks.extend(service::size_remark(&mut keys, max_buffer).filter(|_| !standalone));
         if !cfg.force_sync {
             remarks.push("forceSync=no: a power failure can lose acknowledged writes".to_string());
@@ -342,8 +392,11 @@ impl ZooCfg {
         if cfg.servers.values().filter(|s| s.kind == MemberKind::Participant).count() == 2 {
             remarks.push("two voting servers: the ensemble stops if either of them fails, so use three".to_string());
         }
-        let unknown = keys.unknown().map(|e| format!("line {}: {} is an unknown key and is ignored", e.line, e.key));
-        remarks.extend(unknown);
+        if !cfg.leader_serves && !cfg.standalone && cfg.servers.len() == 1 {
+            remarks.push("leaderServes=no: the only server is the leader, so no client can connect".to_string());
+        }
+        // Java properties have no line.
+        let remarks = remarks.iter().map(|remark| remark.trim_start_matches("line 0: ").to_string()).collect();
         Ok(ZooCfg { remarks, ..cfg })
     }
 
@@ -407,6 +460,17 @@ fn refuse_unsupported(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigErro
         }
     }
     Ok(())
+}
+
+/// A voter forwards `observerMasterPort`, so neither side sees the address that the other's certificate names.
+fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
+    let security = &cfg.quorum_security;
+    let verifies_hosts = security.connects_with_tls && security.tls.as_ref().is_some_and(|tls| tls.hosts.servers);
+    let forwards = cfg.observer_master_port.is_some() && !cfg.standalone && cfg.ensemble.is_voter(cfg.id);
+    let Some(entry) = keys.find("observerMasterPort").filter(|_| forwards && verifies_hosts) else { return Ok(()) };
+    let what = "this port is forwarded to the leader, so host name verification fails with sslQuorum; remove the line \
+                on all servers, beginning with the observers";
+    Err(tls::unsupported(&cfg.file, entry, what.into()))
 }
 
 fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, ConfigError> {

@@ -1,5 +1,6 @@
 //! The state that all parts of a running server share.
 
+use crate::audit::AuditLog;
 use crate::clock::Clock;
 use crate::config_file::ZooCfg;
 use crate::mailbox::Mailbox;
@@ -54,6 +55,8 @@ pub type OwnerMailbox = Mailbox<OwnerRequest>;
 pub struct ServerContext {
     /// The configuration.
     pub cfg: ZooCfg,
+    /// The audit log, if there is one.
+    pub audit: Option<Arc<AuditLog>>,
     /// The clocks.
     pub clock: Clock,
     /// The data tree.
@@ -81,6 +84,7 @@ impl ServerContext {
     pub fn new(cfg: ZooCfg, metrics: Arc<Metrics>, last_snapshot: LastSnapshot) -> ServerContext {
         let conns = Arc::new(ClientConns::new(cfg.limits.memory));
         ServerContext {
+            audit: None,
             clock: Clock::new(),
             tree: SharedTree::new(conns.clone(), metrics.clone()),
             conns,

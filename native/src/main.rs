@@ -4,6 +4,7 @@
 #![cfg_attr(not(feature = "tls"), allow(dead_code, unused_imports))]
 
 mod admin;
+mod audit;
 mod client;
 mod client_port;
 mod clock;
@@ -25,11 +26,13 @@ mod mailbox;
 mod maintenance;
 mod metrics;
 mod net;
+mod observer_port;
 mod output;
 mod prometheus_http;
 mod recording;
 mod replica;
 mod shared_tree;
+mod startup_summary;
 mod store;
 mod stream;
 mod tls;
@@ -61,6 +64,8 @@ enum Command {
     Init(cmd::init::Args),
     /// Run a server, standalone or as a member of an ensemble.
     Serve(cmd::serve::Args),
+    /// Check whether the configuration of an Apache ZooKeeper server works with Zebu.
+    Migrate(cmd::migrate::Args),
     /// Run a local ensemble of three servers and the web lab.
     Demo(cmd::demo::Args),
     /// Serve the web lab, and show running servers, a recording or a data directory in it.
@@ -108,6 +113,7 @@ fn main() -> ExitCode {
     match cli.command {
         Command::Init(args) => cmd::init::run(args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
+        Command::Migrate(args) => cmd::migrate::run(args),
         Command::Demo(args) => cmd::demo::run(args),
         Command::Lab(args) => cmd::lab::run(*args),
         #[cfg(feature = "tools")]

@@ -1,6 +1,7 @@
 //! The owner thread is the only one that uses the core's server. It takes a batch of inputs, steps the server with each,
 //! and then executes all resulting effects.
 
+use crate::audit::EphemeralAudit;
 use crate::config_file::ServerLine;
 use crate::context::{OwnerRequest, ServerContext, role};
 use crate::cut_links::CutLinks;
@@ -48,6 +49,8 @@ pub struct Outputs {
     pub quorum: Option<Quorum<OwnerRequest>>,
     /// The election port; `None` on a standalone server.
     pub election: Option<Election>,
+    /// The audit of ephemeral znodes, if there is an audit log.
+    pub audit: Option<EphemeralAudit>,
     /// Called when the members change.
     pub on_members: Box<OnMembers>,
 }
@@ -198,6 +201,9 @@ fn measure_inputs(
 fn carry_out(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
     if fx.as_slice().is_empty() {
         return None;
+    }
+    if let Some(audit) = &out.audit {
+        audit.observe(fx.as_slice(), &out.context.tree);
     }
     let halted = carry_out_each(fx, out, latency);
     if let Some(quorum) = &out.quorum {

@@ -7,7 +7,7 @@ use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::files::{self, FileError};
 use crate::maintenance::{is_empty, restored_zxid};
-use crate::store::backup::Backup;
+use crate::store::backup::{Backup, unpacks_beyond};
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
 use crate::store::snapshots::{self, Unusable};
 use axum::body::Body;
@@ -44,6 +44,12 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The most epochs that a running ensemble skips. Learners refuse a leader that is 2^24 epochs ahead.
 const EPOCH_STEP_MAX: i64 = 1 << 23;
 
+/// A compressed backup may always unpack to this many bytes.
+const UNPACKED_ALLOWANCE: u64 = 16 << 20;
+
+/// How many times its size it may unpack to beyond that, so that a small request can't use up the memory.
+const UNPACKED_RATIO_MAX: u64 = 100;
+
 /// Why a restore failed.
 #[derive(Debug, thiserror::Error)]
 enum RestoreError {
@@ -57,6 +63,8 @@ enum RestoreError {
     Upload(String),
     #[error("the backup is larger than {0} bytes, a third of the free space in dataDir; free some space")]
     TooLarge(u64),
+    #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
+    UnpacksTooLarge(u64),
     #[error("the request body is not a usable snapshot: {0}")]
     Invalid(#[from] Unusable),
     #[error("the backup's epoch {0} is too far ahead for running servers; stop them and use zebu restore")]
@@ -81,7 +89,7 @@ impl RestoreError {
             Self::Disabled | Self::NoLeader | Self::Discarded => StatusCode::SERVICE_UNAVAILABLE,
             Self::Running | Self::TooEarly(_) => StatusCode::TOO_MANY_REQUESTS,
             Self::Upload(_) | Self::Invalid(Unusable::Wrong(_)) => StatusCode::BAD_REQUEST,
-            Self::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::TooLarge(_) | Self::UnpacksTooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
             Self::FarAhead(_) | Self::NotLeader(_) | Self::Refused(_) => StatusCode::CONFLICT,
             Self::Invalid(Unusable::Unreadable(_)) | Self::Unconfirmed | Self::File(_) => {
                 StatusCode::INTERNAL_SERVER_ERROR
@@ -135,6 +143,10 @@ impl Restores {
         if let Some(seconds) = limit.seconds_left(begun) {
             return Err(RestoreError::TooEarly(seconds));
         }
+        // By default everybody may send a backup, so a server with data must not spend disk space or memory on it.
+        if self.policy == RestorePolicy::OnlyEmpty && !self.context.tree.read(|state| is_empty(&state.tree)) {
+            return Err(RestoreRefusal::NotEmpty.into());
+        }
         let result = self.receive(body).and_then(|backup| self.restore(&backup, overwrite).map(|()| backup.zxid));
         for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
             if let Err(error) = files::remove(&path) {
@@ -156,12 +168,12 @@ impl Restores {
             .map_err(|errno| FileError::new("can't find the free space for", &path)(errno.into()))?;
         // The backup is written twice, and a full disk would stop the server.
         let most = (disk.blocks_available() as u64).saturating_mul(disk.fragment_size() as u64) / 3;
-        let (mut pieces, mut size) = (body.into_data_stream(), 0);
+        let (mut pieces, mut size) = (body.into_data_stream(), 0_u64);
         loop {
             let next = timeout(UPLOAD_PAUSE, poll_fn(|cx| Pin::new(&mut pieces).poll_next(cx)));
             let piece = match Handle::current().block_on(next) {
                 Ok(Some(piece)) => piece.map_err(|error| RestoreError::Upload(error.to_string()))?,
-                Ok(None) => return Ok(Backup::open(&path)?),
+                Ok(None) => break,
                 Err(_) => return Err(RestoreError::Upload("the client stopped sending".into())),
             };
             size += piece.len() as u64;
@@ -170,6 +182,11 @@ impl Restores {
             }
             file.write_all(&piece).map_err(FileError::new("can't write", &path))?;
         }
+        let most = size.saturating_mul(UNPACKED_RATIO_MAX).max(UNPACKED_ALLOWANCE).min(most);
+        if unpacks_beyond(&path, most)? {
+            return Err(RestoreError::UnpacksTooLarge(most));
+        }
+        Ok(Backup::open(&path)?)
     }
 
     fn restore(&self, backup: &Backup, overwrite: bool) -> Result<(), RestoreError> {

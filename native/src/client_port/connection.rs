@@ -9,6 +9,7 @@ mod tests;
 mod writing;
 
 use super::connection_metrics::ConnectionMetrics;
+use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
 use crate::net::client_conns::{ConnHandle, size};
@@ -61,6 +62,7 @@ pub struct Connection {
     reported: usize,
     submits: Vec<Input>,
     metrics: ConnectionMetrics,
+    audit: Option<WriteAudit>,
     /// How many of its requests are included in the total of outstanding requests.
     counted: usize,
     /// The bytes of its large requests that are included in the total.
@@ -74,6 +76,9 @@ pub struct Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        if let Some(audit) = &mut self.audit {
+            self.inbox.drain(..).chain(self.handle.drain()).for_each(|msg| audit.answered(&msg));
+        }
         if self.context.limits.throttles() {
             self.context.metrics.counters.stale_requests_dropped.fetch_add(self.incoming.frames(), Relaxed);
         }
@@ -94,6 +99,7 @@ impl Connection {
         let mut steps = Steps::default();
         steps.extend(effects);
         Connection {
+            audit: context.audit.clone().map(|log| WriteAudit::new(log, handle.remote.ip())),
             link,
             handle,
             context,
@@ -411,6 +417,10 @@ impl Connection {
             }
             ClientConnEffect::Submit(request) => {
                 match &request {
+                    Submission::Connect(_) if self.leads_without_clients() => {
+                        self.closing = Some(CloseReason::NotServing);
+                        return;
+                    }
                     Submission::Connect(request) => {
                         if !self.context.limits.admits(request) {
                             self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
@@ -428,6 +438,9 @@ impl Connection {
                     }
                     _ => self.metrics.submitted(),
                 }
+                if let Some(audit) = &mut self.audit {
+                    audit.submitted(&request);
+                }
                 self.submits.push(Input::Submit { conn: self.id(), request });
             }
             ClientConnEffect::Read { xid, request } => self.read(xid, &request),
@@ -436,7 +449,15 @@ impl Connection {
         }
     }
 
+    /// Whether `leaderServes=no` keeps sessions off this server now.
+    fn leads_without_clients(&self) -> bool {
+        !self.context.cfg.leader_serves && self.context.serving().is_some_and(|serving| self.context.leads(&serving))
+    }
+
     fn on_server(&mut self, msg: ToClient) {
+        if let Some(audit) = &mut self.audit {
+            audit.answered(&msg);
+        }
         if matches!(msg, ToClient::Reply { .. }) {
             self.metrics.replied();
         }
@@ -444,6 +465,11 @@ impl Connection {
             trace!("client {}: sending {msg:?}", self.handle.remote);
         }
         let connects = matches!(msg, ToClient::Connected(_));
+        // The server may have become the leader since the request was submitted.
+        if connects && self.leads_without_clients() {
+            self.closing = Some(CloseReason::NotServing);
+            return;
+        }
         let mut effects = Vec::new();
         self.link.on_server(msg, &mut effects);
         self.metrics.completed_to(self.link.pending());

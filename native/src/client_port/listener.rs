@@ -1,4 +1,4 @@
-//! The listener of the client port. It moves when a reconfiguration gives this server another client port.
+//! The listener of a client port. It moves when a reconfiguration gives this server another client port.
 
 use super::port::{ClientPort, ListenerMode};
 use crate::config_file::{ServerLine, ZooCfg};
@@ -9,13 +9,13 @@ use tokio::net::TcpListener;
 use tokio::task::AbortHandle;
 use tracing::{error, info};
 
-/// The listener of the client port.
+/// The listener of the plain client port, or of the one with TLS.
 pub struct ClientListener {
     port: Arc<ClientPort>,
     mode: ListenerMode,
     backlog: Option<i32>,
     runtime: tokio::runtime::Handle,
-    /// `clientPortAddress`: the host if the server's configuration line has no specific one.
+    /// The host if the server's configuration line has no specific one.
     default_host: Option<String>,
     at: Arc<Mutex<Current>>,
 }
@@ -37,14 +37,22 @@ impl ClientListener {
         cfg: &ZooCfg,
     ) -> ClientListener {
         let task = listener.map(|l| runtime.spawn(port.clone().run(l, mode.clone())).abort_handle());
-        let at = Arc::new(Mutex::new(Current { port: cfg.client_port, host: cfg.client_host.clone(), task }));
-        let (backlog, default_host) = (cfg.client_backlog, cfg.client_port_address.clone());
+        let (number, host, default_host) = match (&mode, &cfg.secure) {
+            (ListenerMode::Tls(_), Some(secure)) => (secure.port, secure.host.clone(), secure.host.clone()),
+            _ => (cfg.client_port, cfg.client_host.clone(), cfg.client_port_address.clone()),
+        };
+        let at = Arc::new(Mutex::new(Current { port: number, host, task }));
+        let backlog = cfg.client_backlog;
         ClientListener { port, mode, backlog, runtime, default_host, at }
     }
 
     /// Moves to the address in this server's configuration line. Open connections stay.
     pub fn moved(&self, own: &ServerLine) {
-        let Some((host, port)) = own.client.clone() else { return };
+        let address = match self.mode {
+            ListenerMode::Plain | ListenerMode::PlainOrTls(_) => &own.client,
+            ListenerMode::Tls(_) => &own.secure,
+        };
+        let Some((host, port)) = address.clone() else { return };
         let host = host.filter(|host| host != "0.0.0.0" && host != "::").or_else(|| self.default_host.clone());
         {
             let mut at = self.at.lock();

@@ -10,6 +10,7 @@ pub mod init;
 pub mod lab;
 #[cfg(feature = "tools")]
 pub mod manual;
+pub mod migrate;
 #[cfg(feature = "tools")]
 pub mod recipe;
 pub mod replay;

@@ -1,21 +1,25 @@
 //! `zebu serve`: one server process.
 
 use crate::admin;
+use crate::audit::{EphemeralAudit, ServerAudit};
 use crate::client_port::listener::ClientListener;
 use crate::client_port::port::{ClientPort, ListenerMode};
-use crate::config_file::{ConfigError, MembershipFiles, ServerLine, ZooCfg};
+use crate::config_file::{ConfigError, JavaArgs, MembershipFiles, ServerLine, ZooCfg, warnings};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::cut_links::CutLinks;
 use crate::entropy;
+use crate::files::FileError;
 use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
 use crate::net::election::Election;
 use crate::net::listen::{ListenError, listen_soon};
 use crate::net::peer_security::PeerSecurity;
 use crate::net::quorum::Quorum;
+use crate::observer_port;
 use crate::output::say_error;
 use crate::prometheus_http;
 use crate::replica::{self, Outputs};
+use crate::startup_summary;
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::dir::{DirError, Dirs};
 use crate::store::purge::purge;
@@ -44,11 +48,13 @@ use zebu_core::server::Server;
 /// Arguments of `zebu serve`.
 #[derive(clap::Args, Debug)]
 pub struct Args {
-    /// The configuration file, in the format of Apache's zoo.cfg.
+    /// The configuration file, in the format of Apache's zoo.cfg, or the directory that contains zoo.cfg.
     pub config: PathBuf,
     /// Set by `zebu demo`: wait briefly for the lab, and let it cut links.
     #[arg(long, hide = true)]
     pub in_demo: bool,
+    #[command(flatten)]
+    java: JavaArgs,
 }
 
 /// Why a server could not start or had to stop.
@@ -56,6 +62,8 @@ pub struct Args {
 enum ServeError {
     #[error(transparent)]
     Config(#[from] ConfigError),
+    #[error("audit.file: {0}")]
+    Audit(FileError),
     #[error(transparent)]
     Dir(#[from] DirError),
     #[error(transparent)]
@@ -74,7 +82,7 @@ impl ServeError {
     /// The exit code: that of Apache's server if it has one for the case.
     fn exit_code(&self) -> u8 {
         match self {
-            ServeError::Config(_) | ServeError::Tls(_) => 2,
+            ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) => 2,
             ServeError::Dir(_) | ServeError::Recovery(_) | ServeError::Halted(HaltReason::Storage(_)) => 3,
             ServeError::Listen(_) => 14,
             ServeError::System(_) | ServeError::Halted(_) => 1,
@@ -128,12 +136,19 @@ pub fn start_log(filter: Option<&str>) -> Result<(), String> {
 }
 
 fn serve(args: &Args) -> Result<(), ServeError> {
-    let cfg = ZooCfg::load(&args.config)?;
+    let review = ZooCfg::review(&args.config, &args.java)?;
+    let cfg = review.result?;
     let mode = if cfg.standalone { "standalone".into() } else { format!("one of {} servers", cfg.servers.len()) };
-    let (version, file) = (env!("CARGO_PKG_VERSION"), args.config.display());
+    let (version, file) = (env!("CARGO_PKG_VERSION"), cfg.file.display());
     info!("starting zebu {version}: server {}, {mode}, configuration file {file}", cfg.id);
-    for remark in &cfg.remarks {
+    startup_summary::log(&cfg, &review.findings);
+    for remark in cfg.remarks.iter().chain(&warnings(&cfg.file, &review.findings)) {
         warn!("{file}: {remark}");
+    }
+    let mut audit = cfg.audit.as_ref().map(ServerAudit::open).transpose().map_err(ServeError::Audit)?;
+    let audit_log = audit.as_ref().map(|audit| audit.log.clone());
+    if !cfg.create_dirs {
+        Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
     let descriptors = Descriptors::reserve();
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
@@ -153,10 +168,12 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let peer_runtime = runtime_of("zebu-peers", 2)?;
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
-    let context = Arc::new(ServerContext::new(cfg, metrics, last_snapshot));
+    let context = Arc::new(ServerContext { audit: audit_log, ..ServerContext::new(cfg, metrics, last_snapshot) });
     let cfg = &context.cfg;
     let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context))?.unzip();
     let listeners = runtime.block_on(open_client_ports(cfg))?;
+    peer_runtime.block_on(observer_port::start(&context))?;
+    audit.iter_mut().for_each(ServerAudit::started);
 
     let settings = Settings {
         snapshot_dir: dirs.snapshots.clone(),
@@ -178,11 +195,19 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         None => ListenerMode::Plain,
     };
     let handle = runtime.handle().clone();
-    let listener = ClientListener::start(port.clone(), mode, handle, listeners.client, cfg);
+    let listener = ClientListener::start(port.clone(), mode, handle.clone(), listeners.client, cfg);
+    let secure = tls.map(|tls| ClientListener::start(port, ListenerMode::Tls(tls), handle, listeners.secure, cfg));
     let me = cfg.id;
     let on_members = Box::new(move |servers: &BTreeMap<ServerId, ServerLine>| {
         if let Some(own) = servers.get(&me) {
             listener.moved(own);
+            match &secure {
+                Some(secure) => secure.moved(own),
+                None if own.secure.is_some() => {
+                    error!("server.{me} now has a TLS port; to open it, set the ssl. keys and restart this server");
+                }
+                None => {}
+            }
         }
     });
 
@@ -197,7 +222,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let (ended, end) = oneshot::channel();
     let (core, shared) = (cfg.core(), context.clone());
     let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
-        let outputs = Outputs { context: shared, storage, quorum, election, on_members };
+        let audit = shared.audit.clone().map(EphemeralAudit::new);
+        let outputs = Outputs { context: shared, audit, storage, quorum, election, on_members };
         let (tree, now) = (outputs.context.tree.clone(), outputs.context.clock.now());
         let mut fx = Effects::new();
         let server = Server::start(core, entropy::seed(), recovered, tree, now, &mut fx);
@@ -207,9 +233,6 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         let _ = ended.send(halted);
     })?;
 
-    if let (Some(listener), Some(tls)) = (listeners.secure, tls) {
-        runtime.spawn(port.run(listener, ListenerMode::Tls(tls)));
-    }
     for port in listeners.metrics {
         info!("serving metrics on {}", port.url()?);
         runtime.spawn(prometheus_http::serve(port, context.clone()));

@@ -1,5 +1,6 @@
 //! The errors of configuration files.
 
+use super::origin::Origin;
 use std::path::PathBuf;
 
 /// Why the configuration can't be used. Each error names the file, and the line if there is one.
@@ -17,6 +18,9 @@ pub enum ConfigError {
     /// A setting of Apache's server that Zebu doesn't support.
     #[error("{file}, line {line}: {key}={value} is not supported: {what}", file = file.display())]
     Unsupported { file: PathBuf, line: usize, key: String, value: String, what: String },
+    /// A setting that can't be used, in `zoo.cfg` or elsewhere.
+    #[error("{origin}: {setting} is refused: {why}")]
+    Refused { origin: Origin, setting: String, why: String },
     /// A required key is missing.
     #[error("{file}: {key} is missing: {what}", file = file.display())]
     Missing { file: PathBuf, key: String, what: String },

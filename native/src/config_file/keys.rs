@@ -1,8 +1,9 @@
 //! Typed access to the entries of a properties file, with errors that say what is allowed.
 
 use super::error::ConfigError;
+use super::mistakes;
 use super::properties::Entry;
-use std::collections::BTreeSet;
+use super::usage::Usage;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -21,6 +22,12 @@ pub(super) fn bare(key: &str) -> &str {
     key.strip_prefix("zookeeper.").unwrap_or(key)
 }
 
+/// Whether this key is ignored in another letter case, as in Apache's server. A line that has no effect there must not
+/// open a port or delete data here.
+pub(super) fn needs_exact_case(key: &str) -> bool {
+    key.ends_with("Port") || key.starts_with("autopurge.") || key.starts_with("znode.container.")
+}
+
 /// The host, or `None` if it means all addresses.
 pub(super) fn one_host(host: &str) -> Option<String> {
     (!matches!(host, "0.0.0.0" | "::" | "*")).then(|| host.to_string())
@@ -30,32 +37,66 @@ pub(super) fn one_host(host: &str) -> Option<String> {
 pub struct Keys<'a> {
     file: &'a Path,
     entries: &'a [Entry],
-    known: BTreeSet<String>,
+    implied: &'a [Entry],
+    usage: Usage,
 }
 
 impl<'a> Keys<'a> {
     /// The entries of `file`, none of them read yet.
     pub fn new(file: &'a Path, entries: &'a [Entry]) -> Keys<'a> {
-        Keys { file, entries, known: BTreeSet::new() }
+        Keys { file, entries, implied: &[], usage: Usage::default() }
     }
 
-    /// The entry with this key. If there are several, the last one, as in Apache's server.
+    /// Records in `usage` which keys are read.
+    pub fn recorded_in(self, usage: &Usage) -> Keys<'a> {
+        Keys { usage: usage.clone(), ..self }
+    }
+
+    /// Sets entries that follow from others. They take precedence.
+    pub fn imply(&mut self, entries: &'a [Entry]) {
+        self.implied = entries;
+    }
+
+    /// The entry with this key. If there are several, the last one, as in Apache's server. For a number, the key may
+    /// have another letter case, unless it opens a port or deletes data.
     pub fn find(&mut self, key: &str) -> Option<&'a Entry> {
-        self.known.insert(key.to_string());
-        self.entries.iter().rev().find(|e| bare(&e.key) == key)
+        self.usage.add_key(key);
+        self.entries.iter().chain(self.implied).rfind(|e| bare(&e.key) == key).or_else(|| {
+            let fits = |e: &&Entry| bare(&e.key).eq_ignore_ascii_case(key) && e.value.parse::<i64>().is_ok();
+            let entry = self.entries.iter().filter(|e| e.is_in_file() && !needs_exact_case(key)).rfind(fits)?;
+            self.note(
+                entry,
+                format_args!("read as {key}; correct the letter case, since Apache's server ignores the line"),
+            );
+            Some(entry)
+        })
     }
 
     /// All entries whose key starts with `prefix` and is longer, in the order of the file.
     pub fn with_prefix(&mut self, prefix: &str) -> Vec<&'a Entry> {
-        let found: Vec<&Entry> =
-            self.entries.iter().filter(|e| bare(&e.key).strip_prefix(prefix).is_some_and(|n| !n.is_empty())).collect();
-        self.known.extend(found.iter().map(|e| bare(&e.key).to_string()));
+        let mut found = Vec::new();
+        for entry in self.entries {
+            let Some((start, rest)) = bare(&entry.key).split_at_checked(prefix.len()) else { continue };
+            if start.eq_ignore_ascii_case(prefix) && !rest.is_empty() {
+                self.usage.add_key(&format!("{prefix}{rest}"));
+                found.extend((start == prefix).then_some(entry));
+            }
+        }
         found
     }
 
-    /// The entries that were never read.
-    pub fn unknown(&self) -> impl Iterator<Item = &'a Entry> + '_ {
-        self.entries.iter().filter(|e| !self.known.contains(bare(&e.key)))
+    /// Warns that an entry doesn't take effect exactly as it is written.
+    pub fn note(&self, entry: &Entry, note: impl Display) {
+        self.usage.add_note(bare(&entry.key), note.to_string());
+    }
+
+    /// A count. As in Apache's server, a value below `least` is replaced by `instead`, with a warning.
+    pub fn count(&mut self, key: &str, least: u32, instead: u32) -> Result<Option<u32>, ConfigError> {
+        if let Some(entry) = self.find(key).filter(|e| e.value.parse().is_ok_and(|n: i64| n < least.into())) {
+            self.note(entry, format_args!("using {instead}, since the minimum is {least}"));
+            return Ok(Some(instead));
+        }
+        Ok(self.number(key, least.into()..=i32::MAX.into())?.and_then(|n| u32::try_from(n).ok()))
     }
 
     /// An error for a wrong value.
@@ -65,7 +106,10 @@ impl<'a> Keys<'a> {
             line: entry.line,
             key: entry.key.clone(),
             value: entry.shown_value().into(),
-            allowed: allowed.to_string(),
+            allowed: match mistakes::in_value(&entry.value) {
+                Some(mistake) => format!("{allowed}, {mistake}"),
+                None => allowed.to_string(),
+            },
         }
     }
 

@@ -1,16 +1,18 @@
 //! The `server.N` lines and the file `myid`.
 
 use super::error::ConfigError;
+use super::keys::{Keys, one_host};
+use super::properties::Entry;
+use super::text;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fs;
 use std::path::Path;
 use zebu_core::config::{Member, MemberKind};
 use zebu_core::id::ServerId;
 
 pub use zebu_core::config::LARGEST_ID;
 
-/// One `server.N=host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`.
+/// One `server.N=host:quorumPort:electionPort[:role][;[clientHost:]clientPort][;[tlsHost:]tlsPort]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerLine {
     /// Its line in the file.
@@ -25,11 +27,14 @@ pub struct ServerLine {
     pub kind: MemberKind,
     /// The client address, if the line has one.
     pub client: Option<(Option<String>, u16)>,
+    /// The client address with TLS, if the line has one.
+    pub secure: Option<(Option<String>, u16)>,
 }
 
 /// The format of a `server.N` line, for error messages.
 pub const SPEC: &str = "host:quorumPort:electionPort, optionally :participant or :observer, optionally ;clientPort or \
-                        ;clientHost:clientPort (an IPv6 host in brackets, ports 1 to 65535)";
+                        ;clientHost:clientPort, optionally the same again for TLS \
+                        (an IPv6 host in brackets, ports 1 to 65535)";
 
 impl ServerLine {
     /// Parses the value of a `server.N` line; `None` if it doesn't match [`SPEC`].
@@ -51,27 +56,27 @@ impl ServerLine {
         if parts.next().is_some() || quorum_port == election_port {
             return None;
         }
-        let client = match client.map(str::trim) {
-            None => None,
-            Some(text) => Some(match split_host(text) {
-                Some((host, client_port)) => (Some(host.to_string()), port(client_port)?),
-                None => (None, port(text)?),
-            }),
+        let (client, secure) = match client.map(|text| (text, text.split_once(';'))) {
+            None => (None, None),
+            Some((plain, None)) => (Some(client_address(plain)?), None),
+            Some((_, Some((plain, secure)))) if plain.trim().is_empty() => (None, Some(client_address(secure)?)),
+            Some((_, Some((plain, secure)))) => (Some(client_address(plain)?), Some(client_address(secure)?)),
         };
-        Some(ServerLine { line, host: host.to_string(), quorum_port, election_port, kind, client })
+        Some(ServerLine { line, host: host.to_string(), quorum_port, election_port, kind, client, secure })
     }
 }
 
 impl ServerLine {
     /// The line for a member.
     pub fn of(member: &Member) -> Option<ServerLine> {
-        let mut line = ServerLine::parse(0, &member.address)?;
-        line.kind = member.kind;
-        let plain = member.client.as_deref().and_then(|client| client.split(';').next()).filter(|c| !c.is_empty());
-        if let Some((host, client_port)) = plain.and_then(split_host) {
-            line.client = Some((Some(host.to_string()), port(client_port)?));
-        }
-        Some(line)
+        ServerLine::parse(0, &member.to_string())
+    }
+
+    /// Both client addresses as in the text of a configuration; `None` if there is neither.
+    pub fn clients_text(&self) -> Option<String> {
+        let plain = self.client.as_ref().map(ServerLine::client_text);
+        let Some(secure) = &self.secure else { return plain };
+        Some(format!("{};{}", plain.unwrap_or_default(), ServerLine::client_text(secure)))
     }
 
     /// A client address as in the text of a configuration.
@@ -110,6 +115,58 @@ fn port(text: &str) -> Option<u16> {
     text.trim().parse().ok().filter(|p| *p > 0)
 }
 
+fn client_address(text: &str) -> Option<(Option<String>, u16)> {
+    Some(match split_host(text.trim()) {
+        Some((host, client_port)) => (Some(host.to_string()), port(client_port)?),
+        None => (None, port(text)?),
+    })
+}
+
+/// The entries that the TLS address in this server's own line stands for.
+///
+/// # Errors
+/// `secureClientPort` is another port.
+pub fn secure_entries(keys: &mut Keys<'_>, own: Option<&ServerLine>) -> Result<Vec<Entry>, ConfigError> {
+    let Some((host, own_port)) = own.and_then(|own| own.secure.as_ref()) else { return Ok(Vec::new()) };
+    if let Some(entry) = keys.find("secureClientPort").filter(|entry| port(&entry.value) != Some(*own_port)) {
+        return Err(keys.wrong(entry, format_args!("{own_port}, as in the server.N line of this server")));
+    }
+    let entry = |key: &str, value| Entry { line: 0, key: key.into(), value };
+    let host = host.as_deref().and_then(one_host).map(|host| entry("secureClientPortAddress", host));
+    Ok(host.into_iter().chain([entry("secureClientPort", own_port.to_string())]).collect())
+}
+
+/// Where the id of this server comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IdSource {
+    /// From the file `myid`.
+    MyId,
+    /// Any id that fits `clientPort`. Only for checking the other settings when `myid` is wrong.
+    Guess,
+}
+
+impl IdSource {
+    /// This server's id.
+    ///
+    /// # Errors
+    /// As [`my_id`].
+    pub fn id(
+        self,
+        data_dir: &Path,
+        servers: &BTreeMap<ServerId, ServerLine>,
+        keys: &mut Keys<'_>,
+    ) -> Result<ServerId, ConfigError> {
+        match self {
+            IdSource::MyId => my_id(data_dir, servers),
+            IdSource::Guess => {
+                let wanted = keys.find("clientPort").and_then(|entry| port(&entry.value));
+                let best = servers.iter().min_by_key(|(_, line)| line.client.as_ref().map(|c| c.1) != wanted);
+                Ok(best.map_or(ServerId(1), |(id, _)| *id))
+            }
+        }
+    }
+}
+
 /// Reads this server's id from `<data_dir>/myid`.
 ///
 /// # Errors
@@ -119,7 +176,7 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
     let ids: Vec<String> = servers.keys().map(ToString::to_string).collect();
     let ids = ids.join(", ");
     let wrong = |what: String| ConfigError::MyId { file: file.clone(), what };
-    let bytes = fs::read(&file).map_err(|e| {
+    let text = text::read(&file).map_err(|e| {
         wrong(match e.kind() {
             std::io::ErrorKind::NotFound => {
                 format!("the file does not exist: create it with this server's id, one of {ids}")
@@ -127,7 +184,6 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
             _ => format!("can't read the file: {e}"),
         })
     })?;
-    let text = String::from_utf8_lossy(&bytes);
     let first = text.lines().next().unwrap_or_default().trim();
     let id = first.parse::<i64>().ok().filter(|id| (0..=LARGEST_ID).contains(id)).ok_or_else(|| {
         let shown: String = first.chars().take(40).collect();
@@ -142,6 +198,7 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn only_valid_server_lines_are_parsed() {
@@ -194,7 +251,7 @@ mod tests {
             fs::write(dir.path().join("myid"), content).expect("written");
             refusal(what);
         }
-        for content in ["2", "2\n", " 2 \nsecond line\n", "2\r\n"] {
+        for content in ["2", "2\n", " 2 \nsecond line\n", "2\r\n", "\u{feff}2", "2\0\r\0\n\0"] {
             fs::write(dir.path().join("myid"), content).expect("written");
             assert_eq!(my_id(dir.path(), &servers).expect(content), ServerId(2));
         }

@@ -5,7 +5,7 @@
 use super::error::ConfigError;
 use super::keys::{Keys, one_host};
 use super::members::{self, ServerLine};
-use super::properties;
+use super::{properties, text};
 use crate::files::{self, FileError};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -40,11 +40,11 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     // A path relative to zoo.cfg is found from every working directory. Apache's server starts at the working directory.
     let beside = file.parent().unwrap_or(Path::new("")).join(&entry.value);
     let path = Some(PathBuf::from(&entry.value)).filter(|path| !beside.exists() && path.exists()).unwrap_or(beside);
-    let text = fs::read_to_string(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
+    let text = text::read(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
     check_sum(&path, &text)?;
-    if text.lines().any(|line| line.trim_start().starts_with("version")) {
+    if let Some(index) = text.lines().position(|line| line.trim_start().starts_with("version")) {
         let what = "the file can't contain a version line: the version belongs in the file name".into();
-        return Err(ConfigError::Syntax { file: path, line: 1, what });
+        return Err(ConfigError::Syntax { file: path, line: index + 1, what });
     }
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let version = name.rsplit_once('.').and_then(|(_, hex)| i64::from_str_radix(hex, 16).ok()).unwrap_or(0);
@@ -75,12 +75,32 @@ fn check_sum(path: &Path, text: &str) -> Result<(), ConfigError> {
 }
 
 fn parse(path: &Path, text: &str) -> Result<Ensemble, ConfigError> {
-    Ensemble::parse(text).map_err(|e| ConfigError::Syntax { file: path.into(), line: 1, what: e.to_string() })
+    let entries = properties::parse(path, text.as_bytes())?;
+    let syntax = |line, what| ConfigError::Syntax { file: path.into(), line, what };
+    let mut lines = String::new();
+    // The core's errors have no line.
+    for entry in &entries {
+        match entry.key.split('.').next() {
+            Some("server") if Member::parse(&entry.value).is_err() => {
+                return Err(Keys::new(path, &entries).wrong(entry, members::SPEC));
+            }
+            Some("server" | "group" | "weight" | "version") => {
+                lines.push_str(&format!("{}={}\n", entry.key, entry.value))
+            }
+            _ => {
+                return Err(syntax(
+                    entry.line,
+                    format!("expected server.N, group.N or weight.N, found {:?}", entry.key),
+                ));
+            }
+        }
+    }
+    Ensemble::parse(&lines).map_err(|e| syntax(1, e.to_string()))
 }
 
 fn proposed(zoo_cfg: &Path) -> Result<Option<Ensemble>, ConfigError> {
     let path = beside(zoo_cfg, &format!("{DYNAMIC}.next"));
-    match fs::read_to_string(&path) {
+    match text::read(&path) {
         Ok(text) => check_sum(&path, &text).and_then(|()| parse(&path, &text).map(Some)),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(ConfigError::Unreadable { file: path, error }),
@@ -96,8 +116,7 @@ pub(super) fn of_lines(
 ) -> Result<InitialMembers, ConfigError> {
     let member = |line: &ServerLine| {
         // The client addresses of other servers only matter with reconfiguration.
-        let client = line.client.as_ref().filter(|_| changes);
-        Member { client: client.map(ServerLine::client_text), ..Member::new(line.kind, line.to_string()) }
+        Member { client: line.clients_text().filter(|_| changes), ..Member::new(line.kind, line.to_string()) }
     };
     let mut ensemble = Ensemble::new(servers.iter().map(|(id, line)| (*id, member(line))).collect());
     let weighted: Vec<_> = ["group.", "weight."].iter().flat_map(|prefix| keys.with_prefix(prefix)).collect();
@@ -164,8 +183,12 @@ impl MembershipFiles {
     /// Puts the name of the dynamic file into `zoo.cfg` and removes what is now in that file. Keeps everything else. Returns
     /// whether `zoo.cfg` has changed.
     fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble) -> Result<bool, FileError> {
-        let text = fs::read_to_string(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
-        let own = members.member(self.id).and_then(members::ServerLine::of).and_then(|line| line.client);
+        // Bytes, so that comments in a legacy encoding stay as they are.
+        let original = fs::read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
+        let text = text::normalize(&original);
+        let own = members.member(self.id).and_then(members::ServerLine::of);
+        let has_secure = own.as_ref().is_some_and(|line| line.secure.is_some());
+        let own = own.and_then(|line| line.client);
         let has_client = own.is_some();
         // Without a specific host in the dynamic file, the server keeps the one in zoo.cfg.
         let has_host = own.and_then(|(host, _)| host).as_deref().and_then(one_host).is_some();
@@ -173,43 +196,45 @@ impl MembershipFiles {
             let key = key.rsplit_once("zookeeper.").map_or(key, |(_, bare)| bare);
             matches!(key, "dynamicConfigFile" | "peerType")
                 || ["server.", "group.", "weight."].iter().any(|prefix| key.starts_with(prefix))
-                || (has_client && key == "clientPort")
+                || (has_client && key.eq_ignore_ascii_case("clientPort"))
+                || (has_secure && key.eq_ignore_ascii_case("secureClientPort"))
                 || (has_host && key == "clientPortAddress")
         };
-        let mut kept = String::new();
+        let mut kept = Vec::new();
         let mut held_members = false;
         for lines in logical_lines(&text) {
-            let entry = properties::parse(&self.zoo_cfg, lines.as_bytes()).ok().and_then(|mut entries| entries.pop());
+            let entry = properties::parse(&self.zoo_cfg, &lines).ok().and_then(|mut entries| entries.pop());
             match entry {
                 Some(entry) if moved(&entry.key) => held_members |= entry.key.starts_with("server."),
-                _ => kept.push_str(&lines),
+                _ => kept.extend(lines),
             }
         }
         if held_members {
-            files::write_whole(&beside(&self.zoo_cfg, ".bak"), text.as_bytes())?;
+            files::write_whole(&beside(&self.zoo_cfg, ".bak"), &original)?;
         }
         let dynamic = std::path::absolute(dynamic).map_err(FileError::new("can't find", dynamic))?;
         let path = dynamic.display().to_string().replace('\\', "\\\\");
-        kept.push_str(&format!("dynamicConfigFile={path}\n"));
+        kept.extend(format!("dynamicConfigFile={path}\n").bytes());
         let changed = kept != text;
         if changed {
-            files::write_whole(&self.zoo_cfg, kept.as_bytes())?;
+            files::write_whole(&self.zoo_cfg, &kept)?;
         }
         Ok(changed)
     }
 }
 
 /// The logical lines of a properties file, each with its continuation lines.
-fn logical_lines(text: &str) -> Vec<String> {
-    let mut all: Vec<String> = Vec::new();
+fn logical_lines(text: &[u8]) -> Vec<Vec<u8>> {
+    let mut all: Vec<Vec<u8>> = Vec::new();
     let mut continues = false;
-    for line in text.lines() {
-        let comment = !continues && line.trim_start().starts_with(['#', '!']);
+    for line in text.strip_suffix(b"\n").unwrap_or(text).split(|b| *b == b'\n') {
+        let comment = !continues && matches!(line.trim_ascii_start(), [b'#' | b'!', ..]);
+        let whole = [line, b"\n"].concat();
         match all.last_mut().filter(|_| continues) {
-            Some(last) => last.push_str(&format!("{line}\n")),
-            None => all.push(format!("{line}\n")),
+            Some(last) => last.extend(whole),
+            None => all.push(whole),
         }
-        continues = !comment && line.bytes().rev().take_while(|b| *b == b'\\').count() % 2 == 1;
+        continues = !comment && line.iter().rev().take_while(|b| **b == b'\\').count() % 2 == 1;
     }
     all
 }
@@ -276,6 +301,16 @@ mod tests {
             assert_eq!(text.contains("clientPortAddress=127.0.0.1"), stays, "{client}: {text}");
             assert!(!text.contains("clientPort="), "{text}");
         }
+    }
+
+    #[test]
+    fn a_file_from_windows_is_rewritten_with_its_comments() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("zoo.cfg");
+        fs::write(&path, b"\xef\xbb\xbfserver.1=h1:1:2\r\n# Gr\xf6\xdfe\r\n").expect("written");
+        let members = Membership { committed: ensemble(1), proposed: None };
+        MembershipFiles::new(&path, ServerId(1)).write(&members).expect("written");
+        assert!(fs::read(&path).expect("there").starts_with(b"# Gr\xf6\xdfe\ndynamicConfigFile="));
     }
 
     /// Truncated or changed files are refused, unless they still have the same content.

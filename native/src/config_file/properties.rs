@@ -1,12 +1,13 @@
 //! Parses Java's properties syntax, which `zoo.cfg` uses: comments, continuation lines, escapes, and three separators.
 
 use super::error::ConfigError;
+use super::text;
 use std::path::Path;
 
 /// One `key=value` entry of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its first line, counted from 1.
+    /// Its first line, counted from 1; 0 if the entry is not from the file.
     pub line: usize,
     /// The unescaped key.
     pub key: String,
@@ -15,6 +16,11 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Whether it is written in the file. If not, it is a Java property, or follows from another entry.
+    pub fn is_in_file(&self) -> bool {
+        self.line > 0
+    }
+
     /// The value, or `***` if it is a password.
     pub fn shown_value(&self) -> &str {
         let key = self.key.to_ascii_lowercase();
@@ -29,14 +35,10 @@ impl Entry {
 /// Parses all entries, in the order of the file. Keys can occur more than once.
 ///
 /// # Errors
-/// The file is not UTF-8, or a `\u` escape lacks its four hexadecimal digits.
+/// An entry is not valid text, or a `\u` escape lacks its four hexadecimal digits.
 pub fn parse(file: &Path, bytes: &[u8]) -> Result<Vec<Entry>, ConfigError> {
     let syntax = |line, what: &str| ConfigError::Syntax { file: file.into(), line, what: what.into() };
-    let text = std::str::from_utf8(bytes).map_err(|e| {
-        let before = bytes.get(..e.valid_up_to()).unwrap_or_default();
-        let line = before.iter().filter(|b| **b == b'\n').count() + 1;
-        syntax(line, "invalid UTF-8; save the file as UTF-8")
-    })?;
+    let text = text::decode(bytes);
     let mut entries = Vec::new();
     let mut lines = text.lines().enumerate();
     while let Some((index, first)) = lines.next() {
@@ -51,6 +53,9 @@ pub fn parse(file: &Path, bytes: &[u8]) -> Result<Vec<Entry>, ConfigError> {
                 Some((_, more)) => logical.push_str(more.trim_start()),
                 None => break,
             }
+        }
+        if logical.contains([char::REPLACEMENT_CHARACTER, '\0']) {
+            return Err(syntax(index + 1, "invalid UTF-8; save the file as UTF-8"));
         }
         let (key, value) = split(&logical);
         let unescaped = |raw: &str| {

@@ -100,22 +100,16 @@ pub fn refuse_fips(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> 
     }
 }
 
-/// Refuses the keys for Kerberos. Two of them are common with DIGEST-MD5 too, where they only change user names with a
-/// realm. Without such users, the result is the same as in Apache's server.
+/// Checks the two keys for Kerberos that also apply to DIGEST-MD5, where they only change user names with a realm.
+/// Without such users, the result is the same as in Apache's server. A Kerberos login is refused with its JAAS section.
 fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(), ConfigError> {
     let with_realm = rules.sasl_users.iter().flat_map(BTreeMap::keys).find(|user| user.contains('@'));
-    for entry in [keys.with_prefix("kerberos."), keys.with_prefix("quorum.auth.kerberos.")].concat() {
-        let shortens =
-            entry.key.ends_with(".removeHostFromPrincipal") || entry.key.ends_with(".removeRealmFromPrincipal");
-        let what = match (shortens, with_realm) {
-            _ if entry.value.eq_ignore_ascii_case("false") => continue,
-            (true, None) => continue,
-            (true, Some(user)) => {
-                format!("user names are not shortened; rename the SASL user {user} to its name in ACLs")
-            }
-            (false, _) => "Kerberos is not available; remove the line, and use TLS certificates or DIGEST-MD5".into(),
-        };
-        return Err(unsupported(file, entry, what));
+    for key in ["kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"] {
+        let entry = keys.find(key).filter(|entry| !entry.value.eq_ignore_ascii_case("false"));
+        if let (Some(entry), Some(user)) = (entry, with_realm) {
+            let what = format!("user names are not shortened; rename the SASL user {user} to its name in ACLs");
+            return Err(unsupported(file, entry, what));
+        }
     }
     Ok(())
 }
@@ -317,8 +311,6 @@ mod tests {
         let peers = "quorum.auth.enableSasl=true\nquorum.auth.server.saslLoginContext=Peers\n";
         for (text, named) in [
             ("kerberos.removeRealmFromPrincipal=true", "rename the SASL user a@R"),
-            ("kerberos.canonicalizeHostNames=true", "Kerberos is not available"),
-            ("quorum.auth.kerberos.servicePrincipal=zk/_HOST", "Kerberos is not available"),
             ("quorum.auth.serverRequireSasl=true", "learnerRequireSasl=true is missing"),
             ("quorum.auth.learnerRequireSasl=true", "enableSasl=true is missing"),
             ("quorum.auth.enableSasl=true", "a user in the section QuorumServer is missing"),

@@ -79,7 +79,8 @@ fn containers(keys: &mut Keys<'_>) -> Result<ContainerRules, ConfigError> {
     Ok(ContainerRules {
         check_interval: interval.map_or(apaches.check_interval, millis),
         max_per_minute: most.map_or(apaches.max_per_minute, |n| u32::try_from(n).unwrap_or(u32::MAX)),
-        never_used: never_used.map_or(apaches.never_used, millis),
+        // Apache 3.8 and 3.9 keep such containers. The core's default differs, and saved simulations depend on it.
+        never_used: millis(never_used.unwrap_or(0)),
     })
 }
 
@@ -97,9 +98,13 @@ mod tests {
 
     #[test]
     fn each_key_sets_its_rule() {
-        let default = ServiceRules { max_txn: 2 * 0xf_ffff - MARK_SIZE, ..ServiceRules::default() };
-        let containers =
-            ContainerRules { check_interval: Duration::from_millis(5), max_per_minute: 7, never_used: Duration::ZERO };
+        let containers = ContainerRules { never_used: Duration::ZERO, ..ContainerRules::default() };
+        let default = ServiceRules { max_txn: 2 * 0xf_ffff - MARK_SIZE, containers, ..ServiceRules::default() };
+        let containers = ContainerRules {
+            check_interval: Duration::from_millis(5),
+            max_per_minute: 7,
+            never_used: Duration::from_millis(9),
+        };
         for (text, expected) in [
             ("", default.clone()),
             ("extendedTypesEnabled=true", ServiceRules { owner_kinds: OwnerKinds::Extended, ..default.clone() }),
@@ -122,7 +127,7 @@ mod tests {
             ("jute.maxbuffer=0x3fffffff", ServiceRules { max_txn: MAX_STORED, ..default.clone() }),
             (
                 "znode.container.checkIntervalMs=5\nznode.container.maxPerMinute=7\n\
-                 znode.container.maxNeverUsedIntervalMs=0",
+                 znode.container.maxNeverUsedIntervalMs=9",
                 ServiceRules { containers, ..default.clone() },
             ),
         ] {

@@ -1,5 +1,4 @@
 //! Lets other commands follow the replay of a whole recording.
-#![allow(dead_code, reason = "for `zebu lab --recording`")]
 
 pub use super::error::ReplayError;
 use super::player::{Event, Until, play};

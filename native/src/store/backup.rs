@@ -1,12 +1,16 @@
 //! Checks and loads backups: snapshot files of Zebu or Apache's server that are used without a log.
 
+use super::compression::decompress;
 use super::inspect::kind_of_snapshot;
 use super::snapshots::{SnapshotFile, Unusable};
-use crate::files::ReadAhead;
+use crate::files::{FileError, ReadAhead};
 use bytes::Bytes;
 use std::collections::HashSet;
 use std::fmt;
+use std::fs::File;
+use std::io::{self, BufReader, Read as _};
 use std::path::Path;
+use zebu_core::disk::names::Compression;
 use zebu_core::disk::snapshot::SnapshotPart;
 use zebu_core::id::{Epoch, Zxid};
 use zebu_core::tree::{SnapshotError, Tree, acl, digest, path};
@@ -14,6 +18,27 @@ use zebu_core::tree::{SnapshotError, Tree, acl, digest, path};
 /// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
 /// again: applications use them as fencing tokens, and servers take equal zxids for equal data.
 const SKIPPED_EPOCHS: i64 = 1000;
+
+/// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
+const AGE_EPOCHS_MAX: i64 = 1 << 22;
+
+/// Whether the file is compressed and unpacks to more than `most` bytes. Nothing is kept in memory.
+///
+/// # Errors
+/// It can't be read or unpacked.
+pub fn unpacks_beyond(path: &Path, most: u64) -> Result<bool, Unusable> {
+    let (_, compression) = kind_of_snapshot(path)?;
+    if matches!(compression, Compression::None) {
+        return Ok(false);
+    }
+    let file = File::open(path).map_err(FileError::new("can't open", path))?;
+    let mut unpacked = decompress(BufReader::new(file), compression).take(most.saturating_add(1));
+    match io::copy(&mut unpacked, &mut io::sink()) {
+        Ok(size) => Ok(size > most),
+        Err(error) if error.raw_os_error().is_some() => Err(FileError::new("can't read", path)(error).into()),
+        Err(error) => Err(Unusable::Wrong(error.to_string())),
+    }
+}
 
 /// Whether a backup is the state at one zxid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
@@ -31,6 +56,8 @@ pub enum Consistency {
 #[derive(Debug)]
 pub struct Backup {
     file: SnapshotFile,
+    /// The latest `mtime` of its znodes; 0 if none was ever written.
+    modified_ms: i64,
     /// The highest zxid in it.
     pub zxid: Zxid,
     /// The digest of its znodes.
@@ -52,6 +79,7 @@ impl Backup {
         let (_, compression) = kind_of_snapshot(path)?;
         let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
         let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, 0_i64, 0, 0);
+        let mut modified_ms = 0_i64;
         let mut acl_keys = HashSet::from([acl::OPEN]);
         let mut parts = file.parts()?;
         let end = loop {
@@ -73,6 +101,7 @@ impl Backup {
                         sum = sum.wrapping_add(digest::of_node(content, &node.stat).into());
                     }
                     zxid = zxid.max(node.stat.mzxid).max(node.stat.pzxid);
+                    modified_ms = modified_ms.max(node.stat.mtime);
                     znodes += 1;
                 }
                 SnapshotPart::End(end) => break end,
@@ -91,12 +120,19 @@ impl Backup {
             Some(_) => Consistency::Fuzzy,
             None => Consistency::Unknown,
         };
-        Ok(Backup { file, zxid, digest: sum, znodes, sessions, consistency })
+        Ok(Backup { file, modified_ms, zxid, digest: sum, znodes, sessions, consistency })
     }
 
     /// The epoch after which a restored ensemble continues.
     pub fn accepted_epoch(&self) -> Epoch {
         Epoch(self.zxid.epoch().0 + SKIPPED_EPOCHS)
+    }
+
+    /// Like [`Self::accepted_epoch`], plus one for each minute of the backup's age. Empty data directories don't show
+    /// which epochs an earlier restore of this backup has used, so only the clock can keep them apart.
+    pub fn accepted_epoch_at(&self, now_ms: i64) -> Epoch {
+        let minutes = if self.modified_ms == 0 { 0 } else { now_ms.saturating_sub(self.modified_ms) / 60_000 };
+        Epoch((self.accepted_epoch().0 + minutes.clamp(0, AGE_EPOCHS_MAX)).min(Epoch::LAST.0 - SKIPPED_EPOCHS))
     }
 
     /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
@@ -132,6 +168,15 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(&file, bytes).expect("written");
         Backup::open(file.path())
+    }
+
+    #[test]
+    fn a_later_restore_gets_a_higher_epoch() {
+        let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
+        writer.node("", None, acl::OPEN, &StatPersisted { mtime: 600_000, ..StatPersisted::default() });
+        let backup = open(&writer.finish(None)).expect("valid");
+        let epochs = [0, 600_000, 900_000, i64::MAX].map(|now| backup.accepted_epoch_at(now).0);
+        assert_eq!(epochs, [1000, 1000, 1005, 1000 + AGE_EPOCHS_MAX]);
     }
 
     #[test]

@@ -15,6 +15,9 @@ pub enum DirError {
     /// A folder can't be created, opened or written.
     #[error(transparent)]
     File(#[from] FileError),
+    /// It doesn't exist, and may not be created.
+    #[error("{dir}: the directory does not exist, and datadir.autocreate is false; check the path and that its disk is mounted, or create it", dir = .0.display())]
+    Missing(PathBuf),
     /// Another process has locked it.
     #[error("{dir}: another server is running on this data directory; stop it, or give this server its own dataDir", dir = .0.display())]
     Locked(PathBuf),
@@ -72,6 +75,19 @@ impl Dirs {
         let mismatch =
             if same { dir_marker::check_one(&snapshots, id)? } else { dir_marker::check_two(&snapshots, &logs, id)? };
         Ok(Dirs { snapshots, logs, mismatch, id, locks })
+    }
+
+    /// Checks that both folders exist.
+    ///
+    /// # Errors
+    /// One is missing or can't be reached.
+    pub fn require(data_dir: &Path, data_log_dir: &Path) -> Result<(), DirError> {
+        for dir in [data_dir, data_log_dir].map(|dir| dir.join("version-2")) {
+            if !dir.try_exists().map_err(FileError::new("can't open", &dir))? {
+                return Err(DirError::Missing(dir));
+            }
+        }
+        Ok(())
     }
 
     /// Marks the folders as belonging together from now on.

@@ -47,7 +47,7 @@ class Backups(BackupTest):
             self.zebu("restore", file, server.config)
         self.assert_has(stopped.start(), expected)
 
-        running = self.new(4, observers=1, reconfigEnabled="true").start()
+        running = self.new(4, observers=1, reconfigEnabled="true", **OVERWRITE).start()
         self.assertEqual(self.restore_on_leader(running, file), zxid)
         running.all_serve()
         self.assertEqual(post(running[4], file.read_bytes())[0], 200, "it has this backup already")
@@ -111,12 +111,14 @@ class Backups(BackupTest):
             file.write_bytes(bad)
             self.assertEqual(post(running[1], bad)[0], 400)
             self.assertIn("not a usable backup", self.zebu("restore", file, stopped[1].config, code=1))
+        self.assertEqual(post(running[1], gzip.compress(bytes(17 << 20)))[0], 413)
         self.assertEqual(list(running.folder.rglob("*.tmp")), [])
         self.assertEqual(ask_http(running[1].admin_port, "/commands/restore", "POST", body=good)[0], 401)
         file.write_bytes(gzip.compress(good))
         self.zebu("restore", file, stopped[1].config)
         self.restore_on_leader(running, file)
         self.assertEqual(post(running[1], good, "?overwrite=true")[0], 409, "zoo.cfg doesn't allow it")
+        self.assertEqual(post(running[1], b"{}")[0], 409, "a server with data doesn't read the body")
         for ensemble in (stopped.start(), running):
             self.assert_has(ensemble, expected)
             self.restart(ensemble)

@@ -1,7 +1,7 @@
 //! `zebu restore`: writes a backup into the empty data directory of a stopped server.
 
 use super::outcome;
-use crate::config_file::{ConfigError, ZooCfg};
+use crate::config_file::{ConfigError, JavaArgs, ZooCfg};
 use crate::files::{self, FileError};
 use crate::store::backup::Backup;
 use crate::store::dir::{DirError, Dirs};
@@ -29,6 +29,8 @@ pub struct Args {
     /// Print the result as a JSON object.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    java: JavaArgs,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -56,7 +58,7 @@ pub fn run(args: &Args) -> ExitCode {
 }
 
 fn restore(args: &Args) -> Result<(PathBuf, Backup), RestoreError> {
-    let cfg = ZooCfg::load(&args.config)?;
+    let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
     let backup = Backup::open(&args.file).map_err(invalid)?;
     let zxid = if cfg.standalone { backup.zxid } else { member_zxid(&backup) };
@@ -68,7 +70,7 @@ fn restore(args: &Args) -> Result<(PathBuf, Backup), RestoreError> {
     require_empty(&cfg.data_log_dir.join("version-2"))?;
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     // A reconfiguration must get a higher version than the one that the configuration files have.
-    let accepted = backup.accepted_epoch().max(Zxid(cfg.ensemble.version()).epoch());
+    let accepted = backup.accepted_epoch_at(crate::clock::wall_millis()).max(Zxid(cfg.ensemble.version()).epoch());
     // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;

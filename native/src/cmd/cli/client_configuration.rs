@@ -41,7 +41,7 @@ impl Properties {
             password = Some(String::from_utf8_lossy(&read(file.as_ref())?).trim_end_matches(['\r', '\n']).into());
         }
         let password = password.filter(|text| !text.is_empty()).map(|text| Secret::new(text.as_str()));
-        Ok(self.take(&format!("{key}.location")).map(|file| Store { file: file.into(), password }))
+        Ok(self.take(&format!("{key}.location")).map(|file| Store { password_file: None, file: file.into(), password }))
     }
 }
 

@@ -182,7 +182,7 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
     let mut child = Command::new(program)
         .arg("serve")
         .arg(server.config_file())
-        .arg("--in-demo")
+        .args(["--in-demo", "--ignore-java-env"])
         .stdin(Stdio::piped())
         .stdout(log)
         .stderr(errors)

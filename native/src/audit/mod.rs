@@ -1,0 +1,9 @@
+//! The audit log: who changed which znode, with the fields of Apache's server.
+
+mod ephemerals;
+mod log;
+mod writes;
+
+pub use ephemerals::EphemeralAudit;
+pub use log::{AuditLog, ServerAudit};
+pub use writes::WriteAudit;

@@ -1,0 +1,141 @@
+//! Audits the writes of one client connection. Only this server knows the client's identities.
+
+use super::log::{AuditLog, AuditResult};
+use bytes::Bytes;
+use std::collections::VecDeque;
+use std::net::IpAddr;
+use std::sync::Arc;
+use zebu_core::auth;
+use zebu_core::client::access;
+use zebu_core::effect::ToClient;
+use zebu_core::id::SessionId;
+use zebu_core::input::Submission;
+use zebu_core::tree::path;
+use zebu_core::wire::client::{OpResult, Outcome, Request, Response};
+use zebu_core::wire::op::{CreateMode, OpCode};
+use zebu_core::wire::record::Acl;
+
+/// The unanswered writes of a connection. Those that remain when it is dropped may still be committed, so they are
+/// logged too.
+#[derive(Debug)]
+pub struct WriteAudit {
+    log: Arc<AuditLog>,
+    ip: String,
+    /// The xid of each submitted request. Syncs are included, since a client may use an xid more than once.
+    pending: VecDeque<(i32, Option<Write>)>,
+}
+
+#[derive(Debug)]
+struct Write {
+    session: SessionId,
+    users: String,
+    op: OpCode,
+    body: Bytes,
+}
+
+impl WriteAudit {
+    /// For a client at this address.
+    pub fn new(log: Arc<AuditLog>, ip: IpAddr) -> WriteAudit {
+        WriteAudit { log, ip: ip.to_string(), pending: VecDeque::new() }
+    }
+
+    /// Remembers a request until it is answered.
+    pub fn submitted(&mut self, submission: &Submission) {
+        match submission {
+            Submission::Write { session, xid, op, body, auth } => {
+                let users: Vec<String> =
+                    auth::who(auth).into_iter().map(|id| id.user).filter(|u| !u.is_empty()).collect();
+                let write = Write { session: *session, users: users.join(","), op: *op, body: body.clone() };
+                self.pending.push_back((*xid, Some(write)));
+            }
+            Submission::Sync { xid, .. } => self.pending.push_back((*xid, None)),
+            Submission::Connect(_) | Submission::Gone => {}
+        }
+    }
+
+    /// Logs the write that a message answers.
+    pub fn answered(&mut self, msg: &ToClient) {
+        if let ToClient::Reply { xid, outcome, .. } = msg
+            && let Some((_, Some(write))) = self.pending.pop_front_if(|(waiting, _)| waiting == xid)
+        {
+            self.record(&write, Some(outcome));
+        }
+    }
+
+    fn record(&self, write: &Write, outcome: Option<&Outcome>) {
+        // The leader can't decode it either, so it changes nothing.
+        let Ok(request) = Request::decode(write.op, write.body.clone()) else { return };
+        let (result, created, results) = match outcome {
+            None => (AuditResult::Invoked, None, None),
+            Some(Err(_)) => (AuditResult::Failure, None, None),
+            Some(Ok(Response::Multi(all))) if all.iter().any(|one| matches!(one, OpResult::Error(_))) => {
+                (AuditResult::Failure, None, None)
+            }
+            Some(Ok(Response::Multi(all))) => (AuditResult::Success, None, Some(all)),
+            Some(Ok(Response::Path(path) | Response::PathStat(path, _))) => (AuditResult::Success, Some(path), None),
+            Some(Ok(_)) => (AuditResult::Success, None, None),
+        };
+        match &request {
+            Request::Multi { ops } if result != AuditResult::Failure => {
+                for (index, op) in ops.iter().enumerate() {
+                    let created = match results.and_then(|all| all.get(index)) {
+                        Some(OpResult::Create(path) | OpResult::Create2(path, _)) => Some(path),
+                        _ => None,
+                    };
+                    self.operation(write, op, created, result);
+                }
+            }
+            request => self.operation(write, request, created, result),
+        }
+    }
+
+    /// `created` is the path of a new znode, with its sequence number.
+    fn operation(&self, write: &Write, request: &Request, created: Option<&String>, result: AuditResult) {
+        let (operation, znode, detail) = match request {
+            Request::Create { path, flags, .. } | Request::CreateTtl { path, flags, .. } => {
+                let mode = CreateMode::from_flags(*flags).map(|mode| ("znode_type", mode_name(mode).to_string()));
+                ("create", Some(created.unwrap_or(path).as_str()), mode)
+            }
+            Request::Delete { path, .. } => ("delete", Some(path.as_str()), None),
+            Request::SetData { path, .. } => ("setData", Some(path.as_str()), None),
+            Request::SetAcl { path, acl, .. } => ("setAcl", Some(path.as_str()), Some(("acl", acl_text(acl)))),
+            Request::Multi { .. } => ("multiOperation", None, None),
+            Request::Reconfig { .. } => ("reconfig", Some(path::CONFIG), None),
+            _ => return,
+        };
+        let session = format!("{:#x}", write.session.0);
+        let mut fields =
+            vec![("session", &*session), ("user", &write.users), ("ip", &self.ip), ("operation", operation)];
+        fields.extend(znode.map(|znode| ("znode", znode)));
+        fields.extend(detail.as_ref().map(|(name, value)| (*name, value.as_str())));
+        self.log.write(&fields, result);
+    }
+}
+
+impl Drop for WriteAudit {
+    fn drop(&mut self) {
+        self.pending.iter().filter_map(|(_, write)| write.as_ref()).for_each(|write| self.record(write, None));
+    }
+}
+
+fn mode_name(mode: CreateMode) -> &'static str {
+    match mode {
+        CreateMode::Persistent => "persistent",
+        CreateMode::Ephemeral => "ephemeral",
+        CreateMode::PersistentSequential => "persistent_sequential",
+        CreateMode::EphemeralSequential => "ephemeral_sequential",
+        CreateMode::Container => "container",
+        CreateMode::PersistentTtl => "persistent_with_ttl",
+        CreateMode::PersistentSequentialTtl => "persistent_sequential_with_ttl",
+    }
+}
+
+/// An ACL without secrets. Apache's server has no separator between the entries either.
+fn acl_text(list: &[Acl]) -> String {
+    let entry = |acl: &Acl| {
+        // The scheme `auth` ignores its id, but people often write user:password there.
+        let id = if acl.id.scheme == "auth" { "" } else { &acl.id.id };
+        format!("{}:{id}:{}", acl.id.scheme, access::letters(acl.perms))
+    };
+    auth::masked(list).iter().map(entry).collect()
+}

@@ -1,0 +1,122 @@
+//! `zebu migrate check`: reports what a server would do with each setting of an Apache ZooKeeper installation.
+
+use crate::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
+use crate::output::{say_error, try_line};
+use crate::store::dir::Dirs;
+use crate::tls::Tls;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+/// Arguments of `zebu migrate`.
+#[derive(clap::Args, Debug)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand, Debug)]
+enum Command {
+    /// Report what Zebu does with each setting in zoo.cfg, java.env, zookeeper-env.sh and JVMFLAGS.
+    ///
+    /// Changes nothing and opens no port. The exit code is 0 if Zebu accepts the configuration, 1 if it doesn't, and 2
+    /// if the files can't be read.
+    Check {
+        /// The directory with zoo.cfg, or the file itself.
+        #[arg(value_name = "CONF_DIR")]
+        config: PathBuf,
+        #[command(flatten)]
+        java: JavaArgs,
+        /// Print JSON.
+        #[arg(long)]
+        json: bool,
+    },
+}
+
+struct Report {
+    is_accepted: bool,
+    findings: Vec<Finding>,
+    warnings: Vec<String>,
+    errors: Vec<String>,
+}
+
+/// Runs the command.
+pub fn run(args: Args) -> ExitCode {
+    let Command::Check { config, java, json } = args.command;
+    let review = match ZooCfg::review(&config, &java) {
+        Ok(review) => review,
+        Err(error) => return failed(error),
+    };
+    let mut report =
+        Report { is_accepted: false, findings: review.findings, warnings: Vec::new(), errors: review.problems };
+    if let Ok(cfg) = review.result {
+        report.errors.extend(file_errors(&cfg));
+        report.is_accepted = report.errors.is_empty();
+        report.warnings = cfg.remarks;
+    }
+    match try_line(format_args!("{}", if json { report.json() } else { report.text() })) {
+        Ok(_) => ExitCode::from(u8::from(!report.is_accepted)),
+        Err(error) => failed(error),
+    }
+}
+
+fn failed(error: impl std::fmt::Display) -> ExitCode {
+    say_error!("zebu: {error}");
+    ExitCode::from(2)
+}
+
+/// What a server would find wrong with the files that the configuration names.
+fn file_errors(cfg: &ZooCfg) -> Vec<String> {
+    let mut errors = Vec::new();
+    let clients = cfg.secure.as_ref().map(|secure| &secure.tls);
+    let peers = cfg.quorum_security.tls.as_ref().filter(|_| !cfg.standalone);
+    let metrics = cfg.metrics_https.as_ref().filter(|_| cfg.prometheus.is_some()).map(|https| &https.tls);
+    let used = [clients, peers, metrics].into_iter().flatten();
+    errors.extend(used.filter_map(|tls| Tls::new(tls).err()).map(|e| e.to_string()));
+    if !cfg.create_dirs {
+        errors.extend(Dirs::require(&cfg.data_dir, &cfg.data_log_dir).err().map(|e| e.to_string()));
+    }
+    errors
+}
+
+impl Report {
+    fn text(&self) -> String {
+        let mut lines = Vec::new();
+        let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
+        for findings in self.findings.chunk_by(|one, next| one.origin.source() == next.origin.source()) {
+            lines.extend(findings.first().map(|finding| finding.origin.source()));
+            for Finding { origin, setting, key, verdict, reason } in findings {
+                *counts.entry(*verdict).or_default() += 1;
+                let line = origin.line().map_or(String::new(), |line| line.to_string());
+                let key = key.as_ref().map_or(String::new(), |key| format!(" (as {key})"));
+                let colon = if reason.is_empty() { "" } else { ": " };
+                lines.push(format!("{line:>4}  {:<10}  {setting}{key}{colon}{reason}", verdict.name()));
+            }
+            lines.push(String::new());
+        }
+        lines.extend(self.warnings.iter().map(|warning| format!("warning: {warning}")));
+        lines.extend(self.errors.iter().map(|error| format!("error: {error}")));
+        let counts: Vec<String> = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.name())).collect();
+        let counts = if counts.is_empty() { "no settings".into() } else { counts.join(", ") };
+        let outcome = if self.is_accepted { "accepts" } else { "does not start with" };
+        lines.push(format!("Zebu {outcome} this configuration: {counts}."));
+        lines.join("\n")
+    }
+
+    fn json(&self) -> String {
+        let setting = |finding: &Finding| {
+            json!({
+                "source": finding.origin.source(),
+                "line": finding.origin.line(),
+                "setting": finding.setting,
+                "key": finding.key,
+                "verdict": finding.verdict.name(),
+                "reason": finding.reason,
+            })
+        };
+        let settings: Vec<_> = self.findings.iter().map(setting).collect();
+        json!({ "accepted": self.is_accepted, "settings": settings, "warnings": self.warnings, "errors": self.errors })
+            .to_string()
+    }
+}

@@ -1,0 +1,116 @@
+//! Facts about the keys of Apache's server: where it reads them, and what it means that Zebu doesn't read one.
+//!
+//! The lists are separated by spaces. A `*` at the end of a name stands for any text.
+
+use super::finding::Verdict;
+
+fn listed(list: &str, key: &str) -> bool {
+    list.split_whitespace().any(|name| name.strip_suffix('*').map_or(name == key, |prefix| key.starts_with(prefix)))
+}
+
+/// Whether Apache's server reads this Java property without the prefix `zookeeper.`.
+pub fn has_no_prefix(key: &str) -> bool {
+    listed(
+        "jute.maxbuffer readonlymode.enabled znode.container.* java.security.auth.login.config \
+         java.security.krb5.conf com.sun.net.ssl.checkRevocation",
+        key,
+    )
+}
+
+/// Whether Apache's server reads this key only from `zoo.cfg`, and never as a Java property.
+pub fn is_file_only(key: &str) -> bool {
+    is_file_only_protection(key)
+        || listed(
+            "dataDir dataLogDir clientPort* secureClientPort* localSessions* observerMasterPort tickTime \
+             maxClientCnxns minSessionTimeout maxSessionTimeout initLimit syncLimit connectToLearnerMasterLimit \
+             electionAlg quorumListenOnAllIPs peerType syncEnabled dynamicConfigFile autopurge.* standaloneEnabled \
+             reconfigEnabled portUnification sslQuorumReloadCertFiles server.* group.* weight.* metricsProvider.* \
+             oraclePath",
+            key,
+        )
+}
+
+/// Whether such a key turns on protection.
+pub fn is_file_only_protection(key: &str) -> bool {
+    listed("sslQuorum quorum.auth.*", key)
+}
+
+const UNREAD: &[(&str, Verdict, &str)] = &[
+    ("audit.*", Verdict::Refused, "the keys for the audit log are audit.enable and audit.file"),
+    (
+        "com.sun.net.ssl.checkRevocation",
+        Verdict::Refused,
+        "Java's revocation checks are not available; remove the setting",
+    ),
+    (
+        "requireClientAuthScheme",
+        Verdict::Ignored,
+        "Apache's server has no such key either; to require SASL, set sessionRequireClientSASLAuth=true",
+    ),
+    ("syncEnabled observer.syncEnabled", Verdict::Irrelevant, "observers always write to disk"),
+    ("connectToLearnerMasterLimit", Verdict::Ignored, "cnxTimeout limits the time to connect to the leader"),
+    (
+        "leader.maxTimeToWaitForEpoch",
+        Verdict::Ignored,
+        "initLimit limits this wait; remove the setting from Apache's servers while the ensemble is mixed",
+    ),
+    (
+        "leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs",
+        Verdict::Ignored,
+        "the leader synchronises all learners at the same time",
+    ),
+    (
+        "forceSnapshotSync",
+        Verdict::Ignored,
+        "commitLogCount and snapshotSizeFactor decide when a learner gets a snapshot",
+    ),
+    ("closeSessionTxn.enabled", Verdict::Ignored, "a leader always writes the format of ZooKeeper 3.6 and later"),
+    ("auditlog.*", Verdict::Ignored, "audit.file sets the file of the audit log"),
+    ("serverCnxnFactory", Verdict::Irrelevant, "Zebu has one network implementation, with and without TLS"),
+    (
+        "log.* root.logger console.threshold tracelog.*",
+        Verdict::Irrelevant,
+        "Zebu logs to standard error; --log sets the level",
+    ),
+    ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "there is no Java virtual machine"),
+    ("kerberos.* quorum.auth.kerberos.*", Verdict::Ignored, "Kerberos is not available, and no login uses it"),
+    (
+        "kinit requireKerberosConfig security.auth_to_local java.security.krb5.conf",
+        Verdict::Irrelevant,
+        "it only matters with a Kerberos login in the JAAS file",
+    ),
+    (
+        "client.secure clientCnxnSocket sasl.client* request.timeout disableAutoWatchReset",
+        Verdict::Irrelevant,
+        "it is a setting of the Java client",
+    ),
+    (
+        "tcpKeepAlive leader.nodelay follower.nodelay",
+        Verdict::Irrelevant,
+        "connections between servers always use TCP keepalive and TCP_NODELAY",
+    ),
+    ("clientTcpKeepAlive", Verdict::Irrelevant, "silent clients are disconnected after their session timeout"),
+    (
+        "commitProcessor.* nio.num* nio.directBufferBytes nio.shutdownTimeout netty.advancedFlowControl.enabled \
+         netty.server.earlyDropSecureConnectionHandshakes flushDelay maxBatchSize maxWriteQueuePollTime \
+         maxResponseCacheSize maxGetChildrenResponseCacheSize watchManagerName watcherClean* bitHashCacheSize \
+         maxInProcessingDeadWatchers intBufferStartingSizeBytes learner.asyncSending learner.closeSocketAsync \
+         leader.closeSocketAsync leader.ackLoggingFrequency leaderConnectDelayDuringRetryMs messageTracker.* \
+         pathStats.* request_stale_* request_throttler.shutdownTimeout quorum.cnxn.threads.size \
+         observerMaster.sizeLimit follower.skipLearnerRequestToNextProcessor multiAddress.reachability* \
+         forward_learner_requests_to_commit_processor_disabled",
+        Verdict::Irrelevant,
+        "it tunes internals of Apache's server",
+    ),
+];
+
+/// The verdict for a key that the parser has not read; `None` if the key is unknown.
+pub fn unread(key: &str, value: &str) -> Option<(Verdict, &'static str)> {
+    let &(_, verdict, reason) = UNREAD.iter().find(|(list, ..)| listed(list, key))?;
+    let is_off = value.is_empty() || value.eq_ignore_ascii_case("false");
+    Some(if verdict == Verdict::Refused && is_off {
+        (Verdict::Irrelevant, "it is turned off")
+    } else {
+        (verdict, reason)
+    })
+}

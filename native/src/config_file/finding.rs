@@ -1,0 +1,59 @@
+//! What a server does with one setting.
+
+use super::origin::Origin;
+
+/// What a server does with a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verdict {
+    /// It takes effect.
+    Supported,
+    /// It takes effect, and the server warns about how.
+    Adjusted,
+    /// Another setting with the same key takes precedence.
+    Overridden,
+    /// It only concerns Java, or internals of Apache's server.
+    Irrelevant,
+    /// It has no effect, and the server warns about that.
+    Ignored,
+    /// The server doesn't start with it.
+    Refused,
+    /// Another error has to be corrected first.
+    Unchecked,
+}
+
+impl Verdict {
+    /// Its name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Verdict::Supported => "supported",
+            Verdict::Adjusted => "adjusted",
+            Verdict::Overridden => "overridden",
+            Verdict::Irrelevant => "irrelevant",
+            Verdict::Ignored => "ignored",
+            Verdict::Refused => "refused",
+            Verdict::Unchecked => "unchecked",
+        }
+    }
+}
+
+/// A setting with its verdict.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    /// Where it was written.
+    pub origin: Origin,
+    /// The setting. Its value is left out if it may be a password.
+    pub setting: String,
+    /// The key of `zoo.cfg` under which it takes effect, if it was written differently.
+    pub key: Option<String>,
+    /// What the server does with it.
+    pub verdict: Verdict,
+    /// Why; empty if there is nothing to explain.
+    pub reason: String,
+}
+
+impl Finding {
+    /// A finding without another key.
+    pub fn new(origin: Origin, setting: impl Into<String>, verdict: Verdict, reason: impl Into<String>) -> Finding {
+        Finding { origin, setting: setting.into(), key: None, verdict, reason: reason.into() }
+    }
+}

@@ -1,0 +1,156 @@
+//! Collects the Java properties that Apache's start scripts would pass to the server.
+
+use super::error::ConfigError;
+use super::finding::{Finding, Verdict};
+use super::origin::Origin;
+use super::shell::{Shell, Word};
+use super::text;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// Apache's start script turns this variable into `-Dzookeeper.datadir.autocreate=false`.
+const NO_AUTOCREATE: &str = "ZOO_DATADIR_AUTOCREATE_DISABLE";
+
+/// Ends every error about a script or a variable.
+pub const IGNORE_HINT: &str = "with --ignore-java-env, only zoo.cfg and -D options count";
+
+/// The options for settings outside of `zoo.cfg`.
+#[derive(clap::Args, Debug, Default)]
+pub struct JavaArgs {
+    /// A Java property, as for Apache's server, for example -Dzookeeper.snapCount=1000.
+    #[arg(short = 'D', value_name = "NAME=VALUE")]
+    pub properties: Vec<String>,
+    /// Don't read java.env, zookeeper-env.sh and variables such as JVMFLAGS.
+    #[arg(long)]
+    pub ignore_java_env: bool,
+}
+
+/// An option `-Dname=value`.
+#[derive(Debug)]
+pub struct Property {
+    /// Where it was written.
+    pub origin: Origin,
+    /// Its name.
+    pub name: String,
+    /// Its value.
+    pub value: String,
+    /// Why it is uncertain, if it is.
+    pub doubt: Option<String>,
+}
+
+/// The settings outside of `zoo.cfg`.
+#[derive(Debug, Default)]
+pub struct JavaSettings {
+    /// The properties. Later ones take precedence.
+    pub properties: Vec<Property>,
+    /// All other options, variables and commands.
+    pub findings: Vec<Finding>,
+}
+
+impl JavaSettings {
+    /// Reads the scripts next to `zoo_cfg`, the environment and the command line.
+    ///
+    /// # Errors
+    /// A script can't be read, or has a syntax error.
+    pub fn read(
+        zoo_cfg: &Path,
+        args: &JavaArgs,
+        environment: BTreeMap<String, String>,
+    ) -> Result<JavaSettings, ConfigError> {
+        let mut settings = JavaSettings::default();
+        if !args.ignore_java_env {
+            settings.read_scripts(zoo_cfg, environment).map_err(with_hint)?;
+        }
+        for property in &args.properties {
+            settings.add(Word { origin: Origin::CommandLine, text: format!("-D{property}"), doubt: None });
+        }
+        Ok(settings)
+    }
+
+    fn read_scripts(&mut self, zoo_cfg: &Path, mut environment: BTreeMap<String, String>) -> Result<(), ConfigError> {
+        let folder = zoo_cfg.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        environment.insert("ZOOCFGDIR".into(), folder.display().to_string());
+        let mut shell = Shell::new(&environment);
+        // Java itself reads these two before its command line, and _JAVA_OPTIONS after it.
+        let mut lists = vec!["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
+        // JAVA_OPTS and KAFKA_OPTS may be meant for other programs. They only count with Debian's or Kafka's files.
+        let debian = zoo_cfg.with_file_name("environment");
+        if text::read(&debian).is_ok_and(|text| text.contains("ZOOMAIN=")) {
+            shell.read(&debian)?;
+            lists.push("JAVA_OPTS");
+        }
+        if zoo_cfg.extension().is_some_and(|extension| extension == "properties") {
+            lists.push("KAFKA_OPTS");
+        }
+        lists.extend(["SERVER_JVMFLAGS", "JVMFLAGS", "_JAVA_OPTIONS"]);
+        for script in ["zookeeper-env.sh", "java.env"].map(|name| zoo_cfg.with_file_name(name)) {
+            if script.exists() {
+                shell.read(&script)?;
+            }
+        }
+        if let Some(word) = shell.words(NO_AUTOCREATE).pop().filter(|word| !word.text.is_empty()) {
+            self.add(Word { text: "-Dzookeeper.datadir.autocreate=false".into(), ..word });
+        }
+        lists.iter().flat_map(|list| shell.words(list)).for_each(|word| self.add(word));
+        for (origin, name) in &shell.assignments {
+            if lists.iter().chain([&NO_AUTOCREATE]).any(|list| shell.uses(list, origin)) {
+                continue;
+            }
+            let is_list = lists.contains(&name.as_str());
+            let is_setting = |word: &Word| word.text.starts_with("-Dzookeeper.") || word.text.starts_with("-Djute.");
+            let (verdict, reason) = if is_list {
+                (Verdict::Irrelevant, "this line adds no option to the final value")
+            } else if name != "CLIENT_JVMFLAGS" && shell.words(name).iter().any(is_setting) {
+                (Verdict::Ignored, "its options only count if they are part of SERVER_JVMFLAGS or JVMFLAGS")
+            } else {
+                (Verdict::Irrelevant, "it is not part of the server's options")
+            };
+            // The options of a list that spans lines have their own findings.
+            let is_last =
+                shell.assignments.iter().rfind(|(_, other)| other == name).is_some_and(|(at, _)| at == origin);
+            let is_used = |word: &Word| lists.iter().any(|list| shell.uses(list, &word.origin));
+            if !(is_last && shell.words(name).iter().any(is_used)) {
+                self.findings.push(Finding::new(origin.clone(), name, verdict, reason));
+            }
+        }
+        self.findings.append(&mut shell.findings);
+        Ok(())
+    }
+
+    fn add(&mut self, Word { origin, text, doubt }: Word) {
+        let (option, value) = text.split_once('=').unwrap_or((&text, ""));
+        let (setting, verdict, reason) = if text.is_empty() {
+            ("a variable", Verdict::Ignored, doubt.unwrap_or_default())
+        } else if option.contains(Word::COMPUTED) && (option.starts_with("-D") || !option.starts_with('-')) {
+            (option, Verdict::Refused, "only a shell can compute these options; write them out".into())
+        } else if option.starts_with('@') || option == "-XX:VMOptionsFile" {
+            (option, Verdict::Refused, "files with Java options are not read; write the options out".into())
+        } else if let Some(name) = option.strip_prefix("-D") {
+            self.properties.push(Property { origin, name: name.into(), value: value.into(), doubt });
+            return;
+        } else if !option.starts_with('-')
+            && ["Dzookeeper.", "Djute.", "Djava.security."].iter().any(|d| option.contains(d))
+        {
+            (option, Verdict::Refused, "the option must begin with -D; remove quotes inside the variable".into())
+        } else {
+            // A word without a dash may be the rest of a password.
+            let shown = if option.starts_with('-') { option } else { "an argument" };
+            (shown, Verdict::Irrelevant, "there is no Java virtual machine".into())
+        };
+        self.findings.push(Finding::new(origin, setting, verdict, reason));
+    }
+}
+
+fn with_hint(mut error: ConfigError) -> ConfigError {
+    if let ConfigError::Syntax { what, .. } = &mut error {
+        *what = format!("{what} ({IGNORE_HINT})");
+    } else if let ConfigError::Unreadable { error: cause, .. } = &mut error {
+        *cause = std::io::Error::new(cause.kind(), format!("{cause} ({IGNORE_HINT})"));
+    }
+    error
+}
+
+/// The environment variables of this process.
+pub fn environment() -> BTreeMap<String, String> {
+    std::env::vars_os().map(|(name, value)| (name.to_string_lossy().into(), value.to_string_lossy().into())).collect()
+}

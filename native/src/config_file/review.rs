@@ -1,0 +1,226 @@
+//! Runs the parser over all settings, and derives a verdict for each from what the parser did with it.
+//!
+//! The parser stops at its first error. To find all errors, it runs again without the setting that it refused.
+
+use super::apache_keys;
+use super::error::ConfigError;
+use super::finding::{Finding, Verdict};
+use super::java::{IGNORE_HINT, JavaSettings};
+use super::keys::{bare, needs_exact_case};
+use super::members::IdSource;
+use super::mistakes;
+use super::origin::Origin;
+use super::properties::Entry;
+use super::settings::{self, Setting, State};
+use super::usage::Usage;
+use std::path::Path;
+
+/// Values with which the parser can continue after a required key was missing.
+const PLACEHOLDERS: [(&str, &str); 4] =
+    [("dataDir", "/"), ("clientPort", "2181"), ("initLimit", "1"), ("syncLimit", "1")];
+
+/// A configuration with the verdicts for its settings.
+#[derive(Debug)]
+pub struct Review<T> {
+    /// The configuration, or the first reason why a server doesn't start with it.
+    pub result: Result<T, ConfigError>,
+    /// One finding for each setting, by source and line.
+    pub findings: Vec<Finding>,
+    /// The errors that don't belong to one setting.
+    pub problems: Vec<String>,
+}
+
+/// Reviews the entries of `file` and the Java settings.
+pub fn run<T>(
+    file: &Path,
+    entries: Vec<Entry>,
+    java: JavaSettings,
+    parse: impl Fn(Vec<Entry>, &Usage, IdSource) -> Result<T, ConfigError>,
+) -> Review<T> {
+    let settings = settings::merge(file, entries, java.properties);
+    let mut run = Run { file, settings, placeholders: Vec::new(), id: IdSource::MyId, problems: Vec::new() };
+    let usage = Usage::default();
+    let mut first_error = None;
+    let last = loop {
+        let error = match parse(run.entries(), &usage, run.id) {
+            Ok(parsed) => break Ok(parsed),
+            Err(error) => error,
+        };
+        let (error, continues) = match run.culprit(&error) {
+            Some(setting) => (refuse(file, setting, error), true),
+            None => run.work_around(error),
+        };
+        if !continues {
+            break Err(error);
+        }
+        first_error.get_or_insert(error);
+    };
+    let mut findings: Vec<Finding> =
+        run.settings.iter().map(|setting| run.judge(setting, &usage, last.is_ok())).collect();
+    findings.extend(java.findings);
+    findings.sort_by_key(|finding| (line_in(file, finding).is_none(), finding.origin.clone()));
+    let refused = findings.iter().find(|finding| finding.verdict == Verdict::Refused);
+    let result = first_error.map_or(last, Err).and_then(|parsed| refused.map_or(Ok(parsed), |f| Err(refusal(file, f))));
+    Review { result, findings, problems: run.problems }
+}
+
+/// The warnings for the log. Lines of `file` are given without its name.
+pub fn warnings(file: &Path, findings: &[Finding]) -> Vec<String> {
+    let warning = |finding: &Finding| {
+        let ignored = match finding.verdict {
+            Verdict::Adjusted => "",
+            Verdict::Ignored => " is ignored",
+            Verdict::Supported | Verdict::Overridden | Verdict::Irrelevant | Verdict::Refused | Verdict::Unchecked => {
+                return None;
+            }
+        };
+        let place =
+            line_in(file, finding).map_or_else(|| format!("from {}", finding.origin), |line| format!("line {line}"));
+        Some(format!("{place}: {}{ignored}: {}", finding.setting, finding.reason))
+    };
+    findings.iter().filter_map(warning).collect()
+}
+
+fn line_in(file: &Path, finding: &Finding) -> Option<usize> {
+    finding.origin.line().filter(|_| matches!(&finding.origin, Origin::File(path, _) if **path == *file))
+}
+
+fn refusal(zoo_cfg: &Path, finding: &Finding) -> ConfigError {
+    let is_from_java_env = line_in(zoo_cfg, finding).is_none() && finding.origin != Origin::CommandLine;
+    ConfigError::Refused {
+        origin: finding.origin.clone(),
+        setting: finding.setting.clone(),
+        why: if is_from_java_env { format!("{} ({IGNORE_HINT})", finding.reason) } else { finding.reason.clone() },
+    }
+}
+
+/// Takes a setting away from the parser. Returns the error with the place of the setting.
+fn refuse(zoo_cfg: &Path, setting: &mut Setting, error: ConfigError) -> ConfigError {
+    let reason = match &error {
+        ConfigError::Value { file, allowed, .. } if file == zoo_cfg => format!("it must be {allowed}"),
+        ConfigError::Unsupported { file, what, .. } | ConfigError::Syntax { file, what, .. } if file == zoo_cfg => {
+            what.clone()
+        }
+        other => other.to_string(),
+    };
+    setting.state = State::Decided(Verdict::Refused, reason.clone());
+    if setting.entry.is_in_file() {
+        error
+    } else {
+        refusal(zoo_cfg, &setting.finding(Some(setting.key()), Verdict::Refused, reason))
+    }
+}
+
+/// The state between two runs of the parser.
+struct Run<'a> {
+    file: &'a Path,
+    settings: Vec<Setting>,
+    placeholders: Vec<Entry>,
+    id: IdSource,
+    problems: Vec<String>,
+}
+
+impl Run<'_> {
+    fn entries(&self) -> Vec<Entry> {
+        let active = self.settings.iter().filter(|setting| setting.state == State::Active);
+        active.map(|setting| &setting.entry).chain(&self.placeholders).cloned().collect()
+    }
+
+    /// The setting that an error is about, or that names the file which the error is about.
+    fn culprit(&mut self, error: &ConfigError) -> Option<&mut Setting> {
+        let (file, line, key) = match error {
+            ConfigError::Value { file, line, key, .. } | ConfigError::Unsupported { file, line, key, .. } => {
+                (file, Some(*line), Some(bare(key)))
+            }
+            ConfigError::Syntax { file, line, .. } => (file, Some(*line), None),
+            ConfigError::Unreadable { file, .. } | ConfigError::Missing { file, .. } => (file, None, None),
+            ConfigError::MyId { .. } | ConfigError::Refused { .. } => return None,
+        };
+        self.settings.iter_mut().filter(|setting| setting.state == State::Active).find(|setting| {
+            let entry = &setting.entry;
+            if file == self.file {
+                line == Some(entry.line) && (entry.is_in_file() || key == Some(setting.key()))
+            } else {
+                !entry.value.is_empty() && file.ends_with(entry.value.trim_start_matches("file:"))
+            }
+        })
+    }
+
+    /// Records an error that belongs to no setting. Returns it, and whether the parser can get further.
+    fn work_around(&mut self, mut error: ConfigError) -> (ConfigError, bool) {
+        let has_placeholder = |key: &str| self.placeholders.iter().any(|entry| entry.key == key);
+        let (mut continues, mut is_consequence) = (false, false);
+        if let ConfigError::MyId { .. } = error {
+            (continues, is_consequence) = (self.id == IdSource::MyId, has_placeholder("dataDir"));
+            self.id = IdSource::Guess;
+        } else if let ConfigError::Missing { key, what, .. } = &mut error {
+            for setting in self.settings.iter().filter(|setting| mistakes::resembles(setting.key(), key)) {
+                is_consequence |= matches!(setting.state, State::Decided(Verdict::Refused, _));
+                let Finding { origin, setting: written, .. } = setting.finding(None, Verdict::Ignored, String::new());
+                let doubt = if let State::Uncertain(doubt) = &setting.state { doubt } else { "that doesn't count" };
+                what.push_str(&format!(" ({origin} has {written}, but {doubt})"));
+            }
+            if let Some((key, value)) = PLACEHOLDERS.into_iter().find(|(name, _)| name == key && !has_placeholder(name))
+            {
+                self.placeholders.push(Entry { line: 0, key: key.into(), value: value.into() });
+                continues = true;
+            }
+        }
+        if !is_consequence {
+            self.problems.push(error.to_string());
+        }
+        (error, continues)
+    }
+
+    /// `is_complete` says whether the parser has reached its end, and so has asked for all keys that it knows.
+    fn judge(&self, setting: &Setting, usage: &Usage, is_complete: bool) -> Finding {
+        let key = setting.key();
+        let known = usage.spelling(key);
+        let (verdict, reason) = match (&setting.state, known.as_deref()) {
+            (State::Decided(verdict, reason), _) => (*verdict, reason.clone()),
+            (State::Foreign, Some(known)) => {
+                let prefix = if apache_keys::has_no_prefix(known) { "" } else { "zookeeper." };
+                (Verdict::Ignored, format!("the name of the property is {prefix}{known}, as in Apache's server"))
+            }
+            (State::Foreign, None) => (Verdict::Irrelevant, "it is not a property of ZooKeeper".into()),
+            (State::Uncertain(doubt), Some(known)) => {
+                (Verdict::Refused, format!("{doubt}; write the value out, or move {known} to zoo.cfg"))
+            }
+            (State::Active, Some(known)) => match usage.note(key) {
+                Some(note) => (Verdict::Adjusted, note),
+                None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => {
+                    (Verdict::Supported, format!("Apache's server ignores this line, and needs -D{key} instead"))
+                }
+                None if known == key => (Verdict::Supported, String::new()),
+                None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => {
+                    (Verdict::Ignored, format!("keys are case-sensitive, and {known} is set too"))
+                }
+                None if needs_exact_case(known) => {
+                    (Verdict::Ignored, format!("keys are case-sensitive; write {known}"))
+                }
+                // Apache's server ignores the line. Applying it could move the data or change who has access.
+                None => (Verdict::Refused, format!("keys are case-sensitive; write {known}, or remove the setting")),
+            },
+            (State::Active | State::Uncertain(_), None) if is_complete => unread(setting, usage),
+            (State::Active | State::Uncertain(_), None) => (Verdict::Unchecked, "correct the errors first".into()),
+        };
+        setting.finding(known.as_deref(), verdict, reason)
+    }
+}
+
+/// The verdict for a setting that the parser never asked for.
+fn unread(setting: &Setting, usage: &Usage) -> (Verdict, String) {
+    let (key, value) = (setting.key(), &setting.entry.value);
+    if let Some((verdict, reason)) = apache_keys::unread(key, value) {
+        return (verdict, reason.into());
+    }
+    // Finds the key in "key"=1, key＝1 and export key=1.
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
+    let inner = if key == "export" { value } else { key }.split(is_separator).find(|part| !part.is_empty());
+    let is_comment = key.starts_with([';', '/']);
+    if let Some(known) = inner.and_then(|inner| usage.spelling(bare(inner))).filter(|_| !is_comment) {
+        return (Verdict::Refused, format!("the key has additional characters; type the line again as {known}=…"));
+    }
+    let hint = usage.similar(key).map_or(String::new(), |similar| format!("; did you mean {similar}?"));
+    (Verdict::Ignored, format!("unknown key{hint}"))
+}

@@ -1,0 +1,178 @@
+//! Splits a shell script into simple commands and their words.
+
+/// How deep expansions may be nested.
+const MAX_DEPTH: usize = 16;
+
+/// A part of a word.
+#[derive(Debug)]
+pub enum Part {
+    /// A literal character.
+    Char(char),
+    /// `$name`, `${name}`, or with an operator and a word, as in `${name:-word}`.
+    Variable { name: String, operation: Option<(&'static str, Parts)> },
+    /// A command substitution, an array, or another expansion that needs a shell.
+    Computed,
+}
+
+/// The parts of a word, each with its line.
+pub type Parts = Vec<(usize, Part)>;
+
+/// A simple command. Reserved words and parentheses are ordinary words here.
+#[derive(Debug, Default)]
+pub struct Command {
+    /// Its first line.
+    pub line: usize,
+    /// Whether it follows `&&`, `||` or `|`.
+    pub is_chained: bool,
+    /// Its words, without quotes.
+    pub words: Vec<Parts>,
+}
+
+/// Why a script can't be split.
+#[derive(Debug)]
+pub struct SyntaxError {
+    /// The first line of the word.
+    pub line: usize,
+    /// What is wrong.
+    pub what: &'static str,
+}
+
+/// The commands of a script.
+pub fn commands(text: &str) -> Result<Vec<Command>, SyntaxError> {
+    let mut lexer = Lexer { rest: text, line: 1 };
+    let (mut all, mut command) = (Vec::new(), Command::default());
+    while let Some(c) = lexer.peek() {
+        let line = lexer.line;
+        if command.words.is_empty() {
+            command.line = line;
+        }
+        if lexer.takes("\\\n") || lexer.takes(" ") || lexer.takes("\t") {
+            continue;
+        }
+        if c == '#' {
+            lexer.take_while(|c| c != '\n');
+        } else if let Some(separator) = ["&&", "||", "|", "&", ";", "\n"].into_iter().find(|s| lexer.takes(s)) {
+            if !command.words.is_empty() {
+                all.push(std::mem::take(&mut command));
+            }
+            command.is_chained |= matches!(separator, "&&" | "||" | "|");
+        } else if lexer.takes("(") || lexer.takes(")") {
+            command.words.push(vec![(line, Part::Char(c))]);
+        } else {
+            command.words.push(lexer.parts(End::Word, 0).map_err(|what| SyntaxError { line, what })?);
+        }
+    }
+    all.push(command);
+    Ok(all)
+}
+
+/// Whether `c` can be part of a variable's name.
+pub fn is_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// What ends a sequence of parts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    Word,
+    Quote,
+    Brace,
+    Parenthesis,
+}
+
+struct Lexer<'a> {
+    rest: &'a str,
+    line: usize,
+}
+
+impl<'a> Lexer<'a> {
+    fn peek(&self) -> Option<char> {
+        self.rest.chars().next()
+    }
+
+    fn advance(&mut self, bytes: usize) -> &'a str {
+        let (taken, rest) = self.rest.split_at(bytes);
+        self.line += taken.matches('\n').count();
+        self.rest = rest;
+        taken
+    }
+
+    fn take(&mut self) -> Result<char, &'static str> {
+        let c = self.peek().ok_or("a closing quote or bracket is missing")?;
+        self.advance(c.len_utf8());
+        Ok(c)
+    }
+
+    fn takes(&mut self, text: &str) -> bool {
+        self.rest.starts_with(text) && !self.advance(text.len()).is_empty()
+    }
+
+    fn take_while(&mut self, wanted: impl Fn(char) -> bool) -> &'a str {
+        self.advance(self.rest.find(|c| !wanted(c)).unwrap_or(self.rest.len()))
+    }
+
+    fn parts(&mut self, end: End, depth: usize) -> Result<Parts, &'static str> {
+        if depth > MAX_DEPTH {
+            return Err("quotes and brackets are nested too deeply");
+        }
+        let mut parts = Parts::new();
+        loop {
+            if end == End::Word && self.peek().is_none_or(|c| " \t\n;&|)".contains(c)) {
+                return Ok(parts);
+            }
+            let line = self.line;
+            match (self.take()?, end) {
+                ('"', End::Quote) | ('}', End::Brace) | (')', End::Parenthesis) => return Ok(parts),
+                ('"', _) => parts.extend(self.parts(End::Quote, depth + 1)?),
+                ('\'', End::Word | End::Brace | End::Parenthesis) => {
+                    while !self.takes("'") {
+                        parts.push((self.line, Part::Char(self.take()?)));
+                    }
+                }
+                ('\\', _) => match self.take()? {
+                    '\n' => {}
+                    c if end == End::Quote && !"$`\"\\".contains(c) => {
+                        parts.extend([(line, Part::Char('\\')), (line, Part::Char(c))]);
+                    }
+                    c => parts.push((line, Part::Char(c))),
+                },
+                ('`', _) => {
+                    while self.take()? != '`' {}
+                    parts.push((line, Part::Computed));
+                }
+                ('(', End::Word | End::Parenthesis) => {
+                    self.parts(End::Parenthesis, depth + 1)?;
+                    parts.push((line, Part::Computed));
+                }
+                ('<', End::Word) if self.takes("<") => return Err("here documents (<<) need a shell; remove it"),
+                ('“' | '”' | '‘' | '’', End::Word) => {
+                    return Err("typographic quotes don't quote; use \" instead");
+                }
+                ('$', _) => parts.push((line, self.expansion(end, depth + 1)?)),
+                (c, _) => parts.push((line, Part::Char(c))),
+            }
+        }
+    }
+
+    /// Reads what follows a `$`.
+    fn expansion(&mut self, end: End, depth: usize) -> Result<Part, &'static str> {
+        if self.takes("(") {
+            return self.parts(End::Parenthesis, depth).map(|_| Part::Computed);
+        }
+        let has_brace = self.takes("{");
+        let name = self.take_while(is_name).to_string();
+        if has_brace && !self.takes("}") {
+            let operator = [":-", "-", ":=", "=", ":+", "+"].into_iter().find(|operator| self.takes(operator));
+            let word = self.parts(End::Brace, depth)?;
+            return Ok(operator.map_or(Part::Computed, |op| Part::Variable { name, operation: Some((op, word)) }));
+        }
+        let is_special = |c: char| "$@*#?!-".contains(c) || (end != End::Quote && "'\"".contains(c));
+        Ok(if !name.is_empty() {
+            Part::Variable { name, operation: None }
+        } else if self.peek().is_some_and(is_special) {
+            Part::Computed
+        } else {
+            Part::Char('$')
+        })
+    }
+}

@@ -1,0 +1,48 @@
+//! Records which keys the parser asks for. So there is no separate list of supported keys that could be out of date.
+
+use super::mistakes;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+/// What the parser has asked for and noted. Clones share the record, so it outlives a parser that fails.
+#[derive(Clone, Debug, Default)]
+pub struct Usage(Rc<RefCell<Record>>);
+
+#[derive(Debug, Default)]
+struct Record {
+    keys: BTreeSet<String>,
+    notes: BTreeMap<String, Vec<String>>,
+}
+
+impl Usage {
+    /// Records that the parser knows this key.
+    pub fn add_key(&self, key: &str) {
+        self.0.borrow_mut().keys.insert(key.into());
+    }
+
+    /// Records a warning about the entry with this key.
+    pub fn add_note(&self, key: &str, note: String) {
+        let mut record = self.0.borrow_mut();
+        let notes = record.notes.entry(key.into()).or_default();
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+
+    /// The warnings about the entry with this key.
+    pub fn note(&self, key: &str) -> Option<String> {
+        self.0.borrow().notes.get(key).map(|notes| notes.join("; "))
+    }
+
+    /// The known key that equals `written`, ignoring case.
+    pub fn spelling(&self, written: &str) -> Option<String> {
+        let keys = &self.0.borrow().keys;
+        keys.get(written).or_else(|| keys.iter().find(|key| key.eq_ignore_ascii_case(written))).cloned()
+    }
+
+    /// A known key of which `written` may be a misspelling.
+    pub fn similar(&self, written: &str) -> Option<String> {
+        self.0.borrow().keys.iter().find(|key| mistakes::resembles(written, key)).cloned()
+    }
+}

@@ -1,0 +1,76 @@
+//! `observerMasterPort`: forwards connections of Apache's observers to the leader's quorum port.
+//!
+//! With this key, Apache's observers only connect to this port of the voters. They use the same protocol there as with
+//! a leader, so the bytes are forwarded unchanged, and the leader authenticates the observer.
+
+use crate::config_file::lines;
+use crate::context::ServerContext;
+use crate::net::listen::{self, ListenError, listen_patiently};
+use crate::net::refusals::Refusals;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::io::copy;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use tracing::{debug, info};
+
+const KEY: &str = "observerMasterPort";
+
+/// The most forwarded connections. The leader's quorum port has a limit too, and must keep room for followers.
+const MAX_CONNECTIONS: usize = 32;
+
+/// Opens the port if it is configured and this server is a voter. Must be called inside the runtime.
+///
+/// # Errors
+/// The port can't be opened.
+pub async fn start(context: &Arc<ServerContext>) -> Result<(), ListenError> {
+    let cfg = &context.cfg;
+    let own = cfg.own_line().filter(|_| !cfg.standalone && cfg.ensemble.is_voter(cfg.id));
+    let (Some(port), Some(own)) = (cfg.observer_master_port, own) else { return Ok(()) };
+    let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
+    let listener = listen_patiently(host, port, "port for observers", KEY, cfg.bind_retries).await?;
+    tokio::spawn(accept(listener, context.clone()));
+    Ok(())
+}
+
+async fn accept(listener: TcpListener, context: Arc<ServerContext>) {
+    let (slots, refusals) = (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Refusals::default());
+    loop {
+        let (stream, remote) = listen::accept(&listener, KEY).await;
+        let Ok(slot) = slots.clone().try_acquire_owned() else {
+            refusals
+                .log(format_args!("{KEY}: refused connection from {remote}: {MAX_CONNECTIONS} connections are open"));
+            continue;
+        };
+        let context = context.clone();
+        tokio::spawn(async move {
+            if let Err(e) = forward(stream, remote, &context).await {
+                info!("{KEY}: stopped forwarding {remote} to the leader: {e}");
+            }
+            drop(slot);
+        });
+    }
+}
+
+async fn forward(mut observer: TcpStream, remote: SocketAddr, context: &ServerContext) -> io::Result<()> {
+    let id = context.serving().filter(|serving| !serving.is_read_only()).map(|serving| serving.leader);
+    let Some((id, line)) = id.and_then(|id| lines(&context.members.lock()).remove_entry(&id)) else {
+        debug!("{KEY}: closing connection from {remote}, there is no leader");
+        return Ok(());
+    };
+    let address = (line.host.as_str(), line.quorum_port);
+    let mut leader = timeout(context.cfg.connect_timeout, TcpStream::connect(address)).await??;
+    info!("{KEY}: forwarding {remote} to the leader, server {id}");
+    let core = context.cfg.core();
+    for stream in [&observer, &leader] {
+        listen::tune(stream, core.init_time().max(core.sync_time()));
+    }
+    let ((mut from_observer, mut to_observer), (mut from_leader, mut to_leader)) = (observer.split(), leader.split());
+    // Ends with either direction, so that a peer that never closes its side can't keep a slot.
+    tokio::select! {
+        copied = copy(&mut from_observer, &mut to_leader) => copied.map(drop),
+        copied = copy(&mut from_leader, &mut to_observer) => copied.map(drop),
+    }
+}
