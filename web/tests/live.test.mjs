@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { zxid } from './page.mjs';
 import { eventually, run, zebuDemo, zebuLab } from './real.mjs';
 import { fresh, suite } from './suite.mjs';
 
@@ -142,14 +143,18 @@ test('recordings and data directories open in the lab', async (context) => {
   const empty = Number((await demo.mntr(1)).zk_znode_count);
   await demo.cli('create /kept recorded');
   for (const id of [1, 2, 3]) await eventually('the write', async () => Number((await demo.mntr(id)).zk_znode_count) > empty);
-  const at = new Date(Date.now() + 1).toISOString();
+  const at = new Date(Date.now() + 50).toISOString();
+  await eventually('a later time', () => Date.now() > Date.parse(at) + 50);
   await demo.cli('ls /', 'sync /', 'set /kept later');
   await Promise.all(processes.map((server) => server.stop('SIGTERM')));
 
   const replay = await zebuLab(context, ...[1, 2, 3].flatMap((id) => ['--recording', recording(id)]), '--at', at);
   const lab = await fresh(on, { address: replay.address });
   await tree(lab, 'recorded');
-  await lab.stepUntil('the next proposal', () => lab.page.locator('.packet', { hasText: 'PROP' }).count());
+  const newest = (servers) => Math.max(...servers.map((server) => zxid(server.logged)));
+  const logged = newest(await lab.servers());
+  await lab.stepUntil('the next proposal', (servers) => newest(servers) > logged);
+  await shows(lab, '.packet', '');
 
   const copy = await fresh(on, { address: (await zebuLab(context, '--data', demo.dir(1), '--no-contents')).address });
   await bar(copy, 'Simulated copy');

@@ -188,7 +188,12 @@ impl Component for App {
                 let limit = if filming { FILM_MOVES } else { self.pace.limit() };
                 let begun = browser::clock();
                 let far = self.state.goal().is_some();
+                let real_leader = |state: &State| Some(state.mirror()?.leader()?.0.id);
+                let leader = real_leader(&self.state);
                 let changed = self.state.reduce(Action::Frame(dt, limit));
+                if real_leader(&self.state) != leader {
+                    self.pace.hurry();
+                }
                 if changed {
                     self.pace.took(browser::clock() - begun, far);
                     self.parts.changed();

@@ -144,7 +144,9 @@ impl RealWorld for CapturedWorld {
             });
         }
         self.played += 1;
-        Some(is_quiet)
+        // Otherwise a burst of writes would leave elections no room on the timeline.
+        let is_busy = self.mirror.server(step.server).is_some_and(|server| server.traffic.commits > 20);
+        Some(is_quiet || is_busy && self.mirror.leader().is_some())
     }
 
     fn trace(&mut self) -> Vec<TraceRecord> {

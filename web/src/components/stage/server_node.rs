@@ -12,6 +12,7 @@ use crate::texts::captions::phase_key;
 use crate::texts::protocols;
 use std::rc::Rc;
 use yew::prelude::*;
+use zebu_core::id::Zxid;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::view::DisplayState;
 use zebu_core::sim::view::protocol::Stage;
@@ -41,7 +42,9 @@ pub fn label(t: &Texts, s: &Server, layout: &Layout) -> Html {
     if layout.label_width == 0.0 {
         return html! {};
     }
-    let Layout { radius, text, compact, .. } = layout;
+    let Layout { radius, text, .. } = layout;
+    let compact = &(layout.compact || s.logged.counter() >= 100);
+    let line = |pattern: &str, zxid| with_zxid(pattern, zxid, *text, layout.label_width);
     let logged = match (s.snapshot.filter(|z| *z == s.logged), compact) {
         (Some(_), true) => "stage.snapshot.upto.short",
         (Some(_), false) => "stage.snapshot.upto",
@@ -59,14 +62,11 @@ pub fn label(t: &Texts, s: &Server, layout: &Layout) -> Html {
             t.fill(if *compact { "stage.acks.new.short" } else { "stage.acks.new" }, &[("have", &new), ("need", &of)]),
         )
     } else if let Some((zxid, have, need)) = s.acks {
-        (
-            t.fill("stage.acks", &[("z", &zxid), ("have", &have), ("need", &need)]),
-            t.fill(committed, &[("z", &s.committed)]),
-        )
+        (line(&t.fill("stage.acks", &[("have", &have), ("need", &need)]), zxid), line(&t.t(committed), s.committed))
     } else if let Some((leader, _)) = s.votes_for {
-        (t.fill(votes, &[("id", &leader)]), t.fill(logged, &[("z", &s.logged)]))
+        (t.fill(votes, &[("id", &leader)]), line(&t.t(logged), s.logged))
     } else {
-        (t.fill(logged, &[("z", &s.logged)]), t.fill(committed, &[("z", &s.committed)]))
+        (line(&t.t(logged), s.logged), line(&t.t(committed), s.committed))
     };
     let (first, second) = match s.protocol.as_ref().filter(|m| m.badge.is_some()) {
         // A stopped coordinator collects no votes.
@@ -99,6 +99,18 @@ pub fn label(t: &Texts, s: &Server, layout: &Layout) -> Html {
             </text>
         </g>
     }
+}
+
+/// Puts a zxid in place of `{z}`. Of a long one, only the end is kept, since that is where servers differ.
+fn with_zxid(pattern: &str, zxid: Zxid, size: f64, room: f64) -> String {
+    let whole = zxid.to_string();
+    let mut line = pattern.replace("{z}", &whole);
+    for kept in (2..zxid.counter().to_string().len() + usize::from(zxid.counter() >= 100)).rev() {
+        if mono_width(&line, size) > room {
+            line = pattern.replace("{z}", &format!("…{}", &whole[whole.len() - kept..]));
+        }
+    }
+    line
 }
 
 /// A line of words, if there is something to say, and the newest transactions of the log below it: a colour for each
@@ -152,7 +164,9 @@ fn with_blocks(t: &Texts, s: &Server, layout: &Layout, said: Option<String>) -> 
             }
             { for s.blocks.iter().enumerate().skip(covered).filter_map(|(n, b)| {
                 let b = b.as_ref()?;
-                Some(block(place(n), width, b.stamp, b.colour, b.counter.to_string()))
+                // A block has room for two digits.
+                let digits = if b.counter < 100 { b.counter.to_string() } else { format!("{:02}", b.counter % 100) };
+                Some(block(place(n), width, b.stamp, b.colour, digits))
             }) }
         </g>
     }
