@@ -18,7 +18,7 @@ HAS_COMMANDS = not os.environ.get("APACHE_VERSION", "3.8").startswith("3.8")
 class Backups(MixedTest, BackupTest):
     def restored(self, kind, file):
         """A new ensemble that `zebu restore` has filled."""
-        self.ensemble = Mixed(f"restored-{kind}", [kind] * 3, **ADMIN)
+        self.ensemble = Mixed(f"restored-{kind}", [kind] * 3)
         self.addCleanup(self.ensemble.close)
         for server in self.ensemble.servers.values():
             self.zebu("restore", file, server.config)

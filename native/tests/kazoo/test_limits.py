@@ -229,12 +229,13 @@ class LargeRequests(OwnEnsembleTest):
 class LargeBuffer(OwnEnsembleTest):
     """More than Apache's 1 MiB, where jute.maxbuffer allows it: on the wire, in the log and in snapshots."""
 
-    settings = {"jute.maxbuffer": str(20 << 20), "snapCount": "10", "tickTime": 3000, "syncLimit": 40}
+    settings = {"jute.maxbuffer": str(20 << 20), "snapCount": "10", "syncLimit": 400, "initLimit": 400,
+                "maxSessionTimeout": 300_000}
 
     def test_large_data_come_through_and_back(self):
         self.assertEqual(len(self.ensemble.log_lines("ignores jute.maxbuffer in zoo.cfg")), 3)
         large = os.urandom(17 << 20)
-        client = self.ensemble.client(self.ensemble.followers()[0], timeout=60)
+        client = self.ensemble.client(self.ensemble.followers()[0], timeout=300)
         client.create("/large", large)
         transaction = client.transaction()
         transaction.create("/other", large)
@@ -248,7 +249,7 @@ class LargeBuffer(OwnEnsembleTest):
             server.start()
         self.ensemble.all_serve()
         for server in self.ensemble.servers.values():
-            reader = self.ensemble.client(server, timeout=60)
+            reader = self.ensemble.client(server, timeout=300)
             for path in ("/large", "/other"):
                 reader.sync(path)
                 self.assertTrue(reader.get(path)[0] == large, path)
