@@ -117,6 +117,10 @@ async fn serve_within(
 }
 
 async fn answer_within(patience: Duration, request: Request, next: Next) -> Response {
+    // These take as long as the size of the data requires. They check permissions first, and have their own limits.
+    if matches!(request.uri().path().rsplit('/').next(), Some("snapshot" | "snap" | "restore" | "rest")) {
+        return next.run(request).await;
+    }
     match timeout(patience, next.run(request)).await {
         Ok(response) => response,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, "request timed out\n").into_response(),
