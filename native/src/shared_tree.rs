@@ -3,11 +3,10 @@
 
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
-use crate::net::client_conns::{ClientConns, ConnHandle};
+use crate::net::client_conns::{ClientConns, ConnHandle, Message};
 use parking_lot::{RwLock, RwLockReadGuard};
 use std::sync::Arc;
 use std::time::Instant;
-use zebu_core::effect::ToClient;
 use zebu_core::id::{ClientConnId, Zxid};
 use zebu_core::processor::ReadState;
 use zebu_core::processor::read::{Found, Requester, changes_watches};
@@ -41,7 +40,7 @@ impl SharedTree {
         requester: Requester<'_>,
         request: &Request,
         outbox: &ConnHandle,
-        messages: &mut impl Extend<ToClient>,
+        messages: &mut impl Extend<Message>,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         if let Request::GetAllChildrenNumber { path } = request {
             return self.count(requester, path, outbox, messages);
@@ -67,7 +66,7 @@ impl SharedTree {
         requester: Requester<'_>,
         path: &str,
         outbox: &ConnHandle,
-        messages: &mut impl Extend<ToClient>,
+        messages: &mut impl Extend<Message>,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         let mut state = self.state.read();
         let mut count = state.count(requester, path);
@@ -101,7 +100,7 @@ impl ReadStore for SharedTree {
         count_fired(begun, &fired, &mut self.metrics.applied.lock());
         for (link, event) in fired.drain(..) {
             // If the connection is closed, its watches are about to be removed.
-            let _ = self.links.push(link, ToClient::Event(event));
+            let _ = self.links.push(link, Message::event(event, state.tree.applied()));
         }
         drop(state);
         (result, fired)

@@ -12,7 +12,7 @@ use super::connection_metrics::ConnectionMetrics;
 use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
-use crate::net::client_conns::{ConnHandle, size};
+use crate::net::client_conns::{ConnHandle, Message, size};
 use crate::net::memory::SMALL;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
@@ -52,7 +52,7 @@ pub struct Connection {
     out: BytesMut,
     steps: Steps,
     /// Messages from the server that are not processed yet.
-    inbox: VecDeque<ToClient>,
+    inbox: VecDeque<Message>,
     /// Their size in bytes.
     inbox_bytes: usize,
     /// The memory of a response that is being sent in pieces, and when to measure it again.
@@ -77,7 +77,7 @@ pub struct Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         if let Some(audit) = &mut self.audit {
-            self.inbox.drain(..).chain(self.handle.drain()).for_each(|msg| audit.answered(&msg));
+            self.inbox.drain(..).chain(self.handle.drain()).for_each(|msg| audit.answered(&msg.content));
         }
         if self.context.limits.throttles() {
             self.context.metrics.counters.stale_requests_dropped.fetch_add(self.incoming.frames(), Relaxed);
@@ -454,24 +454,24 @@ impl Connection {
         !self.context.cfg.leader_serves && self.context.serving().is_some_and(|serving| self.context.leads(&serving))
     }
 
-    fn on_server(&mut self, msg: ToClient) {
+    fn on_server(&mut self, msg: Message) {
         if let Some(audit) = &mut self.audit {
-            audit.answered(&msg);
+            audit.answered(&msg.content);
         }
-        if matches!(msg, ToClient::Reply { .. }) {
+        if matches!(msg.content, ToClient::Reply { .. }) {
             self.metrics.replied();
         }
-        if matches!(msg, ToClient::Event(_)) && self.traces(Kind::EventDelivery) {
-            trace!("client {}: sending {msg:?}", self.handle.remote);
+        if matches!(msg.content, ToClient::Event(_)) && self.traces(Kind::EventDelivery) {
+            trace!("client {}: sending {:?}", self.handle.remote, msg.content);
         }
-        let connects = matches!(msg, ToClient::Connected(_));
+        let connects = matches!(msg.content, ToClient::Connected(_));
         // The server may have become the leader since the request was submitted.
         if connects && self.leads_without_clients() {
             self.closing = Some(CloseReason::NotServing);
             return;
         }
         let mut effects = Vec::new();
-        self.link.on_server(msg, &mut effects);
+        msg.deliver(&mut self.link, &mut effects);
         self.metrics.completed_to(self.link.pending());
         if let Some(session) = self.link.session().filter(|_| connects) {
             let timeout = i64::from(self.link.session_timeout_ms().unwrap_or(0));
@@ -491,9 +491,9 @@ impl Connection {
         let mut effects = Vec::new();
         // Changes that the response shows may have fired watches of this client. It gets their events first.
         for msg in messages {
-            match msg {
-                ToClient::Event(_) => self.link.on_server(msg, &mut effects),
-                other => self.inbox.push_back(other),
+            match msg.content {
+                ToClient::Event(_) => msg.deliver(&mut self.link, &mut effects),
+                _ => self.inbox.push_back(msg),
             }
         }
         self.inbox_bytes = self.inbox.iter().map(size).sum();

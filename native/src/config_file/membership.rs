@@ -114,10 +114,7 @@ pub(super) fn of_lines(
     servers: BTreeMap<ServerId, ServerLine>,
     changes: bool,
 ) -> Result<InitialMembers, ConfigError> {
-    let member = |line: &ServerLine| {
-        // The client addresses of other servers only matter with reconfiguration.
-        Member { client: line.clients_text().filter(|_| changes), ..Member::new(line.kind, line.to_string()) }
-    };
+    let member = |line: &ServerLine| Member { client: line.clients_text(), ..Member::new(line.kind, line.to_string()) };
     let mut ensemble = Ensemble::new(servers.iter().map(|(id, line)| (*id, member(line))).collect());
     let weighted: Vec<_> = ["group.", "weight."].iter().flat_map(|prefix| keys.with_prefix(prefix)).collect();
     if let Some(first) = weighted.first() {

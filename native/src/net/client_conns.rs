@@ -10,8 +10,10 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering:
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::warn;
+use zebu_core::client_conn::{ClientConn, ClientConnEffect};
 use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::id::{ClientConnId, SessionId};
+use zebu_core::id::{ClientConnId, SessionId, Zxid};
+use zebu_core::wire::client::{EVENT_ZXID, WatcherEvent, event_frame};
 
 /// The most bytes that may wait for a connection. Above this limit it is closed, since its client does not read. The
 /// connection's task may hold as many again.
@@ -31,10 +33,42 @@ pub enum Transport {
     MutualTls,
 }
 
+/// A message for a connection.
+#[derive(Debug)]
+pub struct Message {
+    /// What the server sends.
+    pub content: ToClient,
+    /// For a watch event, the transaction that fired it.
+    fired_by: Zxid,
+}
+
+impl Message {
+    /// A watch event that carries the zxid of its transaction, as since ZooKeeper 3.9.
+    pub fn event(event: WatcherEvent, fired_by: Zxid) -> Message {
+        Message { content: ToClient::Event(event), fired_by }
+    }
+
+    /// Passes it to the connection, and adds what has to be done to `effects`.
+    pub fn deliver(self, conn: &mut ClientConn, effects: &mut Vec<ClientConnEffect>) {
+        match self.content {
+            ToClient::Event(event) if !conn.is_closed() => {
+                effects.push(ClientConnEffect::Write(event_frame(self.fired_by, &event)));
+            }
+            content => conn.on_server(content, effects),
+        }
+    }
+}
+
+impl From<ToClient> for Message {
+    fn from(content: ToClient) -> Message {
+        Message { content, fired_by: EVENT_ZXID }
+    }
+}
+
 /// The messages that wait for a connection.
 #[derive(Debug, Default)]
 struct Outbox {
-    messages: Vec<ToClient>,
+    messages: Vec<Message>,
     bytes: usize,
     /// Bytes that the connection's task holds in addition.
     held: usize,
@@ -60,9 +94,9 @@ impl Outbox {
 
 /// The memory of a message. The content of a reply is not included, since the number of requests is limited (see
 /// `PENDING_MAX`).
-pub fn size(msg: &ToClient) -> usize {
-    let path = if let ToClient::Event(event) = msg { event.path.len() } else { 0 };
-    size_of::<ToClient>() + path
+pub fn size(msg: &Message) -> usize {
+    let path = if let ToClient::Event(event) = &msg.content { event.path.len() } else { 0 };
+    size_of::<Message>() + path
 }
 
 /// A handle to a connection, for other threads.
@@ -93,9 +127,10 @@ pub struct ConnHandle {
 
 impl ConnHandle {
     /// Sends the connection a message. Messages keep their order.
-    pub fn push(&self, msg: ToClient) {
+    pub fn push(&self, msg: impl Into<Message>) {
+        let msg = msg.into();
         let size = size(&msg);
-        if matches!(msg, ToClient::Close(_)) {
+        if matches!(msg.content, ToClient::Close(_)) {
             self.ended.store(true, Relaxed);
         }
         let mut outbox = self.outbox.lock();
@@ -114,7 +149,7 @@ impl ConnHandle {
     }
 
     /// Takes all waiting messages.
-    pub fn drain(&self) -> Vec<ToClient> {
+    pub fn drain(&self) -> Vec<Message> {
         let mut outbox = self.outbox.lock();
         outbox.bytes = 0;
         outbox.count(&self.memory);
@@ -221,7 +256,7 @@ impl ClientConns {
     }
 
     /// Sends a message to a connection. False if it has ended.
-    pub fn push(&self, id: ClientConnId, msg: ToClient) -> bool {
+    pub fn push(&self, id: ClientConnId, msg: impl Into<Message>) -> bool {
         let link = self.open.lock().get(&id).cloned();
         if let Some(link) = &link {
             link.push(msg);
@@ -342,7 +377,7 @@ mod tests {
         };
         for length in [10, 1000, 1 << 20] {
             let link = links.open(remote, Transport::Plain);
-            let each = size_of::<ToClient>() + length;
+            let each = size_of::<Message>() + length;
             let (event, fit) = (of(length), OUTBOX_MAX / each);
             (0..fit).for_each(|_| link.push(event.clone()));
             assert!(!link.is_overrun());

@@ -610,6 +610,14 @@ class Admin(Operated):
 
 
 class Members(EnsembleTest):
+    def test_client_ports_of_server_lines_are_listed(self):
+        self.ensemble = Ensemble("listed", size=1, standaloneEnabled="false")
+        self.addCleanup(self.ensemble.close)
+        server = self.ensemble[1]
+        server.config.write_text(server.config.read_text().replace(":participant", f";{server.client_port}"))
+        line = f"server.1=127.0.0.1:{server.quorum_port}:{server.election_port}:participant;0.0.0.0:{server.client_port}"
+        self.assertEqual(self.ensemble.start().client().get("/zookeeper/config")[0].decode(), f"{line}\nversion=0")
+
     def test_a_standalone_server_lists_no_members(self):
         self.ensemble = Ensemble("alone", size=1)
         self.addCleanup(self.ensemble.close)

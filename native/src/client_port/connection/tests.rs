@@ -61,12 +61,9 @@ fn connection(context: &Arc<ServerContext>, timeout_ms: i32) -> Connection {
     let (passwd, read_only) = (Bytes::from_static(&[0; 16]), None);
     comes(&mut connection, &connect(), Instant::now());
     connection.process();
-    connection.inbox.push_back(ToClient::Connected(ConnectResponse {
-        timeout_ms,
-        session: SESSION,
-        passwd,
-        read_only,
-    }));
+    connection
+        .inbox
+        .push_back(ToClient::Connected(ConnectResponse { timeout_ms, session: SESSION, passwd, read_only }).into());
     connection.process();
     assert_eq!((connection.link.session(), connection.link.pending()), (Some(SESSION), 0));
     connection.out.clear();
@@ -130,7 +127,7 @@ fn requests_are_processed_only_as_fast_as_responses_are_written() {
     assert_eq!(all, ALL);
 
     // The same with what the server says.
-    connection.inbox.extend((0..100).map(|_| ToClient::Event(event(WRITE_SIZE / 10))));
+    connection.inbox.extend((0..100).map(|_| ToClient::Event(event(WRITE_SIZE / 10)).into()));
     connection.process();
     assert_eq!((connection.out.len() / (WRITE_SIZE / 10), connection.inbox.len()), (10, 90));
 }
@@ -180,7 +177,7 @@ fn many_children_are_sent_in_pieces_as_of_one_moment() {
     let zxid = Zxid(ALL as i64 + 1);
     let mut expected = reply_frame(1, zxid, &Ok(Response::Children2(names, stat))).to_vec();
     let event = WatcherEvent { kind: EventKind::ChildrenChanged, path: "/big".into() };
-    let event_bytes = event_frame(Zxid(-1), &event);
+    let event_bytes = event_frame(Zxid(ALL as i64 + 2), &event);
     assert!(sent.starts_with(&expected), "{} of {} bytes", sent.len(), expected.len());
     expected.extend_from_slice(&event_bytes);
     assert!(sent.starts_with(&expected), "the event of the first change follows, from the watch that the read has set");
@@ -196,7 +193,7 @@ fn submitted_writes_are_limited() {
     comes(&mut connection, &requests, Instant::now());
     connection.process();
     assert_eq!((submitted(&context), connection.link.pending()), (PENDING_MAX, PENDING_MAX));
-    connection.inbox.extend((1..=10).map(reply));
+    connection.inbox.extend((1..=10).map(|xid| reply(xid).into()));
     connection.process();
     assert_eq!((submitted(&context), connection.link.pending()), (10, PENDING_MAX));
 }
@@ -209,7 +206,7 @@ fn a_throttle_counts_requests_of_the_same_batch() {
     connection.process();
     assert_eq!((submitted(&context), connection.link.pending()), (2, 2));
     for xid in [1, 2] {
-        connection.inbox.push_back(reply(xid));
+        connection.inbox.push_back(reply(xid).into());
         connection.process();
         assert_eq!((submitted(&context), connection.link.pending()), (1, 2), "room for one is used at once");
     }
@@ -231,7 +228,7 @@ fn a_large_request_counts_until_it_is_answered() {
     assert_eq!(connection.large_waiting, [0, large, 0, larger]);
     for (answered, left) in [(1, large + larger), (2, larger), (3, larger), (4, 0)] {
         assert!(connection.large >= left);
-        connection.inbox.push_back(reply(answered));
+        connection.inbox.push_back(reply(answered).into());
         connection.process();
         assert_eq!(connection.large, left, "{answered}");
         let rest = 10_000 - left;
@@ -296,7 +293,7 @@ async fn throttled_requests_are_measured() {
 
     // What may be taken has waited since it came.
     comes(&mut waiting, &delete(2, 1), Instant::now() - Duration::from_secs(60));
-    waiting.inbox.push_back(reply(1));
+    waiting.inbox.push_back(reply(1).into());
     waiting.process();
     let group = context.metrics.all_clients();
     let waited = &group.request_throttle_queue_time_ms;
