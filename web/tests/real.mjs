@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { PATIENCE, folder } from './page.mjs';
 
-const zebu = process.env.ZEBU ?? 'target/release/zebu';
+export const zebu = process.env.ZEBU ?? 'target/release/zebu';
 const labFiles = process.env.ZEBU_DIST ? ['--lab', process.env.ZEBU_DIST] : [];
 
 export async function eventually(what, find) {

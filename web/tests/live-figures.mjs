@@ -1,0 +1,106 @@
+// Measures the live mode with three real servers: node web/tests/live-figures.mjs [delay] [cost] [memory] [data]
+
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { Lab, folder, launch } from './page.mjs';
+import { run, zebu, zebuDemo, zebuLab } from './real.mjs';
+
+const IDS = [1, 2, 3];
+const ROUNDS = Number(process.env.ROUNDS ?? 7);
+const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
+const megabytes = (pid) => Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1000);
+const open = (browser, address) => Lab.open(browser, address, { hash: '', viewport: { width: 1366, height: 768 } });
+
+// Gives a measurement three servers that nobody watches yet.
+function measure(name, body) {
+  if (!process.argv.includes(name)) return;
+  test(name, async (context) => {
+    const [demo, browser] = [await zebuDemo(context), await launch()];
+    context.after(() => browser.close());
+    await demo.stop('SIGTERM');
+    const start = (id) => run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
+    const servers = IDS.map(start);
+    await demo.serving();
+    await body({ context, demo, browser, servers, start, watch: () => zebuLab(context, '-s', IDS.map(demo.admin).join(',')) });
+  });
+}
+
+async function bench(demo, ...args) {
+  const report = join(folder('live'), 'report.json');
+  await promisify(execFile)(zebu, ['bench', ...args.map(String), '-s', demo.servers, '--json', report]);
+  return Object.fromEntries(JSON.parse(readFileSync(report)).targets[0].rounds[0].metrics.map(({ name, value }) => [name, value]));
+}
+
+measure('delay', async ({ demo, browser, servers, start, watch }) => {
+  const lab = await open(browser, (await watch()).address);
+  await lab.page.evaluate(() => {
+    window.firstSeen = {};
+    new MutationObserver(() => {
+      const epoch = /leads epoch (\d+)/.exec(document.querySelector('.caption').textContent)?.[1];
+      window.firstSeen[epoch] ??= Date.now();
+    }).observe(document.body, { subtree: true, characterData: true, childList: true });
+  });
+  const delays = [];
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const old = await lab.leader();
+    await servers[old.id - 1].stop('SIGKILL');
+    await sleep(1500);
+    const { id, epoch } = await lab.leader({ after: old.epoch });
+    const [, logged] = await servers[id - 1].says(new RegExp(`(\\S+Z) .*serving clients as leader, epoch ${epoch},`));
+    delays.push((await lab.page.evaluate((n) => window.firstSeen[n], epoch)) - Date.parse(logged));
+    servers[old.id - 1] = start(old.id);
+    await demo.serving();
+    await sleep(1000);
+  }
+  console.log(`from the new leader's log line to the page, ms: ${delays.join(' ')}`);
+});
+
+measure('cost', async ({ demo, browser, watch }) => {
+  const results = { off: [], on: [], watched: [] };
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const mode of round % 2 ? ['watched', 'on', 'off'] : ['off', 'on', 'watched']) {
+      const watcher = mode === 'off' ? undefined : await watch();
+      const lab = mode === 'watched' ? await open(browser, watcher.address) : undefined;
+      results[mode].push(await bench(demo, 'mix', '--reads', 0, '--duration', 5));
+      await lab?.close();
+      await watcher?.stop('SIGTERM');
+    }
+  }
+  for (const [mode, rounds] of Object.entries(results)) {
+    for (const name of ['throughput', 'write p99']) {
+      const ratios = rounds.map((round, n) => round[name] / results.off[n][name]);
+      const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+      console.log(`${mode}: ${name} ${median(rounds.map((round) => round[name])).toFixed(1)}, ratio ${median(ratios).toFixed(2)} (${range})`);
+    }
+  }
+});
+
+measure('memory', async ({ demo, browser, servers, watch }) => {
+  const watcher = await watch();
+  const lab = await open(browser, watcher.address);
+  const load = bench(demo, 'mix', '--reads', 0, '--size', 100, '--duration', 600);
+  for (let minute = 1; minute <= 10; minute += 1) {
+    await sleep(60_000);
+    const page = await lab.page.evaluate(async () => (await (await import(window.zebuFiles[0])).default()).memory.buffer.byteLength);
+    const sizes = servers.map((server) => megabytes(server.pid)).join(' ');
+    console.log(`minute ${minute}, MB: servers ${sizes}, zebu lab ${megabytes(watcher.pid)}, page ${Math.round(page / 1e6)}`);
+  }
+  console.log(await load);
+});
+
+measure('data', async ({ context, demo, browser }) => {
+  await bench(demo, 'memory', '--znodes', 100_000, '--keep');
+  for (let round = 0; round < 3; round += 1) {
+    const begun = Date.now();
+    const { address } = await zebuLab(context, '--data', demo.dir(1));
+    const served = Date.now() - begun;
+    const lab = await open(browser, address);
+    await lab.leader();
+    console.log(`100,000 znodes: served after ${served} ms, a simulated leader after ${Date.now() - begun} ms`);
+    await lab.close();
+  }
+});
