@@ -232,7 +232,7 @@ class Commands(SharedEnsembleTest):
             (["removewatches", a], f"No such watch: {a}"),
             (["get", "a"], "it must start with /"),
             (["get", "/a/"], 'invalid path "/a/"'),
-            (["get"], "get: missing argument path; usage: get [-s] [-w] [-b] path"),
+            (["get"], "get: missing argument path; usage: get [-s] [-w] [-b] [-x] path"),
             (["get", "-z", a], "get: unknown flag -z"),
             (["set", "-v", "x", a, "1"], 'invalid value "x" for -v'),
             (["create", "-c", "-e", a], "cannot be combined"),
