@@ -153,6 +153,10 @@ class DemoTest(unittest.TestCase):
         demo.says("leads")
         client = self.client(demo)
         client.create("/before")
+        # A server that has never joined has an empty disk, and no vote.
+        hosts = ",".join(f"127.0.0.1:{port}" for port in range(demo.client_ports, demo.client_ports + 3))
+        status = [os.environ["ZEBU"], "status", hosts]
+        wait_for("all servers serve", lambda: subprocess.run(status, capture_output=True, check=False).returncode == 0)
         children = subprocess.run(
             ["pgrep", "-P", str(demo.process.pid)], capture_output=True, text=True, check=True
         ).stdout.split()

@@ -276,7 +276,7 @@ class Tls(Servers):
             client.stop()
 
     def test_tls_alone(self):
-        """A server without clientPort: operators see -1 and null where others have that port."""
+        """A server without clientPort: operators see -1 and an empty address where others have that port."""
         settings = {
             "standaloneEnabled": "false",
             "clientPort": None,
@@ -303,7 +303,7 @@ class Tls(Servers):
             return json.loads(urllib.request.urlopen(url, timeout=20).read())
 
         self.assertEqual(told("configuration")["client_port"], -1)
-        self.assertIsNone(told("voting_view")["current_config"]["1"]["clientAddress"])
+        self.assertEqual(told("voting_view")["current_config"]["1"]["clientAddress"], "")
         self.assertIsNone(told("zabstate")["client_address"])
 
     def test_without_client_certificates(self):
