@@ -149,7 +149,7 @@ pub fn run(
             Maintenance { server: &mut server, fx: &mut fx, messages: &mut messages, context, storage }.run(request);
             // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
             if !fx.as_slice().is_empty() {
-                drop(recorder.take());
+                recorder.take();
                 recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
                 readers.close_all();
             }
