@@ -21,17 +21,17 @@ GONE_AFTER = 20.0
 SHOWN = 12
 
 
-def in_order(operations: Iterable[Operation], what: str) -> str | None:
+def in_order(operations: Iterable[Operation], what: str) -> tuple[str, Operation] | None:
     """Checks that a request that was sent after a response gets a higher number than that response.
 
-    Each operation is (sent, answered, number). Returns a description of the first error, or None.
+    Each operation is (sent, answered, number). Returns a description of the first error and its operation, or None.
     """
     by_sent = sorted(operations)
     by_answer = sorted(operations, key=lambda one: one[1])
     numbers: dict[int, Operation] = {}
     for one in by_sent:
         if one[2] in numbers:
-            return f"{what} {one[2]:#x} is given twice: {numbers[one[2]]} and {one}"
+            return f"{what} {one[2]:#x} is given twice: {numbers[one[2]]} and {one}", one
         numbers[one[2]] = one
     highest, at = None, 0
     for one in by_sent:
@@ -43,7 +43,7 @@ def in_order(operations: Iterable[Operation], what: str) -> str | None:
             return (
                 f"{what} {one[2]:#x} is given to a request that was sent after {highest[2]:#x} was answered: "
                 f"{highest} and {one}"
-            )
+            ), one
     return None
 
 
@@ -139,7 +139,8 @@ def check_sessions_end(world: World) -> None:
 def check_order(world: World) -> None:
     for operations, what in ((world.writes, "zxid"), (world.numbers, "number")):
         if wrong := in_order(operations, what):
-            world.record.violation(wrong)
+            text, (_, answered, _) = wrong
+            world.record.violation(text, at=answered / 1e9)
 
 
 def check_registers(world: World, checker: str) -> None:
@@ -152,7 +153,9 @@ def check_registers(world: World, checker: str) -> None:
         verdict = json.loads(line)
         events = world.histories[verdict["key"]]
         if verdict["result"] == "violation":
-            world.record.violation(f"{verdict['key']} is not linearizable", shown(world, events, verdict["impossible"]))
+            impossible = verdict["impossible"]
+            world.record.violation(f"{verdict['key']} is not linearizable", shown(world, events, impossible),
+                                   at=events[impossible]["answer"] / 1e9)
         elif verdict["result"] != "linearizable":
             world.record.happened(f"{verdict['key']}: the search took too long for {len(events)} operations")
             world.counts["histories undecided"] += 1

@@ -19,13 +19,14 @@ import json
 import os
 import pathlib
 import random
+import shlex
 import shutil
 import signal
 import subprocess
 import sys
 import time
 import traceback
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import session  # noqa: F401  (first, because it adds the folder of the modules `disks` and `ensemble` to the path)
@@ -44,6 +45,7 @@ ROUND_SECONDS = 60
 # In a long run, every fifth round is longer, because some faults need servers that have run for a while.
 LONG_ROUND_SECONDS, LONG_ROUND_EVERY = 300, 5
 SUMMARY = "summary.json"
+LAB_LINK = "http://127.0.0.1:8080/#/live"
 
 
 def one_round(seed: int, seconds: int, servers: int | None, folder: pathlib.Path) -> dict[str, Any]:
@@ -77,6 +79,8 @@ def one_round(seed: int, seconds: int, servers: int | None, folder: pathlib.Path
         "longest": ensemble.watch.longest,
         "ended": [f"{code}" for server in ensemble.servers.values() for code in server.ended],
         "lines": record.lines,
+        "recordings": [str(server.recording) for server in ensemble.servers.values() if server.recording.is_dir()],
+        "at": record.date(record.violated_at),
     }
 
 
@@ -123,6 +127,12 @@ def command_for(seed: int, seconds: int, servers: int | None) -> str:
     return f"ZEBU_FAULTS_SEED={seed} ZEBU_FAULTS_ROUND={seconds}{more} cargo xtask compat --only faults"
 
 
+def lab_command(recordings: Iterable[str], at: str) -> str:
+    """The command that opens the servers' recordings in the lab."""
+    options = [word for folder in recordings for word in ("--recording", folder)]
+    return shlex.join(["zebu", "lab", *options, "--at", at])
+
+
 def tell(summary: dict[str, Any], seed: int, seconds: int, servers: int | None, folder: pathlib.Path) -> None:
     """Prints everything that helps to understand a failure."""
     for text, history in summary["violations"]:
@@ -134,6 +144,9 @@ def tell(summary: dict[str, Any], seed: int, seconds: int, servers: int | None, 
     print("\n".join(summary["lines"][-80:]))
     print(f"\nThe servers' logs and data are in {folder}")
     print(f"To repeat the same faults: {command_for(seed, seconds, servers)}")
+    if summary["recordings"]:
+        print(f"To see it in the lab: {lab_command(summary['recordings'], summary['at'])}")
+        print(f"Then open {LAB_LINK}")
 
 
 def table(title: str, counts: Mapping[str, int]) -> None:

@@ -232,6 +232,7 @@ class Injector:
         server = self.pick(fault)
         if self.held(server) or server.cgroup is None or not server.alive():
             return
+        server.uncache_recording()
         lines = (server.cgroup / "memory.stat").read_text().splitlines()
         used = int(dict(line.split() for line in lines)["total_rss"])
         allowed = int(used * (1.02 + fault.choice / 4)) + (1 << 20)

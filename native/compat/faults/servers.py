@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import os
 import pathlib
@@ -28,6 +29,8 @@ REJOIN_LIMIT = 60.0
 LEADER_LIMIT = 20.0
 LOOK_EVERY = 0.2
 LOOK_PATIENCE = 1.0
+# The limit for each server's recording.
+RECORDING_MIB = 128
 
 
 def fake_clock() -> pathlib.Path | None:
@@ -45,6 +48,8 @@ class HostServer(Server):
         self.disk = Disk("/dev/shm", f"disk{server_id}").make()
         # Allocates the image now, so that its memory isn't charged to the server that writes to it first.
         hosts.run("fallocate", "--length", self.disk.image.stat().st_size, self.disk.image)
+        # Outside the server's disk, which faults fill and erase.
+        self.recording = folder / "recording"
         self.clock = folder / "clock"
         self.clock.write_text("+0\n")
         self.cgroup = None
@@ -84,6 +89,14 @@ class HostServer(Server):
     def data(self) -> pathlib.Path:
         return self.disk.folder / "version-2"
 
+    def uncache_recording(self) -> None:
+        """Removes the recording from the page cache, which counts towards the server's memory limit."""
+        for path in self.recording.glob("recording.*"):
+            # The server renames and deletes files meanwhile.
+            with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
+                os.fdatasync(file)
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
     def remove_cgroup(self) -> None:
         if self.cgroup:
             remove_cgroup(self.cgroup)
@@ -108,7 +121,8 @@ class HostEnsemble(Ensemble):
 
     def __init__(self, network: hosts.Network, record: Record, size: int, **settings: Any) -> None:
         self.network, self.record = network, record
-        settings = {"dataDir": lambda server: server.disk.folder, **settings}
+        settings = {"dataDir": lambda server: server.disk.folder, "recording.dir": lambda server: server.recording,
+                    "recording.maxSizeInMb": RECORDING_MIB, **settings}
         super().__init__("servers", size=size, **settings)
         for server in self.servers.values():
             shutil.copy(server.folder / "myid", server.disk.folder / "myid")

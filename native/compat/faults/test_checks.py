@@ -1,9 +1,11 @@
 """Tests that each check finds wrong histories. The checks of registers are tested together with their checker."""
 
+import datetime
 import time
 import unittest
 
 import checks
+import faults
 import workloads
 from record import Record
 
@@ -14,10 +16,10 @@ class Order(unittest.TestCase):
         self.assertIsNone(checks.in_order([(1, 2, 5), (3, 4, 6), (5, 9, 8), (6, 7, 7)], "zxid"))
 
     def test_a_duplicate_number_is_found(self):
-        self.assertIn("twice", checks.in_order([(1, 2, 5), (3, 4, 5)], "number"))
+        self.assertIn("twice", checks.in_order([(1, 2, 5), (3, 4, 5)], "number")[0])
 
     def test_a_number_lower_than_an_earlier_response_is_found(self):
-        self.assertIn("after", checks.in_order([(1, 2, 5), (3, 9, 7), (4, 5, 6), (6, 7, 4)], "zxid"))
+        self.assertIn("after", checks.in_order([(1, 2, 5), (3, 9, 7), (4, 5, 6), (6, 7, 4)], "zxid")[0])
 
 
 class Sessions(unittest.TestCase):
@@ -40,6 +42,18 @@ class Sessions(unittest.TestCase):
         self.assertFalse(self.expire(11))
         # Its server may have been isolated without noticing it.
         self.assertFalse(self.expire(6, "isolate"))
+
+
+class Lab(unittest.TestCase):
+    def test_the_lab_opens_at_the_earliest_violation(self):
+        record = Record()
+        record.begun, record.begun_date = 1.0, datetime.datetime(2026, 3, 1, tzinfo=datetime.UTC)
+        world = workloads.World(record, [1], 1)
+        record.violation("a later one", at=9.0)
+        world.writes.extend([(1e9, 2e9, 5), (3e9, 3.5e9, 4)])
+        checks.check_order(world)
+        self.assertEqual(faults.lab_command(["/a", "/b c"], record.date(record.violated_at)),
+                         "zebu lab --recording /a --recording '/b c' --at 2026-03-01T00:00:02.500Z")
 
 
 if __name__ == "__main__":
