@@ -68,8 +68,8 @@ impl fmt::Display for DiskIntegrity {
             DiskIntegrity::Empty => write!(f, "disk is empty"),
             DiskIntegrity::Damaged { last } => write!(
                 f,
-                "disk can't be read completely (history up to {last}): not electable until the state has been copied from a \
-                 leader"
+                "disk can't be read completely (history up to {last}): can't become leader until all data is copied \
+                 from a leader"
             ),
             DiskIntegrity::Lost { known } => write!(
                 f,

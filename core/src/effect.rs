@@ -219,7 +219,7 @@ impl fmt::Display for DropReason {
             DropReason::NewerConfig => "the learner has a newer configuration than this leader",
             DropReason::Replaced => "the same server has connected again",
             DropReason::TooMany => "too many connections are waiting for their first packet",
-            DropReason::HistoryUnreadable => "the history for this learner could only be read in part",
+            DropReason::HistoryUnreadable => "can't read all transactions that this learner needs",
         })
     }
 }

@@ -224,8 +224,8 @@ impl fmt::Display for ProtocolEvent {
             ),
             ProtocolEvent::SyncsFromDisk { learner, kind, learner_last, oldest } => write!(
                 f,
-                "synchronising server {learner} from {learner_last} by {} with files, since the oldest transaction in memory \
-                 is {oldest}",
+                "synchronising server {learner} from {learner_last} by {}, reading from disk: the oldest transaction \
+                 in memory is {oldest}",
                 upper(kind)
             ),
             ProtocolEvent::Syncing { kind, zxid } => write!(f, "being synchronised to {zxid} by {}", upper(kind)),
@@ -271,11 +271,11 @@ impl fmt::Display for ProtocolEvent {
             }
             ProtocolEvent::ConfigRejected { from, version } => write!(
                 f,
-                "rejected configuration {version} from server {from}: it can't be a successor of ours. If another \
+                "rejected configuration {version} from server {from}: it is not derived from ours. If another \
                  ensemble uses that address, correct the members in the configuration file"
             ),
             ProtocolEvent::CandidateGivenUp { over, vote } => {
-                write!(f, "voting for {} instead of {}, which others can't connect to", show(vote), show(over))
+                write!(f, "voting for {} instead of {}, which other servers can't reach", show(vote), show(over))
             }
         }
     }

@@ -202,7 +202,7 @@ fn a_replay_stops_where_it_is_told() {
     assert_ne!(json(&file, &["--until-input", &(input - 1).to_string()])["committed"], zxid);
     assert_eq!(json(&file, &["--until-time", there["to"].as_str().unwrap()])["to"], there["to"]);
     replay(&file, &["--until-time", "2000-01-01T00:00:00Z"], 1, "before this file's checkpoint");
-    replay(&file, &["--until-zxid", "9:9"], 1, "ends before the place to stop");
+    replay(&file, &["--until-zxid", "9:9"], 1, "ends before the requested position");
     replay(&file, &["--events"], 0, "the server starts");
 }
 

@@ -71,7 +71,7 @@ test('an embed with a broken run says what is wrong and shows the lesson', async
 test('the QR code fills the screen; a run that is too long for one offers its lesson', async () => {
   const lab = await fresh(on, { hash: '#/s/leader-crash?step=200', viewport: { width: 1280, height: 720 } });
   await lab.press('Share');
-  await lab.button('Show large').last().dispatchEvent('click');
+  await lab.button('Enlarge').last().dispatchEvent('click');
   const screen = lab.page.getByTestId('qr-screen');
   const code = await screen.locator('svg').first().boundingBox();
   assert.ok(Math.min(code.width, code.height) > 540, JSON.stringify(code));
@@ -84,7 +84,7 @@ test('the QR code fills the screen; a run that is too long for one offers its le
   await lab.press('Kill server 2');
   await lab.press('Share');
   assert.match(await lab.text('qr-note'), /too long/);
-  await lab.button('Show large').last().dispatchEvent('click');
+  await lab.button('Enlarge').last().dispatchEvent('click');
   assert.equal(await screen.locator('p').textContent(), `${on.host.url}#/s/leader-crash`);
 });
 

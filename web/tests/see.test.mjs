@@ -130,7 +130,7 @@ test('the data view shows kinds, access lists and watches, and who waits for who
   const rows = acl.page.getByTestId('data').locator('tbody tr');
   await rows.first().waitFor();
   const texts = await rows.allTextContents();
-  assert.ok(texts.some((text) => /anyone:r/.test(text)) && texts.some((text) => /everyone: everything/.test(text)), `${texts}`);
+  assert.ok(texts.some((text) => /anyone:r/.test(text)) && texts.some((text) => /anyone: full access/.test(text)), `${texts}`);
 });
 
 test('a znode that differs from the leader\'s is marked', async () => {

@@ -38,7 +38,7 @@ pub struct Args {
     /// Start a simulation from a data directory or a zoo.cfg, without changing it. Can be repeated for other servers.
     #[arg(long, group = "source", value_name = "PATH")]
     data: Vec<PathBuf>,
-    /// Leave out the data of all znodes.
+    /// Show znodes without their data.
     #[arg(long, conflicts_with_all = ["file", "data_bytes"])]
     no_contents: bool,
     /// Address of the web lab. Everybody who can reach it sees the znodes and session ids [default: 127.0.0.1:8080; port
@@ -48,7 +48,7 @@ pub struct Args {
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// A user with all permissions on /, for example digest:user:password.
+    /// Authenticate as this user, for example digest:user:password. It needs all permissions on /.
     #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
     auth: String,
     /// The servers' admin.commandURL.

@@ -15,7 +15,7 @@ pub struct Args {
     /// A server's recording.dir, or one file from it.
     #[arg(value_name = "FILE|DIR")]
     path: PathBuf,
-    /// Stop after this input. --events and --inputs show the numbers.
+    /// Stop after the recorded input with this number, as printed by --events and --inputs.
     #[arg(long, value_name = "NUMBER", group = "until")]
     until_input: Option<u64>,
     /// Stop when this transaction is applied, for example 0x100000001 or 1:1.

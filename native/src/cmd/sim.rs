@@ -225,7 +225,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
             ExitCode::SUCCESS
         }
         Some((seed, outcome)) => {
-            say!("found in seed {seed}, the {} of this sweep", nth(seed - args.from + 1));
+            say!("found in seed {seed}, the {} seed tried", nth(seed - args.from + 1));
             report(*seed, outcome, sweep, args);
             ExitCode::FAILURE
         }

@@ -30,10 +30,10 @@ pub enum DataFolderError {
     #[error("{file}: can't read the members: {error}", file = file.display())]
     Members { file: PathBuf, error: TextError },
     /// Snapshots, logs or epochs can't be read.
-    #[error("{}. Check the directory with `zebu data verify`, or use that of another server", .0.fact())]
+    #[error("{}. Check the directory with `zebu data verify`, or use another server's directory", .0.fact())]
     Data(Box<RecoveryError>),
     /// A directory belongs to no member.
-    #[error("{}: this server is not a member of the ensemble; check its myid, or leave it out", .0.display())]
+    #[error("{}: this server is not a member of the ensemble; check its myid, or omit this directory", .0.display())]
     NoMember(PathBuf),
     /// Two directories belong to the same member.
     #[error("{first} and {second} both belong to server {id}; specify each server once", first = first.display(), second = second.display())]

@@ -86,7 +86,7 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
         lane.end_with(Item::Stopped);
         if lanes.iter().any(|other| other.server == lane.server) {
             problems.push(format!(
-                "ignored, because server {} is given twice; name the folder with all its files",
+                "ignored, because server {} is given twice; specify the directory with all its recordings instead",
                 lane.server
             ));
         } else {

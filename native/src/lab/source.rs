@@ -42,7 +42,7 @@ enum SourceError {
     NotFound,
     #[error("access denied; use `zebu lab --auth` with a user that has all permissions on /")]
     Denied,
-    #[error("ignored, because {1} is also server {0}; name each server of one ensemble once")]
+    #[error("ignored, because {1} has the same server id ({0}); list each server once, from one ensemble only")]
     SameId(ServerId, HostPort),
     #[error("{0}")]
     Refused(String),

@@ -38,7 +38,7 @@ impl Descriptors {
         if reserved < FILES + PEERS + OPERATORS {
             warn!(
                 "the file descriptor limit is low ({limit}): {reserved} are reserved for this server, {for_clients} \
-                 are left for clients. Raise it with ulimit -Hn or LimitNOFILE= in systemd"
+                 are left for clients. Raise the limit with ulimit -Hn or LimitNOFILE= in systemd"
             );
         } else {
             info!("file descriptors: {limit}, of which {reserved} are reserved for this server's files and peers");

@@ -215,8 +215,8 @@ async fn greet(
     }
     if !peer.admits(ip, named, rules.connect_timeout).await {
         return Err(format!(
-            "it claims to be server {from}, but that server is running at its address in zoo.cfg; do two servers have \
-             the same myid?"
+            "it claims to be server {from}, but that server already runs at its configured address; do two servers \
+             have the same myid?"
         ));
     }
     debug!("election port: connected with server {from} at {remote}");

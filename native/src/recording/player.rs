@@ -124,7 +124,7 @@ pub fn play(
         Until::Input(_) | Until::Zxid(_) => true,
     };
     if !player.has_arrived && player.state.as_ref().is_some_and(ends_early) {
-        player.problem("the recording ends before the place to stop; showing its last state");
+        player.problem("the recording ends before the requested position; showing its last state");
     }
     match player.state {
         Some(state) => Ok((state, player.report)),
@@ -224,7 +224,7 @@ impl Player<'_> {
         let is_past =
             self.is_too_late(position.now) || matches!(self.until, Until::Zxid(zxid) if applied(&server) > zxid);
         if is_past {
-            self.problem("the place to stop is before this file's checkpoint; showing the checkpoint");
+            self.problem("the requested position is before this file's checkpoint; showing the checkpoint");
         }
         self.state = Some(State { server, position, is_exact: true, is_in_batch: false });
         self.has_arrived = is_past || self.is_reached();
@@ -266,7 +266,7 @@ impl Player<'_> {
         // The recorded incident may be a panic.
         if catch_unwind(AssertUnwindSafe(|| state.server.step(now, input, &mut fx))).is_err() {
             state.is_exact = false;
-            self.problem(format_args!("the core panicked at input {number}; the rest of the file is skipped"));
+            self.problem(format_args!("the replay panicked at input {number}; the rest of the file is skipped"));
             return false;
         }
         state.position.digest.add_effects(fx.as_slice());

@@ -39,7 +39,7 @@ pub fn recover_in_ensemble(
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
             warn!(
                 "{}: this server's data was damaged or truncated earlier; all data will be copied from the leader. \
-                 Keep this file, unless the server was standalone then and has the only copy of the data",
+                 Delete this file only if the server was standalone at that time and has the only copy of the data",
                 marked.join(damage_marker::MARKER).display()
             );
             let (accepted, current) = (found.accepted, found.current);

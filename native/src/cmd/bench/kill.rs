@@ -33,7 +33,7 @@ pub struct Options {
     /// Needed for more than one round. Can't be combined with --pids, since the new process has another id.
     #[arg(long, value_name = "COMMAND", conflicts_with = "pids")]
     pub restart: Option<String>,
-    /// How long to write before the kill, and again after the first write that succeeds.
+    /// How long to write before the leader is killed, and again after writes resume.
     #[arg(long, value_name = "SECONDS", default_value_t = 3)]
     pub around: u64,
 }

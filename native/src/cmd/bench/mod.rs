@@ -68,7 +68,7 @@ struct Common {
     /// Compare two ensembles, each given as comma-separated servers.
     #[arg(long, global = true, num_args = 2, value_names = ["A", "B"])]
     compare: Vec<ConnectString>,
-    /// Name of the ensemble in the report. Repeat it for the second one of --compare.
+    /// Name of the ensemble in the report. With --compare, give it once per ensemble.
     #[arg(long, global = true, value_name = "NAME")]
     name: Vec<String>,
     /// Ids of the servers' processes on this machine, to report their CPU time and memory. Repeat it for the second ensemble

@@ -165,7 +165,7 @@ pub const COMMANDS: &[Command] = &[
         texts: &["getAcl"],
         flags: &[STAT],
         args: &["path"],
-        help: "print a znode's ACL, with two lines per entry: first 'scheme,'id and then : perms",
+        help: "print a znode's ACL; each entry has one line for the scheme and id, and one for the permissions",
     },
     Command {
         name: Name::GetAllChildrenNumber,
@@ -179,7 +179,7 @@ pub const COMMANDS: &[Command] = &[
         texts: &["getEphemerals"],
         flags: &[],
         args: &["[path]"],
-        help: "print this session's ephemeral znodes; with path, only those whose path starts with it: [/a, /b]",
+        help: "print this session's ephemeral znodes as [/a, /b], optionally only those with this path prefix",
     },
     Command {
         name: Name::Help,

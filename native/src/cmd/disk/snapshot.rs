@@ -42,7 +42,7 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Print the sessions and znodes in which two snapshots differ. The exit code is 1 if there are any.
+    /// Print the sessions and znodes that differ between two snapshots. The exit code is 1 if there are any.
     Diff {
         /// The first snapshot.
         #[arg(value_name = "FILE")]

@@ -151,11 +151,11 @@ impl fmt::Display for StatusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StatusError::Connect(error) => write!(f, "down: {error}"),
-            StatusError::Timeout => f.write_str("down: no answer in time; a TLS port needs --ca"),
+            StatusError::Timeout => f.write_str("down: no answer in time; if this port uses TLS, add --ca"),
             StatusError::NotServing => f.write_str("running, but without a quorum"),
             StatusError::NotAllowed => f.write_str("unknown: srvr is not in the server's 4lw.commands.whitelist"),
             StatusError::NoAnswer => {
-                f.write_str("down: closed the connection without an answer; a TLS port needs --ca")
+                f.write_str("down: closed the connection without an answer; if this port uses TLS, add --ca")
             }
             StatusError::Unexpected => f.write_str("not the answer of a ZooKeeper server"),
         }
