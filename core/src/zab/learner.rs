@@ -20,6 +20,8 @@ use core::time::Duration;
 const TRIES: u32 = 5;
 /// The pause between two attempts.
 const RETRY: Duration = Duration::from_millis(100);
+/// The most attempts, if the leader keeps saying that it is about to end its election.
+const MOST_TRIES: u32 = 30;
 
 /// The role of a follower or observer.
 #[derive(Clone, Debug)]
@@ -49,6 +51,9 @@ pub struct Learner {
     next: Option<ServerId>,
     /// Whether a reconfiguration has named the leader, not an election.
     is_designated: bool,
+    /// The leader is not asked whether it leads before this attempt.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    ask_from: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -95,6 +100,7 @@ impl Learner {
             joined_under: state.members.committed.version(),
             next: None,
             is_designated: false,
+            ask_from: 0,
         }
     }
 
@@ -130,9 +136,16 @@ impl Learner {
         self.tries > 1 || is_silent || matches!(self.step, Step::Pausing { .. })
     }
 
-    /// Whether an attempt to connect has failed just now, and another will follow.
-    pub(super) fn has_failed_at(&self, now: Instant) -> bool {
-        matches!(self.step, Step::Pausing { until } if until == now + RETRY)
+    /// Whether to ask the leader if it leads: an attempt to connect has failed just now, and another will follow.
+    pub(super) fn is_time_to_ask(&self, now: Instant) -> bool {
+        self.tries >= self.ask_from && matches!(self.step, Step::Pausing { until } if until == now + RETRY)
+    }
+
+    /// The leader still waits for a better vote. Apache's server restarts that wait with every notification, so it would
+    /// never lead if it were asked after each attempt.
+    pub(super) fn let_leader_finish(&mut self) {
+        self.ask_from = self.tries + TRIES;
+        self.max_tries = self.max_tries.max(MOST_TRIES.min(self.ask_from + 2 * TRIES));
     }
 
     /// The connection to the leader.

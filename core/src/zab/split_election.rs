@@ -15,7 +15,7 @@ impl Peer {
     /// After a failed attempt to connect to the leader: asks it whether it leads.
     pub(super) fn ask_whether_it_leads(&self, cx: &mut StepContext<'_>) {
         if let Role::Learning(learner) = &self.role
-            && learner.has_failed_at(cx.now.mono)
+            && learner.is_time_to_ask(cx.now.mono)
         {
             self.request_notification(learner.leader(), cx);
         }
@@ -50,6 +50,9 @@ impl Peer {
         let why = match notification.state {
             // It may not know yet that it is elected, unless it has voted for another server or begun a new round.
             ServerState::Looking if notification.round == self.round && notification.vote.leader == *from => {
+                if has_failed && self.state.config.skip_finalize_wait {
+                    learner.let_leader_finish();
+                }
                 return false;
             }
             // If nobody could connect to it, the others would elect it again.

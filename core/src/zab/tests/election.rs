@@ -102,6 +102,28 @@ fn a_learner_that_ended_its_election_early_dials_for_longer() {
     }
 }
 
+/// Apache's server ends its election only after 200 ms without a notification.
+#[test]
+fn a_leader_that_is_still_electing_gets_time_to_finish() {
+    let mut one = TestPeer::ending_early(&[]);
+    let vote = note(ServerState::Looking, 3, (0, z(0, 7)), 1);
+    let mut said = one.hear(3, vote.clone());
+    said.extend(one.hear(1, vote.clone()));
+    said.extend(one.wait(Duration::ZERO));
+    let (mut elapsed_ms, mut asked_at) = (0, Vec::new());
+    while dials(&said) {
+        let effects = one.step(Input::DialFailed { to: ServerId(3) });
+        if effects.iter().any(|e| matches!(e, Effect::Notify { notification, .. } if notification.is_inquiry())) {
+            asked_at.push(elapsed_ms);
+            one.hear(3, vote.clone());
+        }
+        said = one.wait(Duration::from_millis(100));
+        elapsed_ms += 100;
+    }
+    assert_eq!(asked_at, [0, 500, 1000, 1500, 2000, 2500]);
+    assert_eq!(one.peer.server_state(), ServerState::Looking);
+}
+
 /// A leader was elected too early, or by servers that could not hear from a better one. The quorum that it needs for
 /// its epoch must not contain a server with a longer history. (As with Apache's server, whose leader waits for others
 /// until `initLimit`.)
