@@ -133,8 +133,8 @@ pub fn run(
         }
         if deadline.is_some_and(|at| at <= now.mono) {
             step(&mut server, now, Input::Tick, &mut fx, &mut recorder, &mut readers);
-            leaderless.check(server.peer(), now.mono);
         }
+        leaderless.check(server.peer(), now.mono);
         if let Some(recorder) = &mut recorder {
             recorder.end_batch(&server, now, fx.as_slice());
         }
