@@ -4,6 +4,7 @@ mod filter;
 mod observer;
 mod peer_conns;
 mod readers;
+mod state_schedule;
 mod traffic;
 
 pub use filter::Filter;

@@ -6,11 +6,12 @@
 
 use super::filter::Filter;
 use super::peer_conns::PeerConns;
+use super::state_schedule::StateSchedule;
 use super::traffic::{Meter, Sampler};
 use bytes::Bytes;
 use std::time::Duration;
 use zebu_core::effect::{Effect, Record};
-use zebu_core::id::{Lsn, ServerId};
+use zebu_core::id::{Lsn, ServerId, Zxid};
 use zebu_core::input::Input;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::{ReadStore, Server};
@@ -23,7 +24,7 @@ use zebu_core::zab::Role;
 /// The time between two reports of the traffic. They also show the reader that the server is alive.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The time between two states while summarising.
+/// The longest time between two states while summarising.
 const STATE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// After a quiet time, a burst may have as many events as the rate limit allows in this many seconds.
@@ -53,6 +54,7 @@ pub struct Observer {
     events: u64,
     is_summarising: bool,
     needs_state: bool,
+    schedule: StateSchedule,
     logged_since_state: usize,
     synced: Lsn,
     reported_at: Instant,
@@ -78,6 +80,7 @@ impl Observer {
             events: 0,
             is_summarising: false,
             needs_state: true,
+            schedule: StateSchedule::default(),
             logged_since_state: 0,
             synced: server.peer().state().synced,
             reported_at: now,
@@ -127,6 +130,11 @@ impl Observer {
         for effect in effects {
             self.effect(effect, now);
         }
+        if let Some(zxid) = self.schedule.take_due(state.history.committed())
+            && self.is_summarising
+        {
+            self.add_state(server, now, zxid);
+        }
         self.finish_step(server, now, out);
     }
 
@@ -141,7 +149,7 @@ impl Observer {
         self.allowance = (self.allowance + allowed).min(rate * BURST_SECONDS);
         self.items.push(Item::Traffic(self.meter.report(interval)));
         let is_calm = std::mem::take(&mut self.events) < allowed / 2;
-        if self.is_summarising && is_calm && log_of(server).1 {
+        if self.is_summarising && is_calm && log_of(server, server.peer().state().history.last()).1 {
             (self.is_summarising, self.needs_state) = (false, true);
             self.items.push(Item::Summarising(false));
         }
@@ -201,6 +209,7 @@ impl Observer {
     fn stored(&mut self, record: &Record) {
         match record {
             Record::Txn { zxid, txn } => {
+                self.schedule.logged(*zxid, txn);
                 if self.admits(1 + (txn.len() / EVENT_BYTES) as u64) {
                     self.logged_since_state += 1;
                     self.items.push(Item::Logged { zxid: *zxid, txn: self.filter.txn(txn) });
@@ -270,8 +279,7 @@ impl Observer {
 
     fn finish_step<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, out: &mut Vec<u8>) {
         if std::mem::take(&mut self.needs_state) {
-            self.add_state(server);
-            (self.state_at, self.logged_since_state) = (now, 0);
+            self.add_state(server, now, server.peer().state().history.last());
         }
         if self.items.is_empty() {
             return;
@@ -279,15 +287,21 @@ impl Observer {
         let id = server.peer().state().config.id;
         let mut items = std::mem::take(&mut self.items);
         items.retain(|item| !matches!(item, Item::Sent(own) | Item::Received(own) if own.peer == id));
-        items.push(Item::Summary(Box::new(summary(server, now))));
+        // Servers report their traffic at different times. With a summary, the last one would seem to be ahead.
+        if !(self.is_summarising && matches!(items[..], [Item::Traffic(_)])) {
+            items.push(Item::Summary(Box::new(summary(server, now))));
+        }
         Step { at: now, server: id, items }.encode(out);
     }
 
-    fn add_state<R: ReadStore>(&mut self, server: &Server<R>) {
+    /// Adds the znodes, and the log up to `upto`.
+    fn add_state<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, upto: Zxid) {
+        (self.state_at, self.logged_since_state) = (now, 0);
         self.conns.add_current(server.peer());
         let state = server.peer().state();
-        let (length, is_complete) = log_of(server);
-        let skipped = state.history.entries().len() - length;
+        let (length, is_complete) = log_of(server, upto);
+        let later = state.history.entries().rev().take_while(|entry| entry.zxid > upto).count();
+        let skipped = state.history.entries().len() - later - length;
         let before = skipped.checked_sub(1).and_then(|index| state.history.entries().nth(index));
         self.items.push(Item::State(Box::new(ServerState {
             members: state.members.committed.members().map(|(id, member)| (id, member.kind)).collect(),
@@ -298,7 +312,13 @@ impl Observer {
             applied: state.history.committed(),
             tree: server.store().read(|store| self.filter.tree(&store.tree)),
             base: before.map_or(state.history.base(), |entry| entry.zxid),
-            log: state.history.entries().skip(skipped).map(|entry| (entry.zxid, self.filter.txn(&entry.txn))).collect(),
+            log: state
+                .history
+                .entries()
+                .skip(skipped)
+                .take(length)
+                .map(|entry| (entry.zxid, self.filter.txn(&entry.txn)))
+                .collect(),
         })));
         if !is_complete {
             self.summarise();
@@ -306,18 +326,19 @@ impl Observer {
     }
 }
 
-/// How many of the last transactions belong in a state, and whether all uncommitted ones are among them.
-fn log_of<R: ReadStore>(server: &Server<R>) -> (usize, bool) {
+/// How many transactions up to `upto` belong in a state, and whether all uncommitted ones are among them.
+fn log_of<R: ReadStore>(server: &Server<R>, upto: Zxid) -> (usize, bool) {
     let history = &server.peer().state().history;
     let (mut committed, mut bytes) = (0, 0);
-    for (length, entry) in history.entries().rev().enumerate() {
+    let entries = || history.entries().rev().skip_while(|entry| entry.zxid > upto);
+    for (length, entry) in entries().enumerate() {
         committed += usize::from(entry.zxid <= history.committed());
         bytes += entry.txn.len();
         if committed > COMMITTED_ENTRIES || length == LOG_ENTRIES || bytes > LOG_BYTES {
             return (length, committed > 0);
         }
     }
-    (history.entries().len(), true)
+    (entries().count(), true)
 }
 
 fn summary<R: ReadStore>(server: &Server<R>, now: Instant) -> Summary {
