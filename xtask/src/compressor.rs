@@ -1,6 +1,7 @@
 //! Builds and runs the program in `xtask/compress/`.
 
 use std::fs;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -47,8 +48,8 @@ impl<'a> Compressor<'a> {
         };
         let file = target().join(format!("compress-{}", std::process::id()));
         fs::write(&file, bytes).with_context(|| format!("can't write {}", file.display()))?;
-        let mut command = cargo();
-        command.args(["run", "--quiet", "--package", "zebu-compress", "--"]);
+        // `cargo run` would wait for other builds.
+        let mut command = Command::new(target().join("debug/zebu-compress"));
         run::require_success(command.arg(method).args([&file, &file]), self.progress, COMMAND_TIMEOUT)?;
         let result = fs::read(&file).with_context(|| format!("can't read {}", file.display()))?;
         fs::remove_file(&file).with_context(|| format!("can't remove {}", file.display()))?;

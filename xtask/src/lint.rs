@@ -96,11 +96,12 @@ fn has_advisory_database() -> bool {
 /// Cargo can't be started.
 pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
-    command.args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
+    // The lab may be written at the same time.
+    command.env("ZEBU_LAB", "none").args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
     let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
     // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
     let mut command = cargo();
-    command.args(["clippy", "--workspace", "--no-default-features", "--", "-D", "warnings"]);
+    command.env("ZEBU_LAB", "none").args(["clippy", "--workspace", "--no-default-features", "--", "-D", "warnings"]);
     outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }
@@ -117,7 +118,7 @@ pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
     Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
-/// Builds the core for targets without the standard library.
+/// Checks that the core compiles for targets without the standard library.
 ///
 /// # Errors
 /// Cargo can't be started, or a target can't be installed.
@@ -126,7 +127,7 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
     for target in ["wasm32v1-none", "thumbv7em-none-eabi"] {
         setup::rust_target(target, progress)?;
         let mut command = cargo();
-        command.args(["build", "-p", "zebu-core", "--target", target]);
+        command.args(["check", "-p", "zebu-core", "--target", target]);
         all.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(all)

@@ -93,7 +93,7 @@ fn main() -> ExitCode {
         Command::Demo { options } => demo::run(&options),
         Command::Bench(args) => stage::run("bench", bench::STAGES, &args),
         Command::Compat(args) => stage::run("compat", compat::STAGES, &args),
-        Command::Test(args) => stage::run("test", test::STAGES, &args),
+        Command::Test(args) => test::run(&args),
     };
     result.unwrap_or_else(|error| {
         say_error!("error: {error:#}");

@@ -36,6 +36,11 @@ impl ProgressLine {
         Self { logged: Cell::new(Some(Instant::now())), ..Self::start(name) }
     }
 
+    /// A line that shows nothing, for work in the background.
+    pub fn hidden() -> Self {
+        Self { name: String::new(), started: Instant::now(), is_terminal: false, logged: Cell::new(None) }
+    }
+
     /// Shows the current activity. Without a terminal, only after [`ProgressLine::start_logged`].
     pub fn show(&self, activity: &str) {
         if self.is_terminal {

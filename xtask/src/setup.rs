@@ -20,6 +20,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 /// # Errors
 /// It is missing and rustup can't add it.
 pub fn rust_target(name: &str, progress: &ProgressLine) -> Result<()> {
+    // rustup has no lock of its own.
+    static RUSTUP: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    let _turn = RUSTUP.lock();
     let sysroot = run::require_success(
         Command::new("rustc").current_dir(root()).args(["--print", "sysroot"]),
         progress,

@@ -54,6 +54,13 @@ pub struct Args {
     list: bool,
 }
 
+impl Args {
+    /// Whether every stage is going to run.
+    pub fn runs_all(&self) -> bool {
+        self.only.is_empty() && !self.list
+    }
+}
+
 /// Runs the selected stages of `command` in order. A failure doesn't stop the later ones. The last line of output is
 /// `N passed, N failed`.
 ///

@@ -1,13 +1,14 @@
 //! `cargo xtask test`: runs all tests in stages, the fastest first.
 
-use std::process::Command;
+use std::process::{Command, ExitCode};
+use std::sync::OnceLock;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use crate::count::{self, Count};
 use crate::progress::ProgressLine;
-use crate::stage::{Outcome, Stage};
+use crate::stage::{self, Outcome, Stage};
 use crate::workspace::{cargo, root, target, walk};
 use crate::{compat, demo, lab, lint, package, run, setup};
 
@@ -30,15 +31,15 @@ const BUG_SEEDS: u64 = 2_000;
 const BUGS: [&str; 3] = ["commit-without-quorum", "ack-before-sync", "ignore-epoch"];
 
 /// All stages in the order in which they run.
-pub const STAGES: &[Stage] = &[
+const STAGES: &[Stage] = &[
     Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt },
     Stage { name: "references", about: "links in documents, and references to files", run: lint::references },
     Stage { name: "scripts", about: "lints of Python and JavaScript files", run: lint::scripts },
     Stage { name: "dependencies", about: "licences and sources of all dependencies", run: lint::dependencies },
-    Stage { name: "lab", about: "build and size of the lab", run: lab },
     Stage { name: "clippy", about: "lints of all crates and tests", run: lint::clippy },
     Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
     Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
+    Stage { name: "lab", about: "build and size of the lab", run: lab },
     Stage { name: "unit", about: "unit, scenario and property tests", run: unit },
     Stage { name: "doc", about: "examples in the API documentation and in core/examples/", run: doc },
     Stage { name: "sim", about: "simulations with random faults; detection of injected bugs", run: sim },
@@ -51,8 +52,33 @@ pub const STAGES: &[Stage] = &[
     Stage { name: "browser", about: "the lab in Chromium", run: browser },
 ];
 
+/// Runs the selected stages.
+///
+/// # Errors
+/// `--only` names an unknown stage.
+pub fn run(args: &stage::Args) -> Result<ExitCode> {
+    std::thread::scope(|scope| {
+        // The optimised builds use only one core most of the time, so they run beside the first stages. A stage that
+        // needs one of them waits for it and reports its errors.
+        if args.runs_all() {
+            scope.spawn(|| {
+                let progress = ProgressLine::hidden();
+                build_lab_once(&progress).and_then(|_| demo::release_binary(&progress))
+            });
+        }
+        stage::run("test", STAGES, args)
+    })
+}
+
+/// Returns the size of the lab's first download.
+fn build_lab_once(progress: &ProgressLine) -> Result<usize> {
+    static BUILT: OnceLock<Result<usize>> = OnceLock::new();
+    let built = BUILT.get_or_init(|| Ok(lab::build_with(progress)?.gzip_bytes()));
+    built.as_ref().copied().map_err(|error| anyhow!("{error:#}"))
+}
+
 fn lab(progress: &ProgressLine) -> Result<Outcome> {
-    let bytes = lab::build_with(progress)?.gzip_bytes();
+    let bytes = build_lab_once(progress)?;
     let small = bytes <= LAB_BYTES;
     let output = format!("the lab has {bytes} bytes with gzip; the limit is {LAB_BYTES}");
     Ok(Outcome { count: Count::check(true) + Count::check(small), output })
@@ -122,7 +148,7 @@ fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
 }
 
 fn browser(progress: &ProgressLine) -> Result<Outcome> {
-    lab::build_with(progress)?;
+    build_lab_once(progress)?;
     let zebu = demo::release_binary(progress)?;
     let (chromium, tools) = (setup::chromium(progress)?, setup::node_tools(progress)?);
     progress.show("Chromium");
