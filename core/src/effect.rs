@@ -5,7 +5,6 @@ use crate::config::Membership;
 use crate::error::{Violation, ZkError};
 use crate::id::{ClientConnId, ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
 use crate::protocol_event::ProtocolEvent;
-pub use crate::renamed::effect::*;
 use crate::wire::client::{ConnectResponse, Outcome, WatcherEvent};
 use crate::wire::notification::{Notification, ServerState};
 use crate::wire::peer::PeerMsg;
@@ -316,3 +315,8 @@ pub enum HistoryRequest {
         upto: Zxid,
     },
 }
+
+#[deprecated(note = "renamed to `CloseReason`")]
+pub type LinkClose = CloseReason;
+#[deprecated(note = "renamed to `ToClient`")]
+pub type ToLink = ToClient;

@@ -1,6 +1,5 @@
 //! The ids of the protocol. Each has its own type, so that they can't be mixed up.
 
-pub use crate::renamed::id::*;
 use core::fmt;
 use serde::{Deserialize, Serialize};
 
@@ -126,6 +125,14 @@ macro_rules! debug_as_shown {
     )*};
 }
 debug_as_shown!(ServerId, Epoch, SessionId, Zxid, ConnId, ClientConnId);
+
+#[deprecated(note = "renamed to `ClientConnId`")]
+pub type LinkId = ClientConnId;
+pub use constructors::*;
+/// A type alias has no constructor, so that comes from here.
+mod constructors {
+    pub use crate::id::ClientConnId as LinkId;
+}
 
 #[cfg(test)]
 mod tests {

@@ -2,9 +2,10 @@
 
 use crate::app::App;
 use crate::browser;
-use crate::handout::{self, page::Handout};
+use crate::handout::page::Handout;
 use crate::protocol_comparison::page::ComparePage;
 use crate::scenarios;
+use crate::sharing::handout;
 use gloo_events::EventListener;
 use yew::prelude::*;
 

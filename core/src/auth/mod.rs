@@ -7,11 +7,12 @@ mod acl_cache;
 pub mod digest;
 pub mod digest_md5;
 pub mod ip;
+mod renamed;
 pub mod sasl;
 pub mod x509;
 
-pub use crate::renamed::auth::*;
 pub use acl_cache::AclCache;
+pub use renamed::*;
 
 use crate::collections::BTreeSet;
 use crate::config::AccessRules;

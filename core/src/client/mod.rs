@@ -8,15 +8,16 @@ pub mod command_line;
 mod connector;
 mod hosts;
 pub mod quota;
+mod renamed;
 mod sasl;
 mod session;
 mod watches;
 
-pub use crate::renamed::client::*;
 pub use auth::Credential;
 pub use chroot::Chroot;
 pub use connector::{Answer, ClientState, ConnectError, Connector, ConnectorOutput, RequestError, RequestId};
 pub use hosts::{ConnectString, DEFAULT_PORT, HostError, HostPort, Rotation};
+pub use renamed::*;
 pub use sasl::SaslUser;
 pub use session::{Client, ClientError, ClientEvent, ClientOutput, Ending};
 pub use watches::WatchKind;

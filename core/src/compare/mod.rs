@@ -25,6 +25,7 @@ mod paxos;
 mod raft;
 mod raft_invariants;
 mod raft_messages;
+mod renamed;
 mod three_phase;
 mod two_phase;
 mod view;
@@ -36,9 +37,9 @@ mod raft_tests;
 #[cfg(test)]
 mod tests;
 
-pub use crate::renamed::compare::*;
 pub use any_world::AnyWorld;
 pub use outcome::Outcome;
+pub use renamed::*;
 pub use world::World;
 pub use write_cost::WriteCost;
 

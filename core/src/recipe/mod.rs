@@ -15,6 +15,7 @@ mod machine;
 mod membership;
 mod naming;
 mod queue;
+mod renamed;
 mod sequential_lock;
 mod single_node_lock;
 mod spec;
@@ -23,9 +24,9 @@ mod znode;
 #[cfg(test)]
 mod tests;
 
-pub use crate::renamed::recipe::*;
 pub use event::{Event, Loss};
 pub use machine::State;
+pub use renamed::*;
 pub use spec::{Kind, RecipeCommand, Spec, SpecError};
 
 use crate::client::{Ending, RequestError};

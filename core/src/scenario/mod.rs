@@ -6,13 +6,14 @@ pub mod failed_run;
 mod fault;
 mod player;
 mod recipes;
+mod renamed;
 mod teaching;
 
-pub use crate::renamed::scenario::*;
 pub use condition::Condition;
 pub use fault::{FaultAction, MessageChoice};
 pub use player::{Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
+pub use renamed::*;
 pub use teaching::{AllowedFault, Challenge, Question, Textbook};
 
 use crate::config::BrokenRule;

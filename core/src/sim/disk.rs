@@ -1,19 +1,21 @@
 //! A server's disk. Writes wait in a volatile tail until a sync. After a crash the disk has everything that was synced
 //! and a random part of the tail, in order, whose last record may be torn.
 
+mod power_cut;
+
 use crate::collections::BTreeSet;
 use crate::config::Membership;
 use crate::effect::Record;
 use crate::id::{Epoch, Lsn, Zxid};
 use crate::rng::Rng;
 use crate::sim::command::DiskDamage;
-use crate::sim::fault::power_cut::{Survivors, survivors};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
+use power_cut::{Survivors, survivors};
 use serde::Serialize;
 
 /// The durable state, which survives a crash.

@@ -10,6 +10,7 @@
 //! same events give the same [`World::digest`], natively and in the browser.
 
 mod actor;
+mod build_view;
 pub mod check;
 mod client_events;
 mod client_id;
@@ -20,6 +21,7 @@ mod disk;
 mod effects;
 mod election_port;
 mod events;
+mod execute;
 pub mod fault;
 pub mod label;
 mod messages;
@@ -28,6 +30,7 @@ mod net;
 pub mod origin;
 mod process;
 mod queue;
+mod renamed;
 mod rule;
 pub mod spec;
 pub mod sweep;
@@ -36,8 +39,8 @@ pub mod trace;
 pub mod view;
 mod workload;
 
-pub use crate::renamed::sim::*;
 pub use command::CommandError;
+pub use renamed::*;
 pub use spec::WorldSpec;
 
 use crate::collections::BTreeMap;

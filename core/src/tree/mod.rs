@@ -19,10 +19,11 @@ mod snapshot;
 mod touched;
 mod walk;
 
-pub use crate::renamed::tree::*;
 pub use apply::Applied;
 pub use digest_log::DigestLog;
 pub use loader::TreeLoader;
+#[allow(deprecated)]
+pub use node::Keeper;
 pub use node::{Node, NodeKind, OwnerKinds};
 pub use quota::Quota;
 pub use snapshot::SnapshotError;

@@ -7,7 +7,6 @@ use super::digest;
 use crate::collections::Names;
 pub use crate::config::OwnerKinds;
 use crate::id::{SessionId, Zxid};
-pub use crate::renamed::tree::*;
 use crate::wire::record::Stat;
 use crate::wire::snapshot_body::StatPersisted;
 use alloc::sync::Arc;
@@ -230,6 +229,9 @@ impl Node {
         core::mem::replace(&mut self.acl, key)
     }
 }
+
+#[deprecated(note = "renamed to `NodeKind`")]
+pub type Keeper = NodeKind;
 
 #[cfg(test)]
 mod tests {

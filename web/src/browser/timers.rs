@@ -1,8 +1,8 @@
 //! Delays that don't depend on animation frames, so that they also pass while the page is hidden.
 
-use crate::components::Dispatch;
 use crate::state::{Action, Notice, Pause, State};
 use gloo_timers::callback::Timeout;
+use yew::Callback;
 
 /// The delays that are running. Each ends when its reason is gone.
 #[derive(Default)]
@@ -13,7 +13,7 @@ pub struct Timers {
 
 impl Timers {
     /// Starts and stops delays as the state says.
-    pub fn follow(&mut self, state: &State, send: &Dispatch) {
+    pub fn follow(&mut self, state: &State, send: &Callback<Action>) {
         let pause = state.pause_to_read().map(|pause| (pause, pause.seconds));
         follow(&mut self.pause, pause, Action::Continue, send);
         let notice = state.notice.clone().and_then(|notice| Some((notice.clone(), notice.seconds(&state.texts)?)));
@@ -21,7 +21,12 @@ impl Timers {
     }
 }
 
-fn follow<T: PartialEq>(running: &mut Option<(T, Timeout)>, wanted: Option<(T, f64)>, then: Action, send: &Dispatch) {
+fn follow<T: PartialEq>(
+    running: &mut Option<(T, Timeout)>,
+    wanted: Option<(T, f64)>,
+    then: Action,
+    send: &Callback<Action>,
+) {
     if running.as_ref().map(|(reason, _)| reason) == wanted.as_ref().map(|(reason, _)| reason) {
         return;
     }

@@ -10,16 +10,6 @@ use zebu_core::sim::view::WorldView;
 /// The most events of a lesson: a file may have steps that never end.
 const MOST_EVENTS: u32 = 200_000;
 
-/// The address of a lesson's handout.
-pub fn address(name: &str) -> String {
-    format!("#/handout/{name}")
-}
-
-/// The lesson whose handout an address asks for.
-pub fn asked(hash: &str) -> Option<&str> {
-    hash.strip_prefix("#/handout/").map(|rest| rest.split(['?', '/']).next().unwrap_or_default())
-}
-
 /// A key moment: the end of a passage, when everything that its explanation says has happened.
 #[derive(Clone, Debug)]
 pub struct Moment {
@@ -72,12 +62,5 @@ mod tests {
         };
         assert_eq!(moments[0].view.servers[4].state, DisplayState::Down);
         assert_eq!(moments.last().and_then(leader), Some(ServerId(4)));
-    }
-
-    #[test]
-    fn a_handout_has_an_address() {
-        assert_eq!(asked(&address("leader-crash")), Some("leader-crash"));
-        assert_eq!(asked("#/handout/leader-crash?x"), Some("leader-crash"));
-        assert_eq!(asked("#/s/leader-crash"), None);
     }
 }

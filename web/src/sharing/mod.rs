@@ -2,6 +2,7 @@
 
 pub mod address;
 pub mod export;
+pub mod handout;
 pub mod links;
 pub mod qr_code;
 pub mod run_text;

@@ -4,7 +4,7 @@ use crate::client::command_line::CommandLineError;
 use crate::id::ServerId;
 use crate::recipe::SpecError;
 use crate::sim::command::ClientId;
-use crate::sim::fault::MessageAct;
+use crate::sim::command::fault::MessageAct;
 use core::fmt;
 
 /// Why a [`crate::sim::command::Command`] was refused. The world stays as it was.

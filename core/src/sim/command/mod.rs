@@ -2,18 +2,16 @@
 //! seed and its commands.
 
 mod error;
-mod execute;
-mod recipes;
-pub(super) mod reconfig;
+pub(super) mod fault;
 
 pub use crate::sim::client_id::ClientId;
 pub use error::CommandError;
 
 use crate::config::{BrokenRule, MemberKind};
 use crate::id::ServerId;
-use crate::sim::fault::Fault;
 use alloc::string::String;
 use alloc::vec::Vec;
+use fault::Fault;
 use serde::{Deserialize, Serialize};
 
 /// Damage to durable data.

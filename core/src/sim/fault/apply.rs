@@ -1,4 +1,4 @@
-//! Carries out the faults of [`crate::sim::fault::command`].
+//! Carries out a [`Fault`].
 
 use crate::collections::order;
 use crate::id::ServerId;

@@ -2,23 +2,21 @@
 //!
 //! | File | What |
 //! |---|---|
-//! | `command`, `apply` | the faults that the lab and scenarios inject one by one, and how they are carried out |
+//! | `apply` | carries out a [`Fault`] of the lab or a scenario |
 //! | `random` | the faults of every seed of a sweep: killed and paused servers, cut links, slow disks |
 //! | `failure_mode`, `schedule` | rarer failures, each with a name for `zebu sim --failures`, and when they happen |
 //! | `network`, `member_lists`, `stall` | dead connections; configurations that differ between servers; servers and disks that hang |
-//! | `power_cut`, `disk_damage`, `disk_wipe` | disks that lose data |
+//! | `disk_damage`, `disk_wipe` | disks that lose data |
 //! | `client` | clients that are cut off, paused or killed |
 //! | `repair` | ends faults, everywhere or for a quorum only |
 
 mod apply;
 mod client;
-mod command;
 mod disk_damage;
 pub(crate) mod disk_wipe;
 mod failure_mode;
 mod member_lists;
 mod network;
-pub(super) mod power_cut;
 mod random;
 mod repair;
 pub(crate) mod schedule;
@@ -27,7 +25,7 @@ mod stall;
 #[cfg(test)]
 mod damage_matrix;
 
-pub use command::{
+pub use crate::sim::command::fault::{
     ActiveFaults, Fault, FaultyServer, LONGEST_MS, MOST_RULES, MessageAct, MessageRule, TimerAct, UnsteadyLink,
     Upcoming,
 };

@@ -3,7 +3,7 @@
 use crate::collections::order;
 use crate::config::MemberKind;
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::sim::command::reconfig::SERVERS_MAX;
+use crate::sim::execute::reconfig::SERVERS_MAX;
 use crate::tree::SnapshotError;
 use crate::wire::txn::Txn;
 use alloc::vec::Vec;

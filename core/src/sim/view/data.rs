@@ -95,7 +95,7 @@ pub(crate) fn views(tree: &Tree, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeVi
     views_upto(tree, LISTED_MAX, watches)
 }
 
-pub(super) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {
+pub(in crate::sim) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {
     let mut all = Vec::new();
     selection::visit(tree, most, &mut |path, node| {
         let stat = node.stat();

@@ -1,17 +1,16 @@
 //! The view of a world at one moment: plain data for the stage, its text version and the conditions of scenarios. No
 //! part of the protocol reads it.
 
-mod build;
 pub mod data;
 pub mod protocol;
+mod renamed;
 mod selection;
 
 use crate::config::MemberKind;
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::protocol_event::PhaseName;
 use crate::recipe::RecipeView;
-pub use crate::renamed::sim_view::*;
-use crate::sim::command::ClientId;
+use crate::sim::client_id::ClientId;
 use crate::sim::spec::ElectionTimeout;
 use crate::sim::view::protocol::{Fact, Role, Stage};
 use crate::state_hash::StateHash;
@@ -20,6 +19,7 @@ use crate::time::Instant;
 use crate::wire::notification::Vote;
 use alloc::string::String;
 use alloc::vec::Vec;
+pub use renamed::*;
 use serde::{Deserialize, Serialize};
 
 /// The view of a whole world.

@@ -1,5 +1,8 @@
 //! Carries out commands.
 
+mod recipes;
+pub(super) mod reconfig;
+
 use crate::client::{Credential, command_line};
 use crate::collections::BTreeMap;
 use crate::id::ServerId;
