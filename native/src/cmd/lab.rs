@@ -147,6 +147,7 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
         return Err("--data loads all znodes; its only filter is --no-contents".into());
     }
     let mut origin = data_folder::origin(&args.data)?;
+    origin.replace_acls(Filter::without_hashes)?;
     if args.no_contents {
         origin.remove_contents()?;
     }
@@ -175,4 +176,73 @@ fn read_recordings(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 #[cfg(not(feature = "recording"))]
 fn read_recordings(_: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
     Err("this zebu was built without recordings; use `cargo build --release`".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::snapshots;
+    use clap::Parser as _;
+    use std::sync::atomic::AtomicBool;
+    use zebu_core::disk::names::Compression;
+    use zebu_core::disk::txn_log;
+    use zebu_core::id::{SessionId, Zxid};
+    use zebu_core::tree::Tree;
+    use zebu_core::wire::record::{Acl, Id, perms};
+    use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+
+    #[derive(clap::Parser)]
+    struct Command {
+        #[command(flatten)]
+        args: Args,
+    }
+
+    #[test]
+    fn a_data_directory_is_served_without_password_hashes() {
+        let acl = |user: &str| {
+            vec![Acl { perms: perms::ALL, id: Id { scheme: "digest".into(), id: format!("{user}:HASH") } }]
+        };
+        let create = |user: &str| TxnBody::Create {
+            v2: false,
+            path: format!("/{user}"),
+            data: None,
+            acl: acl(user),
+            ephemeral: false,
+            parent_cversion: -1,
+        };
+        let txn = |zxid, body| Txn {
+            header: TxnHeader { session: SessionId(1), cxid: 1, zxid: Zxid(zxid), time_ms: 1 },
+            body,
+            digest: None,
+        };
+        let root = tempfile::tempdir().unwrap();
+        let dir = root.path().join("version-2");
+        std::fs::create_dir(&dir).unwrap();
+        let mut tree = Tree::new();
+        tree.apply(&txn(1, create("table")));
+        snapshots::write(&dir, &tree, Compression::None, &AtomicBool::new(false)).unwrap();
+        let bodies = [
+            create("table"),
+            create("plain"),
+            TxnBody::CreateContainer { path: "/c".into(), data: None, acl: acl("container"), parent_cversion: -1 },
+            TxnBody::CreateTtl { path: "/t".into(), data: None, acl: acl("ttl"), parent_cversion: -1, ttl_ms: 1 },
+            TxnBody::SetAcl { path: "/c".into(), acl: acl("set"), version: 1 },
+            TxnBody::Multi { txns: vec![create("multi")] },
+        ];
+        let mut log = bytes::BytesMut::new();
+        txn_log::put_header(&mut log);
+        for (zxid, body) in (1..).zip(bodies) {
+            txn_log::put_record(&mut log, &txn(zxid, body).encode());
+        }
+        std::fs::write(dir.join("log.1"), log).unwrap();
+        for no_contents in [false, true] {
+            let args = Command::parse_from(["lab", "--data", dir.to_str().unwrap()]).args;
+            let served = read_data(&Args { no_contents, ..args }).unwrap();
+            let text = String::from_utf8_lossy(&served);
+            assert!(!text.contains("HASH"));
+            for user in ["table", "plain", "container", "ttl", "set", "multi"] {
+                assert!(text.contains(&format!("{user}:x")), "{user}");
+            }
+        }
+    }
 }

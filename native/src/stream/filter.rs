@@ -113,7 +113,7 @@ impl Filter {
         | TxnBody::CreateTtl { acl, .. }
         | TxnBody::SetAcl { acl, .. } = body
         {
-            *acl = without_hashes(acl);
+            *acl = Filter::without_hashes(acl);
         }
         match body {
             TxnBody::Create { path, data, .. }
@@ -155,7 +155,7 @@ impl Filter {
         }
         let nodes: Vec<_> = paths.iter().filter_map(|znode| Some((znode, tree.get(znode)?))).collect();
         let keys: BTreeSet<i64> = nodes.iter().map(|(_, node)| node.acl_key()).filter(|key| *key >= 0).collect();
-        let acls = keys.into_iter().filter_map(|key| Some((key, without_hashes(tree.acls().get(key)?))));
+        let acls = keys.into_iter().filter_map(|key| Some((key, Filter::without_hashes(tree.acls().get(key)?))));
         let sessions = tree.sessions().iter().take(self.znodes as usize);
         let sessions = sessions.map(|(id, timeout_ms)| SessionEntry { id: *id, timeout_ms: *timeout_ms });
         let mut out = BytesMut::new();
@@ -167,15 +167,15 @@ impl Filter {
         writer.finish();
         out.freeze()
     }
-}
 
-/// An ACL without the hashes of passwords, since people pass captures on.
-fn without_hashes(acl: &[Acl]) -> Vec<Acl> {
-    let mut acl = acl.to_vec();
-    for Acl { id, .. } in acl.iter_mut().filter(|entry| entry.id.scheme == "digest") {
-        id.id = format!("{}:x", id.id.split(':').next().unwrap_or_default());
+    /// An ACL without the hashes of passwords, since people pass captures on.
+    pub fn without_hashes(acl: &[Acl]) -> Vec<Acl> {
+        let mut acl = acl.to_vec();
+        for Acl { id, .. } in acl.iter_mut().filter(|entry| entry.id.scheme == "digest") {
+            id.id = format!("{}:x", id.id.split(':').next().unwrap_or_default());
+        }
+        acl
     }
-    acl
 }
 
 /// Whether `znode` is `top` or below it.
