@@ -9,13 +9,14 @@ mod tests;
 pub use error::DataFolderError;
 
 use crate::files::{self, ReadAhead};
+use crate::output::say_error;
 use crate::store::inspect::Folders;
 use crate::store::recovery::{LogReader, RecoveryError, Repair};
 use crate::store::{epochs, snapshots};
 use settings::{Settings, Timing};
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
-use tracing::{debug, warn};
+use tracing::debug;
 use zebu_core::config::{Ensemble, MemberKind};
 use zebu_core::id::ServerId;
 use zebu_core::sim::origin::{Origin, OriginServer};
@@ -42,6 +43,8 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
     let mut sources = Vec::new();
     for path in folders {
         let settings = Settings::find(path)?;
+        let Folders { snapshots, logs } = &settings.folders;
+        say_error!("Reading snapshots from {} and logs from {}", snapshots.display(), logs.display());
         let data = read_with_retries(&settings.folders).map_err(|error| DataFolderError::Data(Box::new(error)))?;
         sources.push((path, settings, data));
     }
@@ -54,13 +57,13 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
     let members: BTreeMap<ServerId, MemberKind> = match configured.chain(stored).next() {
         Some(ensemble) if ensemble.members().count() > 1 => {
             if ensemble.lines().contains("group.") {
-                warn!("groups and weights are not simulated; using a majority of the voters as the quorum");
+                say_error!("groups and weights are not simulated; using a majority of the voters as the quorum");
             }
             ensemble.members().map(|(id, member)| (id, member.kind)).collect()
         }
         Some(_) | None => {
             let count = sources.len().max(SMALLEST_ENSEMBLE);
-            warn!("found no other members; simulating {count} servers (if there are others, specify the zoo.cfg)");
+            say_error!("found no other members; simulating {count} servers (if there are others, specify the zoo.cfg)");
             let mut ids = sources.iter().filter_map(|(_, settings, _)| settings.id).chain((1..).map(ServerId));
             let mut members = BTreeMap::new();
             while members.len() < count {
@@ -107,7 +110,7 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
     let (from, tree) = snapshots::newest(&folders.snapshots, ReadAhead::Off)?.unzip();
     let mut tree: Tree = tree.unwrap_or_default();
     if files::logs(&folders.logs)?.is_empty() {
-        warn!(
+        say_error!(
             "{}: no transaction log; using only the snapshot (if dataLogDir is set, specify the zoo.cfg)",
             folders.logs.display()
         );
@@ -123,7 +126,7 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
         }
     }
     if let Some(damage) = reader.possible_damage() {
-        warn!("{}; continuing, but transactions may be missing", damage.fact());
+        say_error!("{}; continuing, but transactions may be missing", damage.fact());
     }
     let (snapshot, body) = (tree.applied(), tree.write_body());
     let mut entries = Vec::from(applied.entries);
@@ -137,7 +140,7 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
     let config = tree.get(path::CONFIG).and_then(|node| node.data()).filter(|text| !text.is_empty());
     let members = config.and_then(|text| {
         Ensemble::parse(&String::from_utf8_lossy(text))
-            .inspect_err(|error| warn!("{}: ignoring {}: {error}", folders.snapshots.display(), path::CONFIG))
+            .inspect_err(|error| say_error!("{}: ignoring {}: {error}", folders.snapshots.display(), path::CONFIG))
             .ok()
     });
     let (id, kind) = (ServerId::NONE, MemberKind::Participant);

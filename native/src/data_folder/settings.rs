@@ -3,12 +3,12 @@
 
 use super::error::DataFolderError;
 use crate::config_file::properties::{self, Entry};
-use crate::files::FileError;
+use crate::files::{self, FileError};
+use crate::output::say_error;
 use crate::store::inspect::Folders;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use tracing::warn;
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
 
@@ -43,8 +43,14 @@ impl Settings {
             Ok(folders) => with_nearby_config(folders)?,
             Err(no_data) => {
                 let file = [path.into(), path.join("zoo.cfg")].into_iter().find(|file| file.is_file());
-                let config = ConfigFile::read(file.ok_or(no_data)?)?;
-                (config.folders()?, Some(config))
+                let mut config = ConfigFile::read(file.ok_or(no_data)?)?;
+                let copy = config.copy_of("dataDir").filter(|_| path.is_dir());
+                config.is_copy = copy.is_some();
+                let folders = match copy {
+                    Some(data) => config.copied_folders(&data)?,
+                    None => config.folders()?,
+                };
+                (folders, Some(config))
             }
         };
         Ok(Settings {
@@ -72,10 +78,15 @@ fn with_nearby_config(folders: Folders) -> Result<(Folders, Option<ConfigFile>),
                 }
                 // In a copy of a directory, the file still names the original.
                 if is_inside {
-                    return Ok((folders, Some(config)));
+                    let logs = match config.copy_of("dataLogDir") {
+                        Some(dir) => Folders::find(&dir, None)?.logs,
+                        None => folders.logs,
+                    };
+                    let folders = Folders { snapshots: folders.snapshots, logs };
+                    return Ok((folders, Some(ConfigFile { is_copy: true, ..config })));
                 }
             }
-            Err(error) => warn!("{error}; continuing without this file"),
+            Err(error) => say_error!("{error}; continuing without this file"),
         }
     }
     Ok((folders, None))
@@ -94,12 +105,14 @@ fn my_id(file: PathBuf) -> Result<Option<ServerId>, DataFolderError> {
 struct ConfigFile {
     file: PathBuf,
     entries: Vec<Entry>,
+    /// It was copied with the data, so its paths name the original.
+    is_copy: bool,
 }
 
 impl ConfigFile {
     fn read(file: PathBuf) -> Result<ConfigFile, DataFolderError> {
         let bytes = fs::read(&file).map_err(FileError::new("can't read", &file))?;
-        Ok(ConfigFile { entries: properties::parse(&file, &bytes)?, file })
+        Ok(ConfigFile { entries: properties::parse(&file, &bytes)?, file, is_copy: false })
     }
 
     fn value(&self, key: &str) -> Option<&str> {
@@ -121,6 +134,22 @@ impl ConfigFile {
         Ok(Folders::find(&data, self.path("dataLogDir").as_deref())?)
     }
 
+    /// A copy, beside this file, of the directory that `key` names by an absolute path. The longest matching end of
+    /// the path is used, because `dataDir` and `dataLogDir` may have the same last component.
+    fn copy_of(&self, key: &str) -> Option<PathBuf> {
+        let named = self.value(key).map(Path::new).filter(|path| path.is_absolute())?;
+        let ends = (1..named.iter().count()).map(|skipped| named.iter().skip(skipped).collect::<PathBuf>());
+        let found = ends.map(|end| self.file.with_file_name(end)).find(|dir| Folders::find(dir, None).is_ok())?;
+        (fs::canonicalize(&found).ok() != fs::canonicalize(named).ok()).then_some(found)
+    }
+
+    /// The folders of a copied `dataDir`. The original `dataLogDir` is used only if no log was copied.
+    fn copied_folders(&self, data: &Path) -> Result<Folders, DataFolderError> {
+        let has_logs = !files::logs(&Folders::find(data, None)?.logs)?.is_empty();
+        let logs = self.copy_of("dataLogDir").or_else(|| self.path("dataLogDir").filter(|_| !has_logs));
+        Ok(Folders::find(data, logs.as_deref())?)
+    }
+
     fn timing(&self) -> Result<Timing, DataFolderError> {
         let number = |key, default| match self.value(key).map(str::parse) {
             None => Ok(default),
@@ -138,7 +167,8 @@ impl ConfigFile {
         let Some(named) = self.path("dynamicConfigFile") else { return self.own_members() };
         // Both files may have been copied from another machine.
         let beside = named.file_name().map(|name| self.file.with_file_name(name));
-        ConfigFile::read(beside.filter(|file| file.exists() && !named.exists()).unwrap_or(named))?.own_members()
+        ConfigFile::read(beside.filter(|file| file.exists() && (self.is_copy || !named.exists())).unwrap_or(named))?
+            .own_members()
     }
 
     fn own_members(&self) -> Result<Option<Ensemble>, DataFolderError> {

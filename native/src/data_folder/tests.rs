@@ -116,3 +116,22 @@ fn errors_name_the_path_and_the_reason() {
     }
     assert!(matches!(origin(&[]), Err(DataFolderError::NoFolder)));
 }
+
+#[test]
+fn a_copy_is_read_although_its_configuration_names_the_original() {
+    for (data, log) in [("data", "log"), ("", "log"), ("data", "data"), ("", "")] {
+        let root = tempfile::tempdir().unwrap();
+        let (original, copy) = (root.path().join("original"), root.path().join("copy"));
+        let text = format!("dataDir={0}/data\ndataLogDir={0}/log\n", original.display());
+        for (top, data, log, count) in [(&original, "data", "log", 9), (&copy, data, log, 5)] {
+            let from = folder(top.join(data), None, 1, count, "").join("version-2");
+            let to = top.join(log).join("version-2");
+            fs::create_dir_all(&to).unwrap();
+            fs::rename(from.join("log.100000001"), to.join("log.100000001")).unwrap();
+            fs::write(top.join("zoo.cfg"), &text).unwrap();
+        }
+        assert_eq!(Settings::find(&copy).unwrap().folders.snapshots, copy.join(data).join("version-2"));
+        assert_eq!(ends(&origin(&[copy]).unwrap())[0], (1, 5), "{data:?}, {log:?}");
+        assert_eq!(ends(&origin(&[original]).unwrap())[0], (1, 9));
+    }
+}
