@@ -6,7 +6,7 @@ use zebu_core::time::Instant;
 
 /// The limits of a capture. The lab can hold twice as much.
 const MAX_STEPS: usize = 40_000;
-const MAX_BYTES: usize = 24 << 20;
+pub(super) const MAX_BYTES: usize = 24 << 20;
 
 /// A capture.
 #[derive(Debug)]
@@ -119,5 +119,22 @@ mod tests {
         let (all, mut mirror) = (read(start), Mirror::default());
         all.iter().for_each(|step| mirror.apply(step));
         assert_eq!((all.len(), mirror.cut), (MAX_STEPS + 1, cut));
+    }
+
+    #[test]
+    fn a_million_events_stay_within_the_limits() {
+        let mut capture = Capture::new(5);
+        let start = capture.end();
+        let mut step = Step { at: Instant::ZERO, server: ServerId(1), items: vec![Item::Summarising(false); 20] };
+        for at in 0..50_000 {
+            step.at = Instant(at);
+            capture.push(&step);
+            assert!(capture.steps.len() <= MAX_STEPS && capture.bytes <= MAX_BYTES);
+        }
+        assert!(capture.is_shortened());
+        assert_eq!(capture.bytes, capture.steps.iter().map(|step| step.len()).sum::<usize>());
+        let newest = capture.read(start + 49_999, Source::Demo);
+        let times: Vec<_> = steps_in(&newest[stream::begin().len()..]).map(|step| step.at).collect();
+        assert_eq!(times, [step.at]);
     }
 }

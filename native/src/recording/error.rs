@@ -16,7 +16,10 @@ pub enum RecordError {
     Locked,
     #[error("less than {0} MiB are free on the disk that also holds the server's data; free some space")]
     LowSpace(u64),
-    #[error("the server's state needs more than a quarter of recording.maxSizeInMb; raise that limit")]
+    #[error(
+        "a checkpoint (the znodes and the last commitLogCount transactions) needs more than a quarter of \
+         recording.maxSizeInMb; raise that limit, or lower commitLogCount"
+    )]
     StateTooLarge,
     #[error("one file needs more than half of recording.maxSizeInMb; raise that limit")]
     FileTooLarge,

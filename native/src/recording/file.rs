@@ -144,3 +144,23 @@ impl Drop for Bounded {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config_file::RecordingCfg;
+
+    #[test]
+    fn a_checkpoint_above_a_quarter_of_the_limit_is_refused_and_deleted() {
+        let dir = tempfile::tempdir().unwrap();
+        let cfg = RecordingCfg { dir: dir.path().into(), max_size: 4000 };
+        let folder = Arc::new(Mutex::new(Folder::open(&cfg, &[]).unwrap()));
+        let mut file = RecordingFile::create(&folder).unwrap();
+        let rest = vec![0; 1000 - file.size() as usize];
+        file.0.get_mut().append(&rest).unwrap();
+        let error = file.0.get_mut().append(&[0]).unwrap_err();
+        assert!(matches!(error, RecordError::StateTooLarge) && error.to_string().contains("commitLogCount"));
+        drop(file);
+        assert!(!unfinished(&cfg.dir).exists());
+    }
+}

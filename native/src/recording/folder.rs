@@ -26,6 +26,7 @@ pub struct Folder {
     pub cfg: RecordingCfg,
     lock: File,
     is_on_data_disk: bool,
+    keep_free_mib: u64,
     /// The files that are no longer written, with their sizes, the oldest first.
     finished: VecDeque<(PathBuf, u64)>,
     /// The size of all files, including those that are being written.
@@ -63,6 +64,7 @@ impl Folder {
             cfg: cfg.clone(),
             lock,
             is_on_data_disk: data_dirs.iter().any(|dir| fs::metadata(dir).is_ok_and(|dir| dir.dev() == disk)),
+            keep_free_mib: KEEP_FREE_MIB,
             size: finished.iter().map(|(_, size)| size).sum(),
             finished,
             unchecked: CHECK_EVERY,
@@ -84,8 +86,8 @@ impl Folder {
         if self.is_on_data_disk && self.unchecked >= CHECK_EVERY {
             let disk = fstatvfs(&self.lock).map_err(io::Error::from)?;
             let free = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
-            if free < u128::from(KEEP_FREE_MIB << 20) {
-                return Err(RecordError::LowSpace(KEEP_FREE_MIB));
+            if free < (u128::from(self.keep_free_mib) << 20) {
+                return Err(RecordError::LowSpace(self.keep_free_mib));
             }
             self.unchecked = 0;
         }
@@ -102,5 +104,35 @@ impl Folder {
     pub fn finish(&mut self, path: PathBuf, size: u64, removed: u64) {
         self.size -= removed;
         self.finished.push_back((path, size));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_server_is_refused_before_it_deletes_anything() {
+        let dir = tempfile::tempdir().unwrap();
+        let cfg = RecordingCfg { dir: dir.path().into(), max_size: 1 << 20 };
+        let _first = Folder::open(&cfg, &[]).unwrap();
+        fs::write(unfinished(&cfg.dir), "").unwrap();
+        assert!(matches!(Folder::open(&cfg, &[]), Err(RecordError::Locked)));
+        assert!(unfinished(&cfg.dir).exists());
+    }
+
+    #[test]
+    fn space_is_kept_free_only_on_the_disk_of_the_data() {
+        let reserve = |keep_free_mib, has_data: bool| {
+            let dir = tempfile::tempdir().unwrap();
+            let cfg = RecordingCfg { dir: dir.path().join("recording"), max_size: 1 << 20 };
+            // On overlayfs, a directory may report another device than its files.
+            let data = has_data.then(|| cfg.dir.join("recording.lock"));
+            let mut folder = Folder { keep_free_mib, ..Folder::open(&cfg, data.as_slice()).unwrap() };
+            folder.reserve(1)
+        };
+        assert!(matches!(reserve(u64::MAX, true), Err(RecordError::LowSpace(_))));
+        assert!(reserve(u64::MAX, false).is_ok());
+        assert!(reserve(0, true).is_ok());
     }
 }

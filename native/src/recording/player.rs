@@ -6,6 +6,7 @@ use super::format::{self, Entry, Head, Origin, Position, this_build};
 use super::reader::Reader;
 use crate::files::FileError;
 use jiff::Timestamp;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::File;
@@ -90,6 +91,16 @@ pub fn play(
     until: Until,
     observe: &mut dyn FnMut(u64, Now, Event<'_>),
 ) -> Result<(State, Report), ReplayError> {
+    play_until_done(path, until, &Cell::new(false), observe)
+}
+
+/// Like [`play`], but `observe` can also end the replay by setting `is_done`.
+pub(super) fn play_until_done(
+    path: &Path,
+    until: Until,
+    is_done: &Cell<bool>,
+    observe: &mut dyn FnMut(u64, Now, Event<'_>),
+) -> Result<(State, Report), ReplayError> {
     let paths = if path.is_dir() {
         format::list(path).map_err(FileError::new("can't read", path))?.into_iter().map(|(_, path)| path).collect()
     } else {
@@ -102,6 +113,7 @@ pub fn play(
     let files: Vec<_> = paths.into_iter().map(|path| (File::open(&path), path)).collect();
     let mut player = Player {
         until,
+        is_done,
         observe,
         path: PathBuf::new(),
         builds: BTreeSet::from([this_build()]),
@@ -134,6 +146,7 @@ pub fn play(
 
 struct Player<'a> {
     until: Until,
+    is_done: &'a Cell<bool>,
     observe: &'a mut dyn FnMut(u64, Now, Event<'_>),
     /// The current file.
     path: PathBuf,
@@ -309,6 +322,9 @@ impl Player<'_> {
     }
 
     fn is_reached(&self) -> bool {
+        if self.is_done.get() {
+            return true;
+        }
         match self.until {
             Until::Input(number) => self.report.inputs >= number,
             Until::Zxid(zxid) => self.state.as_ref().is_some_and(|state| applied(&state.server) >= zxid),

@@ -1,7 +1,8 @@
 //! Lets other commands follow the replay of a whole recording.
 
 pub use super::error::ReplayError;
-use super::player::{Event, Until, play};
+use super::player::{Event, Until, play_until_done};
+use std::cell::Cell;
 use std::path::Path;
 use zebu_core::effect::Effect;
 use zebu_core::input::Input;
@@ -19,6 +20,9 @@ pub trait Watcher {
 
     /// The server has processed the input, with these effects.
     fn stepped(&mut self, server: &Server<Unshared>, now: Now, effects: &[Effect]);
+
+    /// Whether the rest of the recording is not needed.
+    fn is_done(&self) -> bool;
 }
 
 /// Replays one server's file or directory. Returns warnings for the user.
@@ -26,11 +30,15 @@ pub trait Watcher {
 /// # Errors
 /// Nothing can be replayed.
 pub fn watch(path: &Path, watcher: &mut dyn Watcher) -> Result<Vec<String>, ReplayError> {
-    let (_, report) = play(path, Until::End, &mut |_, now, event| match event {
-        Event::Begin(server, effects) => watcher.begin(server, now, effects),
-        Event::Input(input) => watcher.input(now, input),
-        Event::Stepped(server, effects) => watcher.stepped(server, now, effects),
-        Event::Skipped(_) => {}
+    let is_done = Cell::new(false);
+    let (_, report) = play_until_done(path, Until::End, &is_done, &mut |_, now, event| {
+        match event {
+            Event::Begin(server, effects) => watcher.begin(server, now, effects),
+            Event::Input(input) => watcher.input(now, input),
+            Event::Stepped(server, effects) => watcher.stepped(server, now, effects),
+            Event::Skipped(_) => {}
+        }
+        is_done.set(watcher.is_done());
     })?;
     Ok(report.warnings)
 }
