@@ -55,7 +55,10 @@ impl ClientConn {
                 return out.push(ClientConnEffect::Write(reply_frame(xid, Zxid::ZERO, &Ok(Response::Empty))));
             }
             // Without a response the client tries its next server. After an error it would give up.
-            return self.close(CloseReason::BadRequest("it expects another ensembleAuthName".into()), out);
+            return self.close(
+                CloseReason::BadRequest("the client asked for an ensemble name that is not in ensembleAuthName".into()),
+                out,
+            );
         }
         let kept = match auth::authenticate(&self.rules, &scheme, auth.as_deref(), &self.auth) {
             Some(ids) => self.keep(ids, out).map_err(|too_many| too_many.to_string()),

@@ -251,8 +251,8 @@ fn check_seal(before: Adler32, file: &Bytes, r: &mut Reader) -> Result<(), Decod
     if stored != i64::from(computed) {
         return Err(DecodeError::new("seal", at, Fault::Checksum { stored, computed }));
     }
-    if r.ustring("seal's mark")? != MARK {
-        return Err(DecodeError::new("seal's mark", at + 8, Fault::Expected("\"/\"")));
+    if r.ustring("end marker")? != MARK {
+        return Err(DecodeError::new("end marker", at + 8, Fault::Expected("\"/\"")));
     }
     Ok(())
 }

@@ -65,7 +65,7 @@ pub fn summary(state: &State, report: &Report) {
     let digests = match (report.differs_at, report.digest) {
         (Some(number), _) => format!("DIFFER from the server's, first after input {number}"),
         (None, Some(digest)) => format!("match the server's ({} compared, the last is {digest})", report.matched),
-        (None, None) => "none to compare up to here".into(),
+        (None, None) => "not compared: this part of the recording has no digest".into(),
     };
     row("Digests", digests);
     say!("");
