@@ -35,6 +35,26 @@ async function bench(demo, ...args) {
   return Object.fromEntries(JSON.parse(readFileSync(report)).targets[0].rounds[0].metrics.map(({ name, value }) => [name, value]));
 }
 
+// The milestones of an election, as a log and as the page describe them.
+const MILESTONES = [
+  ['votes', /election round \d+ started/, /begins election round/],
+  ['decides', /elected server/, /wins the election|accepts server/],
+  ['syncs', /being synchronised/, /is synchronised to/],
+  ['serves', /serving clients as/, /serves clients \(/],
+];
+
+/** Prints the milestones since the last kill, in the order of the logs and in the order of the page. */
+async function compareOrder(lab, servers, killedAt) {
+  const lines = IDS.flatMap((id) => servers[id - 1].output().split('\n').map((line) => [line, id]));
+  const logged = lines.filter(([line]) => line > killedAt).sort()
+    .flatMap(([line, id]) => MILESTONES.filter(([, inLog]) => inLog.test(line)).map(([name]) => `${id} ${name}`));
+  const events = await lab.page.locator('.events .what').allTextContents();
+  const shown = events.reverse()
+    .flatMap((text) => MILESTONES.filter(([, , onPage]) => onPage.test(text)).map(([name]) => `${/\d+/.exec(text)} ${name}`));
+  const last = shown.slice(-logged.length);
+  console.log(`${logged.join(', ')}: ${`${logged}` === `${last}` ? 'the same order on the page' : `the page has ${last.join(', ')}`}`);
+}
+
 measure('delay', async ({ demo, browser, servers, start, watch }) => {
   const lab = await open(browser, (await watch()).address);
   await lab.page.evaluate(() => {
@@ -44,14 +64,17 @@ measure('delay', async ({ demo, browser, servers, start, watch }) => {
       window.firstSeen[epoch] ??= Date.now();
     }).observe(document.body, { subtree: true, characterData: true, childList: true });
   });
+  await lab.page.getByRole('tab', { name: 'Events' }).click();
   const delays = [];
   for (let round = 0; round < ROUNDS; round += 1) {
     const old = await lab.leader();
+    const killedAt = new Date(Date.now() - 1).toISOString();
     await servers[old.id - 1].stop('SIGKILL');
     await sleep(1500);
     const { id, epoch } = await lab.leader({ after: old.epoch });
     const [, logged] = await servers[id - 1].says(new RegExp(`(\\S+Z) .*serving clients as leader, epoch ${epoch},`));
     delays.push((await lab.page.evaluate((n) => window.firstSeen[n], epoch)) - Date.parse(logged));
+    await compareOrder(lab, servers, killedAt);
     servers[old.id - 1] = start(old.id);
     await demo.serving();
     await sleep(1000);
@@ -99,8 +122,10 @@ measure('data', async ({ context, demo, browser }) => {
     const { address } = await zebuLab(context, '--data', demo.dir(1));
     const served = Date.now() - begun;
     const lab = await open(browser, address);
+    await lab.until('three servers', (servers) => servers.length === 3);
+    const shown = Date.now() - begun;
     await lab.leader();
-    console.log(`100,000 znodes: served after ${served} ms, a simulated leader after ${Date.now() - begun} ms`);
+    console.log(`100,000 znodes: served after ${served} ms, shown after ${shown} ms, a simulated leader after ${Date.now() - begun} ms`);
     await lab.close();
   }
 });

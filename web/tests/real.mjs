@@ -48,7 +48,7 @@ export function run(context, args) {
   const says = (pattern) => eventually(pattern, () => pattern.exec(output)).catch((error) => {
     throw new Error(`${error.message}\n${output}`);
   });
-  return { pid: child.pid, stop, says };
+  return { pid: child.pid, stop, says, output: () => output };
 }
 
 export async function zebuLab(context, ...args) {
