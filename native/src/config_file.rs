@@ -177,6 +177,8 @@ pub struct ZooCfg {
     pub secure: Option<SecureCfg>,
     /// TLS and SASL between servers.
     pub quorum_security: quorum_security::QuorumSecurity,
+    /// TLS for the AdminServer, if it is configured.
+    pub admin_https: Option<https::AdminHttps>,
     /// TLS for the metrics, if it is configured.
     pub metrics_https: Option<https::MetricsHttps>,
     /// Warnings for the log, besides those of the findings.
@@ -197,9 +199,6 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("multiAddress.enabled", &["false"], "each server can have only one address"),
     ("oraclePath", &[], "the oracle quorum is not available"),
     ("request_throttle_drop_stale", &["true"], "requests of closed connections are always dropped"),
-    ("admin.portUnification", &["false"], "TLS is not available for admin commands"),
-    ("admin.forceHttps", &["false"], "TLS is not available for admin commands"),
-    ("admin.needClientAuth", &["false"], "TLS is not available for admin commands"),
 ];
 
 impl ZooCfg {
@@ -381,6 +380,7 @@ impl ZooCfg {
             access: Arc::new(security::access(file, &mut keys, secure.is_some(), &mut remarks)?),
             secure,
             quorum_security: quorum_security::read(file, &mut keys, &mut remarks)?,
+            admin_https: https::admin(file, &mut keys, &mut remarks)?,
             metrics_https: https::metrics(file, &mut keys)?,
             remarks: Vec::new(),
         };

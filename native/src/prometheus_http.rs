@@ -68,5 +68,5 @@ pub async fn serve(port: Port, context: Arc<ServerContext>) {
         async move { ([(header::CONTENT_TYPE, CONTENT_TYPE)], page(&context.report().await)) }
     };
     let router = Router::new().route("/metrics", get(metrics));
-    http::serve_as(port.scheme, port.listener, router, IDLE_TIMEOUT, "metrics port").await;
+    http::serve(port.scheme, port.listener, router, IDLE_TIMEOUT, "metrics port").await;
 }

@@ -33,7 +33,7 @@ use tracing::{info, warn};
 
 /// Serves the commands forever. If the port can't be opened, the server logs that and runs without AdminServer, like
 /// Apache's.
-pub async fn run(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscriptions) {
+pub async fn run(cfg: Admin, scheme: http::Scheme, context: Arc<ServerContext>, subscriptions: Subscriptions) {
     let key = "admin.serverPort or admin.serverAddress";
     let listener = match listen(cfg.host.as_deref(), cfg.port, None, "AdminServer", key).await {
         Ok(listener) => listener,
@@ -43,10 +43,10 @@ pub async fn run(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscri
         }
     };
     if let Ok(address) = listener.local_addr() {
-        info!("AdminServer: listening on http://{address}{}", cfg.base);
+        info!("AdminServer: listening on {scheme}://{address}{}", cfg.base);
     }
     let idle = cfg.idle;
-    http::serve(listener, router(cfg, context, subscriptions), idle, "AdminServer").await;
+    http::serve(scheme, listener, router(cfg, context, subscriptions), idle, "AdminServer").await;
 }
 
 fn router(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscriptions) -> Router {

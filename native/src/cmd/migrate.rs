@@ -72,8 +72,11 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     let clients = cfg.secure.as_ref().map(|secure| &secure.tls);
     let peers = cfg.quorum_security.tls.as_ref().filter(|_| !cfg.standalone);
     let metrics = cfg.metrics_https.as_ref().filter(|_| cfg.prometheus.is_some()).map(|https| &https.tls);
-    let used = [clients, peers, metrics].into_iter().flatten();
+    let admin = cfg.admin_https.as_ref().map(|https| &https.tls);
+    let used = [clients, peers, admin, metrics].into_iter().flatten();
     errors.extend(used.filter_map(|tls| Tls::new(tls).err()).map(|e| e.to_string()));
+    // Several ports may use the same file.
+    errors.dedup();
     if !cfg.create_dirs {
         errors.extend(Dirs::require(&cfg.data_dir, &cfg.data_log_dir).err().map(|e| e.to_string()));
     }

@@ -12,6 +12,7 @@ use crate::files::FileError;
 use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
 use crate::net::election::Election;
+use crate::net::http::Scheme;
 use crate::net::listen::{ListenError, listen_soon};
 use crate::net::peer_security::PeerSecurity;
 use crate::net::quorum::Quorum;
@@ -168,6 +169,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let peer_runtime = runtime_of("zebu-peers", 2)?;
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
+    let admin_scheme = Scheme::for_admin(&cfg)?;
     let context = Arc::new(ServerContext { audit: audit_log, ..ServerContext::new(cfg, metrics, last_snapshot) });
     let cfg = &context.cfg;
     let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context))?.unzip();
@@ -238,7 +240,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         runtime.spawn(prometheus_http::serve(port, context.clone()));
     }
     if let Some(admin) = cfg.admin.clone() {
-        runtime.spawn(admin::run(admin, context.clone(), subscriptions));
+        runtime.spawn(admin::run(admin, admin_scheme, context.clone(), subscriptions));
     }
     peer_runtime.spawn(relieve_memory(context.clone()));
     // On a thread of the peers, so that busy clients can't delay it and let sessions expire.

@@ -5,6 +5,36 @@ use super::keys::Keys;
 use super::tls::{Scope, TlsCfg, TlsKeys};
 use std::path::Path;
 
+/// TLS for the AdminServer.
+#[derive(Clone, Debug)]
+pub struct AdminHttps {
+    /// `admin.forceHttps`. Otherwise `admin.portUnification` is set, and plain text is accepted too.
+    pub required: bool,
+    /// `ssl.quorum.*`, as in Apache's server, with `admin.needClientAuth`.
+    pub tls: TlsCfg,
+}
+
+/// Reads the settings for the AdminServer; `None` if it doesn't use TLS.
+///
+/// # Errors
+/// A value is wrong, or something that it requires is missing.
+pub fn admin(file: &Path, keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Result<Option<AdminHttps>, ConfigError> {
+    let required = keys.flag("admin.forceHttps", false)?;
+    let has_tls = keys.flag("admin.portUnification", false)? || required;
+    let needs_certificate = keys.flag("admin.needClientAuth", false)?;
+    if !keys.flag("admin.enableServer", true)? || !(has_tls || needs_certificate) {
+        return Ok(None);
+    }
+    if !has_tls {
+        return Err(keys.missing("admin.forceHttps=true", "admin.needClientAuth requires it"));
+    }
+    if needs_certificate && !required {
+        remarks.push("clients can avoid admin.needClientAuth by using plain HTTP; set admin.forceHttps=true".into());
+    }
+    let tls = TlsKeys::read(file, keys, Scope::Admin)?.complete(keys)?;
+    Ok(Some(AdminHttps { required, tls }))
+}
+
 /// TLS for the metrics.
 #[derive(Clone, Debug)]
 pub struct MetricsHttps {

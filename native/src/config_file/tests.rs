@@ -165,6 +165,21 @@ fn unsupported_settings_are_refused() {
 }
 
 #[test]
+fn https_for_the_admin_server_requires_the_stores_that_it_uses() {
+    let https = "admin.forceHttps=true\nssl.quorum.keyStore.location=key.pem";
+    assert!(read(&format!("{ALONE}{https}")).expect("valid").admin_https.is_some_and(|https| https.required));
+    assert!(read(&format!("{ALONE}{https}\nadmin.enableServer=false")).expect("valid").admin_https.is_none());
+    for (lines, missing) in [
+        ("admin.portUnification=true", "ssl.quorum.keyStore.location"),
+        ("admin.needClientAuth=true", "admin.forceHttps=true"),
+        (&format!("{https}\nadmin.needClientAuth=true"), "ssl.quorum.trustStore.location"),
+    ] {
+        let error = read(&format!("{ALONE}{lines}")).expect_err(lines).to_string();
+        assert!(error.contains(&format!("{missing} is missing")), "{error}");
+    }
+}
+
+#[test]
 fn missing_keys_are_named() {
     for (text, missing) in [
         ("clientPort=2181\n", "dataDir is missing"),

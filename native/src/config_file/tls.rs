@@ -118,6 +118,8 @@ pub fn secure(file: &Path, keys: &mut Keys<'_>) -> Result<Option<SecureCfg>, Con
 pub enum Scope {
     Clients,
     Quorum,
+    /// As in Apache's server, the AdminServer shares the stores of the quorum port.
+    Admin,
     Metrics,
 }
 
@@ -125,7 +127,7 @@ impl Scope {
     fn prefix(self) -> &'static str {
         match self {
             Scope::Clients => "ssl",
-            Scope::Quorum => "ssl.quorum",
+            Scope::Quorum | Scope::Admin => "ssl.quorum",
             Scope::Metrics => "metricsProvider.ssl",
         }
     }
@@ -155,6 +157,7 @@ impl TlsKeys {
         let (hosts, reload) = match scope {
             Scope::Clients => (host_checks(keys, prefix, false)?, keys.flag("client.certReload", false)?),
             Scope::Quorum => (host_checks(keys, prefix, true)?, keys.flag("sslQuorumReloadCertFiles", false)?),
+            Scope::Admin => (HostChecks::default(), keys.flag("sslQuorumReloadCertFiles", false)?),
             Scope::Metrics => (HostChecks::default(), true),
         };
         // Checked but not needed: the side that connects always sends first.
@@ -189,6 +192,7 @@ impl TlsKeys {
         let peers = match self.scope {
             Scope::Clients => "clients (or set ssl.clientAuth=none)",
             Scope::Quorum => "the other servers",
+            Scope::Admin => "clients of the AdminServer (or set admin.needClientAuth=false)",
             Scope::Metrics => "clients (or set metricsProvider.ssl.need.client.auth=false)",
         };
         let what = format!("set it to the file with the CA certificates for verifying {peers}");
@@ -202,6 +206,7 @@ fn client_auth(keys: &mut Keys<'_>, scope: Scope, has_trust_store: bool) -> Resu
             let word = keys.word(&format!("{}.clientAuth", scope.prefix()), &["need", "want", "none"])?;
             (matches!(word, None | Some(0)), word == Some(1))
         }
+        Scope::Admin => (keys.flag("admin.needClientAuth", false)?, false),
         Scope::Metrics => (
             keys.flag("metricsProvider.ssl.need.client.auth", true)?,
             keys.flag("metricsProvider.ssl.want.client.auth", true)? && has_trust_store,

@@ -2,7 +2,8 @@
 
 use super::listen::accept;
 use super::refusals::Refusals;
-use crate::tls::{Tls, first_byte, is_handshake};
+use crate::config_file::ZooCfg;
+use crate::tls::{Tls, TlsError, first_byte, is_handshake};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
@@ -50,6 +51,15 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 impl Scheme {
+    /// The scheme of the AdminServer.
+    ///
+    /// # Errors
+    /// The certificates can't be used.
+    pub fn for_admin(cfg: &ZooCfg) -> Result<Scheme, TlsError> {
+        let Some(https) = &cfg.admin_https else { return Ok(Scheme::Http) };
+        Tls::new(&https.tls).map(if https.required { Scheme::Https } else { Scheme::Both })
+    }
+
     /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.
     async fn open(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
         let Some(first) = first_byte(&stream).await? else { return Ok(None) };
@@ -65,12 +75,7 @@ impl Scheme {
 
 /// Serves requests forever; they carry the client's address as [`ConnectInfo`]. A connection is closed if no request
 /// begins within `idle` or if a request makes no progress. `purpose` names the port in the log.
-pub async fn serve(listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
-    serve_as(Scheme::Http, listener, router, idle, purpose).await;
-}
-
-/// Like [`serve`], for a port that may use TLS.
-pub async fn serve_as(scheme: Scheme, listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
+pub async fn serve(scheme: Scheme, listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
     serve_within(scheme, listener, router, idle, REQUEST_TIMEOUT, purpose).await;
 }
 

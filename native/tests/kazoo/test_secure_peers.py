@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import os
 import pathlib
 import socket
 import struct
@@ -10,6 +11,7 @@ import tempfile
 import threading
 
 import peers
+from backups import ADMIN, BackupTest
 from certificates import Authority, as_pkcs12
 from ensemble import PATIENCE, Ensemble, EnsembleTest, free_ports, wait_for
 from secured import BOTH, SASL, STEPS, TLS, connect, context, equip, logged, replace, shown_name
@@ -302,19 +304,19 @@ class Proxied(Secured):
         self.assertEqual(leader.monitored()["zk_learners"], "1")
 
 
-class OtherPorts(Secured):
+class OtherPorts(Secured, BackupTest):
     def alone(self, prefix, settings):
         stores = {key.replace("ssl.quorum", prefix): value for key, value in TLS.items() if "Store" in key}
         [server] = self.prepare(stores | settings, size=1)
         self.ensemble.start()
         return server
 
-    def status(self, port, tls, path="/metrics"):
+    def status(self, port, tls, path="/metrics", body=None):
         """The status of an HTTP request, or None if the connection is refused."""
         with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
             try:
                 connection.sock = connect(port, tls)
-                connection.request("GET", path)
+                connection.request("POST" if body else "GET", path, body, {"Authorization": "ip"})
                 with connection.getresponse() as answer:
                     answer.read()
                     return answer.status
@@ -325,6 +327,38 @@ class OtherPorts(Secured):
         """Without TLS, without a certificate, and with one."""
         clients = None, context(self.authority, None), context(self.authority, self.authority)
         return [self.status(port, tls, path) for tls in clients]
+
+    def with_admin(self, *switches):
+        server = self.alone("ssl.quorum", ADMIN | {f"admin.{key}": "true" for key in switches})
+        logged(server, "AdminServer: listening on https://")
+        return server
+
+    def test_a_backup_and_a_restore_over_https(self):
+        server = self.with_admin("forceHttps", "needClientAuth")
+        self.assertEqual(self.statuses(server.admin_port, "/commands/ruok"), [None, None, 200])
+        self.assertIsNone(self.status(server.admin_port, context(self.authority, self.foreign), "/commands/ruok"))
+        data, file, identity = os.urandom(500_000), self.folder / "backup", self.folder / "operator.pem"
+        self.ensemble.client().create("/kept", data)
+        identity.write_bytes(self.authority.store("operator"))
+        backup = "backup", file, "-s", f"127.0.0.1:{server.admin_port}"
+        self.assertIn("use --ca", self.zebu(*backup, code=1))
+        self.assertIn("use --cert", self.zebu(*backup, "--ca", self.authority.path, code=1))
+        self.assertIn("not signed by an authority", self.zebu(*backup, "--ca", self.foreign.path, code=1))
+        self.zebu(*backup, "--ca", self.authority.path, "--cert", identity)
+
+        port = self.with_admin("forceHttps").admin_port
+        self.assertEqual(self.statuses(port, "/commands/ruok"), [None, 200, 200])
+        self.assertEqual(self.status(port, context(self.authority, None), "/commands/restore", file.read_bytes()), 200)
+        self.assertEqual(self.ensemble.client().get("/kept")[0], data)
+
+    def test_http_and_https_on_the_admin_port(self):
+        server = self.with_admin("portUnification")
+        self.assertEqual(self.statuses(server.admin_port, "/commands/ruok"), [200, 200, 200])
+        self.assertIn("supported   admin.portUnification", self.zebu("migrate", "check", server.config))
+        server.kill()
+        (server.folder / "key.pem").unlink()
+        self.zebu("migrate", "check", server.config, code=1)
+        self.assertIn("key.pem", self.zebu("serve", server.config, code=2))
 
     def test_metrics(self):
         secure, plain = free_ports(2)

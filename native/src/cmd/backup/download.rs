@@ -64,13 +64,16 @@ impl fmt::Display for AdminUrl {
 /// Why a download failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DownloadError {
-    #[error("an https URL needs --ca, and an http URL can't have it")]
+    #[error("the URL and the options don't match; use https:// with --ca, or http:// without it")]
     Scheme,
     #[error("can't connect: {0}; check admin.serverAddress and admin.serverPort of the server")]
     Connect(io::Error),
-    #[error("TLS handshake failed: {0}")]
+    #[error("TLS handshake failed: {0} (--ca is only for servers with admin.forceHttps or admin.portUnification)")]
     Handshake(io::Error),
-    #[error("no valid HTTP response ({0}); check that this is the port of the AdminServer, and whether it uses TLS")]
+    #[error(
+        "no valid HTTP response ({0}); check that this is the port of the AdminServer. If the server has \
+         admin.forceHttps, use --ca. If it has admin.needClientAuth, also use --cert with a certificate that it trusts"
+    )]
     Http(axum::Error),
     #[error("the server did not respond in time")]
     Timeout(#[from] Elapsed),
