@@ -22,6 +22,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 /// The data directory of an installed server.
 const DATA_DIR: &str = "/var/lib/zebu";
 
+/// The folder for the alert rules and the dashboard, below `/usr`.
+const MONITORING: &str = "share/zebu/monitoring";
+
 /// The shells for which completions are installed, with the file's path below `/usr/share`.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "bash-completion/completions/zebu"),
@@ -66,19 +69,22 @@ pub fn test(progress: &ProgressLine) -> Result<Outcome> {
     for package in packages {
         let dir = empty(&target().join("package/scratch/unpacked"))?;
         let is_debian = package.extension().is_some_and(|extension| extension == "deb");
-        let program = if is_debian {
+        let prefix = if is_debian {
             run::require_success(
                 Command::new("dpkg-deb").arg("--extract").arg(&package).arg(&dir),
                 progress,
                 COMMAND_TIMEOUT,
             )?;
-            dir.join("usr/bin/zebu")
+            dir.join("usr")
         } else {
             let mut tar = Command::new("tar");
             tar.args(["--extract", "--strip-components=1", "--directory"]).arg(&dir).arg("--file").arg(&package);
             run::require_success(&mut tar, progress, COMMAND_TIMEOUT)?;
-            dir.join("bin/zebu")
+            dir
         };
+        let program = prefix.join("bin/zebu");
+        let is_installed = |name| prefix.join(MONITORING).join(name).is_file();
+        count = count + Count::check(is_installed("alerts.yml") && is_installed("dashboard.json"));
         let version = run::require_success(Command::new(program).arg("--version"), progress, COMMAND_TIMEOUT)?;
         count = count + Count::check(version.trim() == concat!("zebu ", env!("CARGO_PKG_VERSION")));
     }
@@ -163,6 +169,7 @@ fn archive(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf
     for name in ["zebu.service", "Containerfile"] {
         copy(&root().join("packaging").join(name), &dir.join(name), 0o644)?;
     }
+    copy_all(&root().join("packaging/monitoring"), &dir.join(MONITORING))?;
     copy(&root().join("LICENSE"), &dir.join("LICENSE"), 0o644)?;
     write(&dir.join("LICENSES-OF-LIBRARIES"), &files.third_party, 0o644)?;
     let archive = out.join(format!("{name}.tar.gz"));
@@ -185,6 +192,7 @@ fn debian(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf>
     copy(&root().join("packaging/zebu.service"), &dir.join("usr/lib/systemd/system/zebu.service"), 0o644)?;
     write(&dir.join("usr/share/doc/zebu/copyright"), COPYRIGHT, 0o644)?;
     write(&dir.join("usr/share/doc/zebu/licenses-of-libraries"), &files.third_party, 0o644)?;
+    copy_all(&root().join("packaging/monitoring"), &dir.join("usr").join(MONITORING))?;
     let manual = dir.join("usr/share/man/man1");
     copy_all(&files.manual, &manual)?;
     run::require_success(Command::new("gzip").args(["-9n", "--recursive"]).arg(&manual), progress, COMMAND_TIMEOUT)?;
