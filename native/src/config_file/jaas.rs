@@ -11,8 +11,8 @@
 //! ```
 
 use super::error::ConfigError;
+use super::text;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 use zebu_core::config::Secret;
 
@@ -41,9 +41,8 @@ pub fn login(file: &Path, section: &str) -> Result<(String, Secret), ConfigError
 }
 
 fn read(file: &Path) -> Result<String, ConfigError> {
-    let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
-    // Comments may have any encoding. The parser refuses options that aren't UTF-8.
-    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').into())
+    // Comments may have any encoding. The parser refuses options that can't be decoded.
+    text::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
 }
 
 fn login_in(file: &Path, text: &str, section: &str) -> Result<(String, Secret), ConfigError> {
@@ -274,9 +273,9 @@ mod tests {
 
     const DIGEST: &str = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 
-    fn read(text: &str) -> Result<Option<BTreeMap<String, Secret>>, ConfigError> {
+    fn read(text: impl AsRef<[u8]>) -> Result<Option<BTreeMap<String, Secret>>, ConfigError> {
         let file = tempfile::NamedTempFile::new().expect("a file");
-        fs::write(file.path(), text).expect("written");
+        std::fs::write(file.path(), text).expect("written");
         users(file.path(), "Server")
     }
 
@@ -293,6 +292,15 @@ mod tests {
         assert_eq!(read("Client { };").expect("valid"), None);
         assert_eq!(read("").expect("valid"), None);
         assert!(!format!("{:?}", read(&text)).contains("admin"), "no password in a log");
+    }
+
+    #[test]
+    fn utf_16_and_other_line_endings_give_the_same_users() {
+        let text = format!("\u{feff}// users\rServer {{\r\n{DIGEST} user_bob=\"pä密\"; }};");
+        let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect();
+        for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            assert_eq!(read(bytes).expect("valid").expect("a section")["bob"].reveal(), "pä密");
+        }
     }
 
     #[test]
@@ -339,7 +347,7 @@ mod tests {
             ("com.sun.security.auth.module.Krb5LoginModule", "Kerberos (GSSAPI) is not available"),
             ("com.example.Module", "use org.apache.zookeeper.server.auth.DigestLoginModule"),
         ] {
-            let error = read(&format!("Server {{\n{class} required;\n}};")).expect_err(class).to_string();
+            let error = read(format!("Server {{\n{class} required;\n}};")).expect_err(class).to_string();
             assert!(error.contains("line 2: Server=") && error.contains(class) && error.contains(what), "{error}");
         }
         let error = users(Path::new("/no/such/jaas.conf"), "Server").expect_err("no file").to_string();
