@@ -188,16 +188,16 @@ pub struct ZooCfg {
 /// Settings of Apache's server that Zebu supports only partly: the key, the supported values, and the reason. All other
 /// values are refused, since ignoring them would be misleading.
 const ONLY: &[(&str, &[&str], &str)] = &[
-    ("ssl.authProvider", &["x509"], "x509 is the only provider"),
-    ("ssl.quorum.context.supplier.class", &[], "the TLS implementation can't be replaced"),
-    ("ssl.context.supplier.class", &[], "the TLS implementation can't be replaced"),
+    ("ssl.authProvider", &["x509"], "Zebu can't load Java classes, so x509 is the only provider"),
+    ("ssl.quorum.context.supplier.class", &[], "Zebu can't load Java classes, and needs ssl.quorum.keyStore.location"),
+    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes, and needs ssl.keyStore.location"),
     (
         "X509AuthenticationProvider.clientCertIdType",
         &["SUBJECT"],
-        "clients are identified by the subject of their certificate",
+        "clients are identified by the subject of their certificate, so x509 ACLs must name the subject",
     ),
-    ("multiAddress.enabled", &["false"], "each server can have only one address"),
-    ("oraclePath", &[], "the oracle quorum is not available"),
+    ("multiAddress.enabled", &["false"], "Zebu supports one address per server, so keep one in each server.N line"),
+    ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to survive the failure of one"),
     ("request_throttle_drop_stale", &["true"], "requests of closed connections are always dropped"),
 ];
 
@@ -468,7 +468,7 @@ fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigEr
     let verifies_hosts = security.connects_with_tls && security.tls.as_ref().is_some_and(|tls| tls.hosts.servers);
     let forwards = cfg.observer_master_port.is_some() && !cfg.standalone && cfg.ensemble.is_voter(cfg.id);
     let Some(entry) = keys.find("observerMasterPort").filter(|_| forwards && verifies_hosts) else { return Ok(()) };
-    let what = "this port is forwarded to the leader, so host name verification fails with sslQuorum; remove the line \
+    let what = "Zebu forwards this port to the leader, so host name verification fails with sslQuorum; remove the line \
                 on all servers, beginning with the observers";
     Err(tls::unsupported(&cfg.file, entry, what.into()))
 }
@@ -504,7 +504,7 @@ fn stands_alone(keys: &mut Keys<'_>, servers: &BTreeMap<ServerId, ServerLine>) -
     let voters = servers.values().filter(|s| s.kind == MemberKind::Participant).count();
     match (voters, servers.len()) {
         (0, 0) if allowed => Ok(true),
-        (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server lines")),
+        (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server.N lines")),
         (0, _) => Err(keys.missing("a voting server", "all servers are observers, so there can't be a leader")),
         (1, 1) => Ok(allowed),
         (1, _) if allowed => Err(keys.missing(

@@ -90,8 +90,8 @@ fn links(base: &str) -> Response<Body> {
 }
 
 fn not_found() -> Response<Body> {
-    let page = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>404</title><p>Not found. The path of \
-                admin.commandURL lists all commands.</p></html>\n";
+    let page = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>404</title><p>Not found. The commands \
+                are listed at /commands, or at the path set by admin.commandURL.</p></html>\n";
     let mut response = plain(StatusCode::NOT_FOUND, page);
     response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static("text/html; charset=utf-8"));
     response

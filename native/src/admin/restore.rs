@@ -61,7 +61,7 @@ enum RestoreError {
     TooEarly(u128),
     #[error("the backup did not arrive completely: {0}")]
     Upload(String),
-    #[error("the backup is larger than {0} bytes, a third of the free space in dataDir; free some space")]
+    #[error("the backup is larger than a third of the free space in dataDir ({0} bytes); free some space")]
     TooLarge(u64),
     #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
     UnpacksTooLarge(u64),
@@ -150,7 +150,7 @@ impl Restores {
         let result = self.receive(body).and_then(|backup| self.restore(&backup, overwrite).map(|()| backup.zxid));
         for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
             if let Err(error) = files::remove(&path) {
-                warn!("AdminServer: {error}; the next start removes it");
+                warn!("AdminServer: {error}; the file is removed when the server restarts");
             }
         }
         // A failed try doesn't count, so that an operator can correct a mistake at once.

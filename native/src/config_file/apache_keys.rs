@@ -40,29 +40,38 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
     (
         "com.sun.net.ssl.checkRevocation",
         Verdict::Refused,
-        "Java's revocation checks are not available; remove the setting",
+        "Zebu doesn't download revocation lists; remove the setting, and set ssl.crl.location or ssl.quorum.crl.location",
     ),
     (
         "requireClientAuthScheme",
         Verdict::Ignored,
         "Apache's server has no such key either; to require SASL, set sessionRequireClientSASLAuth=true",
     ),
-    ("syncEnabled observer.syncEnabled", Verdict::Irrelevant, "observers always write to disk"),
-    ("connectToLearnerMasterLimit", Verdict::Ignored, "cnxTimeout limits the time to connect to the leader"),
+    (
+        "syncEnabled observer.syncEnabled",
+        Verdict::Irrelevant,
+        "Zebu's observers always write to disk; forceSync=no on an observer saves the syncs",
+    ),
+    (
+        "connectToLearnerMasterLimit",
+        Verdict::Ignored,
+        "Zebu limits each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
+    ),
     (
         "leader.maxTimeToWaitForEpoch",
         Verdict::Ignored,
-        "initLimit limits this wait; remove the setting from Apache's servers while the ensemble is mixed",
+        "a new leader waits up to initLimit ticks for its followers; remove this setting from Apache's servers before a \
+         Zebu server joins them",
     ),
     (
         "leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs",
         Verdict::Ignored,
-        "the leader synchronises all learners at the same time",
+        "the leader synchronises any number of servers at once; to limit its load, start them one at a time",
     ),
     (
         "forceSnapshotSync",
         Verdict::Ignored,
-        "commitLogCount and snapshotSizeFactor decide when a learner gets a snapshot",
+        "commitLogCount and snapshotSizeFactor decide when a follower or observer gets a snapshot",
     ),
     ("closeSessionTxn.enabled", Verdict::Ignored, "a leader always writes the format of ZooKeeper 3.6 and later"),
     ("auditlog.*", Verdict::Ignored, "audit.file sets the file of the audit log"),
@@ -73,7 +82,7 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         "Zebu logs to standard error; --log sets the level",
     ),
     ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "there is no Java virtual machine"),
-    ("kerberos.* quorum.auth.kerberos.*", Verdict::Ignored, "Kerberos is not available, and no login uses it"),
+    ("kerberos.* quorum.auth.kerberos.*", Verdict::Ignored, "Zebu doesn't support Kerberos; remove the setting"),
     (
         "kinit requireKerberosConfig security.auth_to_local java.security.krb5.conf",
         Verdict::Irrelevant,

@@ -12,12 +12,12 @@ use std::path::Path;
 const NO_AUTOCREATE: &str = "ZOO_DATADIR_AUTOCREATE_DISABLE";
 
 /// Ends every error about a script or a variable.
-pub const IGNORE_HINT: &str = "with --ignore-java-env, only zoo.cfg and -D options count";
+pub const IGNORE_HINT: &str = "to read only zoo.cfg and -D options, use --ignore-java-env";
 
 /// The options for settings outside of `zoo.cfg`.
 #[derive(clap::Args, Debug, Default)]
 pub struct JavaArgs {
-    /// A Java property, as for Apache's server, for example -Dzookeeper.snapCount=1000.
+    /// Set a Java system property of Apache's server, for example -Dzookeeper.snapCount=1000.
     #[arg(short = 'D', value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
     /// Don't read java.env, zookeeper-env.sh and variables such as JVMFLAGS.
@@ -99,11 +99,11 @@ impl JavaSettings {
             let is_list = lists.contains(&name.as_str());
             let is_setting = |word: &Word| word.text.starts_with("-Dzookeeper.") || word.text.starts_with("-Djute.");
             let (verdict, reason) = if is_list {
-                (Verdict::Irrelevant, "this line adds no option to the final value")
+                (Verdict::Irrelevant, "this line adds no option, or a later line replaces it")
             } else if name != "CLIENT_JVMFLAGS" && shell.words(name).iter().any(is_setting) {
-                (Verdict::Ignored, "its options only count if they are part of SERVER_JVMFLAGS or JVMFLAGS")
+                (Verdict::Ignored, "Zebu doesn't read this variable; add its options to SERVER_JVMFLAGS or JVMFLAGS")
             } else {
-                (Verdict::Irrelevant, "it is not part of the server's options")
+                (Verdict::Irrelevant, "this variable is not passed to the server as a Java option")
             };
             // The options of a list that spans lines have their own findings.
             let is_last =
@@ -122,9 +122,9 @@ impl JavaSettings {
         let (setting, verdict, reason) = if text.is_empty() {
             ("a variable", Verdict::Ignored, doubt.unwrap_or_default())
         } else if option.contains(Word::COMPUTED) && (option.starts_with("-D") || !option.starts_with('-')) {
-            (option, Verdict::Refused, "only a shell can compute these options; write them out".into())
+            (option, Verdict::Refused, "only a shell can compute these options; use literal values".into())
         } else if option.starts_with('@') || option == "-XX:VMOptionsFile" {
-            (option, Verdict::Refused, "files with Java options are not read; write the options out".into())
+            (option, Verdict::Refused, "files with Java options are not read; copy the options into JVMFLAGS".into())
         } else if let Some(name) = option.strip_prefix("-D") {
             self.properties.push(Property { origin, name: name.into(), value: value.into(), doubt });
             return;

@@ -32,9 +32,8 @@ pub struct ServerLine {
 }
 
 /// The format of a `server.N` line, for error messages.
-pub const SPEC: &str = "host:quorumPort:electionPort, optionally :participant or :observer, optionally ;clientPort or \
-                        ;clientHost:clientPort, optionally the same again for TLS \
-                        (an IPv6 host in brackets, ports 1 to 65535)";
+pub const SPEC: &str = "host:quorumPort:electionPort[:participant|:observer][;[host:]clientPort][;[host:]tlsPort], \
+                        for example zk1:2888:3888;2181 (put IPv6 addresses in brackets; ports are 1 to 65535)";
 
 impl ServerLine {
     /// Parses the value of a `server.N` line; `None` if it doesn't match [`SPEC`].

@@ -57,7 +57,10 @@ pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
     match keys.find(key) {
         Some(entry) if entry.value.eq_ignore_ascii_case("true") => Ok(true),
         Some(entry) if entry.value.eq_ignore_ascii_case("false") => {
-            keys.note(entry, format_args!("false means yes, as in Apache's server; use {key}=no to turn it off"));
+            keys.note(
+                entry,
+                format_args!("false leaves this turned on, as in Apache's server; use {key}=no to turn it off"),
+            );
             Ok(true)
         }
         _ => Ok(keys.word(key, &["no", "yes"])? != Some(0)),
@@ -69,8 +72,8 @@ pub fn observer_master_port(keys: &mut Keys<'_>) -> Result<Option<u16>, ConfigEr
     let port = keys.number("observerMasterPort", -1..=i64::from(u16::MAX))?;
     let port = port.and_then(|port| u16::try_from(port).ok()).filter(|port| *port > 0);
     if let (Some(_), Some(entry)) = (port, keys.find("observerMasterPort")) {
-        let note = "the leader serves all observers: voters forward this port to it, and Zebu's observers connect \
-                    to its quorum port";
+        let note = "this takes no load off the leader: Zebu's followers forward the port to the leader, and Zebu's \
+                    observers connect to the leader directly";
         keys.note(entry, note);
     }
     Ok(port)

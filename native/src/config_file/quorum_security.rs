@@ -47,7 +47,7 @@ pub fn read(file: &Path, keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Resu
         remarks.push("portUnification=true: other servers may connect without TLS".into());
     }
     if tls.as_ref().is_some_and(|tls| tls.client_auth != ClientAuth::Need) {
-        remarks.push("ssl.quorum.clientAuth is not need: other servers may connect without a certificate".into());
+        remarks.push("other servers may connect without a certificate; set ssl.quorum.clientAuth=need".into());
     }
     if sasl.as_ref().is_some_and(|sasl| !sasl.required) {
         remarks.push("quorum.auth.serverRequireSasl=false: other servers may connect without a password".into());

@@ -157,7 +157,7 @@ impl Run<'_> {
             for setting in self.settings.iter().filter(|setting| mistakes::resembles(setting.key(), key)) {
                 is_consequence |= matches!(setting.state, State::Decided(Verdict::Refused, _));
                 let Finding { origin, setting: written, .. } = setting.finding(None, Verdict::Ignored, String::new());
-                let doubt = if let State::Uncertain(doubt) = &setting.state { doubt } else { "that doesn't count" };
+                let doubt = if let State::Uncertain(doubt) = &setting.state { doubt } else { "Zebu can't use that" };
                 what.push_str(&format!(" ({origin} has {written}, but {doubt})"));
             }
             if let Some((key, value)) = PLACEHOLDERS.into_iter().find(|(name, _)| name == key && !has_placeholder(name))
@@ -184,7 +184,7 @@ impl Run<'_> {
             }
             (State::Foreign, None) => (Verdict::Irrelevant, "it is not a property of ZooKeeper".into()),
             (State::Uncertain(doubt), Some(known)) => {
-                (Verdict::Refused, format!("{doubt}; write the value out, or move {known} to zoo.cfg"))
+                (Verdict::Refused, format!("{doubt}; use a literal value, or move {known} to zoo.cfg"))
             }
             (State::Active, Some(known)) => match usage.note(key) {
                 Some(note) => (Verdict::Adjusted, note),
@@ -219,7 +219,10 @@ fn unread(setting: &Setting, usage: &Usage) -> (Verdict, String) {
     let inner = if key == "export" { value } else { key }.split(is_separator).find(|part| !part.is_empty());
     let is_comment = key.starts_with([';', '/']);
     if let Some(known) = inner.and_then(|inner| usage.spelling(bare(inner))).filter(|_| !is_comment) {
-        return (Verdict::Refused, format!("the key has additional characters; type the line again as {known}=…"));
+        return (
+            Verdict::Refused,
+            format!("there are extra characters before or after the key; type the line again as {known}=…"),
+        );
     }
     let hint = usage.similar(key).map_or(String::new(), |similar| format!("; did you mean {similar}?"));
     (Verdict::Ignored, format!("unknown key{hint}"))

@@ -24,6 +24,18 @@ fn read(lines: &str) -> Result<ZooCfg, ConfigError> {
 }
 
 #[test]
+fn ignored_limits_are_logged_with_an_alternative() {
+    for (key, alternative) in [
+        ("connectToLearnerMasterLimit", "cnxTimeout"),
+        ("leader.maxTimeToWaitForEpoch", "initLimit"),
+        ("leader.maxConcurrentSnapSyncs", "one at a time"),
+    ] {
+        let log = read(&format!("{key}=5")).expect(key).remarks.concat();
+        assert!(log.contains(key) && log.contains("is ignored") && log.contains(alternative), "{log}");
+    }
+}
+
+#[test]
 fn scripts_give_the_value_that_a_shell_would() {
     // % stands for the start of the option.
     for script in [
@@ -64,7 +76,7 @@ fn a_setting_that_needs_a_shell_is_refused_with_its_line() {
         ("f() { JVMFLAGS=%7; }", "condition"),
         ("JVMFLAGS=%7; true || JVMFLAGS=-Xmx1g", "condition"),
         ("true && return; JVMFLAGS=%7", "condition"),
-        ("eval JVMFLAGS=%7", "needs a shell"),
+        ("eval JVMFLAGS=%7", "may set variables"),
         (". $ELSEWHERE/x", "path of the script"),
         (". $ZOOCFGDIR/java.env", "include each other"),
         ("JVMFLAGS=@options", "not read"),
@@ -74,7 +86,7 @@ fn a_setting_that_needs_a_shell_is_refused_with_its_line() {
         ("JVMFLAGS=-Xmx1g %7", "with quotes"),
         ("export JVMFLAGS = \"%7\"", "without spaces"),
         ("JVMFLAGS=%often", "a whole number"),
-        ("JVMFLAGS=-Dzookeeper.sslQuorum=true", "only counts in zoo.cfg"),
+        ("JVMFLAGS=-Dzookeeper.sslQuorum=true", "only read from zoo.cfg"),
         (&"$(".repeat(10_000), "nested too deeply"),
         (&format!("A=x;{}JVMFLAGS=$A", "A=$A$A;".repeat(30)), "only a shell can compute"),
     ] {

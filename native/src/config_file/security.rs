@@ -9,6 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use zebu_core::config::{AccessRules, DigestAlgorithm, Secret};
 
+/// The Java package of Apache's authentication providers.
+const PACKAGE: &str = "org.apache.zookeeper.server.auth.";
+
 /// Reads the access rules. `secure` says whether there is a TLS port.
 ///
 /// # Errors
@@ -107,7 +110,9 @@ fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(),
     for key in ["kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"] {
         let entry = keys.find(key).filter(|entry| !entry.value.eq_ignore_ascii_case("false"));
         if let (Some(entry), Some(user)) = (entry, with_realm) {
-            let what = format!("user names are not shortened; rename the SASL user {user} to its name in ACLs");
+            let what = format!(
+                "Zebu doesn't shorten user names; in the JAAS file, rename the SASL user {user} to its name in ACLs"
+            );
             return Err(unsupported(file, entry, what));
         }
     }
@@ -134,7 +139,6 @@ fn digest(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigErro
 
 /// Reads `authProvider.<n>`, which loads a provider. A TLS port loads `x509` by itself.
 fn providers(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigError> {
-    const PACKAGE: &str = "org.apache.zookeeper.server.auth.";
     for entry in keys.with_prefix("authProvider.") {
         match entry.value.strip_prefix(PACKAGE) {
             Some("SASLAuthenticationProvider") => rules.sasl = true,
@@ -144,8 +148,8 @@ fn providers(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigE
             Some("IPAuthenticationProvider" | "DigestAuthenticationProvider") => {}
             _ => {
                 let allowed = format!(
-                    "{PACKAGE}SASLAuthenticationProvider or X509AuthenticationProvider or \
-                     EnsembleAuthenticationProvider of that package; Zebu can't load Java classes"
+                    "SASLAuthenticationProvider, X509AuthenticationProvider or EnsembleAuthenticationProvider with the \
+                     prefix \"{PACKAGE}\". Zebu can't load Java classes; use digest, sasl or x509 ACLs instead"
                 );
                 return Err(keys.wrong(entry, allowed));
             }
@@ -181,10 +185,14 @@ fn enforced(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigEr
     };
     if let Some(unknown) = schemes.iter().find(|scheme| !loaded(scheme)) {
         let by = if by_sasl { keys.find("sessionRequireClientSASLAuth") } else { entry };
-        let allowed = format!(
-            "a list of schemes with a provider; {unknown} has none (sasl and x509 need a line \
-             authProvider.1=org.apache.zookeeper.server.auth....AuthenticationProvider)"
-        );
+        let provider = |name| format!("add authProvider.{unknown}={PACKAGE}{name}AuthenticationProvider");
+        let remedy = match unknown.as_str() {
+            "sasl" => provider("SASL"),
+            "x509" => provider("X509"),
+            "digest" => "remove DigestAuthenticationProvider.enabled=false".into(),
+            _ => "use ip, digest, x509 or sasl".into(),
+        };
+        let allowed = format!("used with schemes that have a provider, but {unknown} has none; {remedy}");
         return Err(match by {
             Some(entry) => keys.wrong(entry, allowed),
             None => keys.missing("enforce.auth.schemes", allowed),
@@ -287,7 +295,7 @@ mod tests {
             ("letAnySaslUserDoX=", "the name of a user"),
             ("allowSaslFailedClients=1", "false or true"),
             ("enableEagerACLCheck=1", "false or true"),
-            ("authProvider.1=com.example.Mine", "SASLAuthenticationProvider or"),
+            ("authProvider.1=com.example.Mine", "use digest, sasl or x509 ACLs"),
             ("sessionRequireClientSASLAuth=true", "sasl has none"),
         ] {
             let error = read(&format!("{line}\n")).expect_err(line).to_string();

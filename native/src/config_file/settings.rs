@@ -98,7 +98,7 @@ fn of_property(Property { origin, name, value, doubt }: Property, entries: &[Ent
             (false, true) => Verdict::Refused,
             (false, false) => Verdict::Ignored,
         };
-        State::Decided(verdict, format!("{key} only counts in zoo.cfg, as in Apache's server; set it there"))
+        State::Decided(verdict, format!("{key} is only read from zoo.cfg, as in Apache's server; set it there"))
     } else if has_no_prefix(key) == (key == name) || key == "fsync.warningthresholdms" {
         doubt.map_or(State::Active, State::Uncertain)
     } else {

@@ -256,7 +256,8 @@ fn store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, C
     let named = kind.unwrap_or(location);
     match named.value.to_ascii_uppercase().rsplit('.').next() {
         Some("BCFKS") => {
-            let what = "BCFKS stores can't be read; convert it with `keytool -importkeystore -deststoretype PKCS12`";
+            let what =
+                "BCFKS stores can't be read; convert the store with `keytool -importkeystore -deststoretype PKCS12`";
             return Err(unsupported(file, named, what.into()));
         }
         // The content of the file decides among these.

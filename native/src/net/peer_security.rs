@@ -30,7 +30,7 @@ pub enum HandshakeError {
     Io(#[from] io::Error),
     #[error("TLS handshake failed: {0}")]
     Tls(io::Error),
-    #[error("it closed the connection during the TLS handshake; it is stopping, or lacks sslQuorum=true")]
+    #[error("it closed the connection during the TLS handshake; check that it is running and has sslQuorum=true")]
     TlsClosed,
     #[error("it sent plain text, but this server requires TLS; set sslQuorum=true on that server")]
     PlainText,

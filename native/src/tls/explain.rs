@@ -64,7 +64,7 @@ fn refused_there(alert: AlertDescription) -> Option<&'static str> {
         AlertDescription::CertificateExpired => "it refused our certificate as expired or not yet valid",
         AlertDescription::CertificateRevoked => "it refused our certificate as revoked",
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "it refused our certificate; check that its trust store has our authority, and its revocation lists"
+            "it refused our certificate; check that its trust store has our CA, and that its revocation lists are current"
         }
         AlertDescription::BadCertificate
         | AlertDescription::CertificateUnknown

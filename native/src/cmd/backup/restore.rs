@@ -22,9 +22,9 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Stop all servers, run this on each of them with the same backup, then start them.")]
 pub struct Args {
-    /// The backup: a file of `zebu backup`, or a snapshot of Zebu or Apache ZooKeeper.
+    /// The backup: a file written by `zebu backup`, or a snapshot of Zebu or Apache ZooKeeper.
     file: PathBuf,
-    /// The configuration file of the server.
+    /// The zoo.cfg of the server to restore. Its data directories must not contain snapshots or logs.
     config: PathBuf,
     /// Print the result as a JSON object.
     #[arg(long)]

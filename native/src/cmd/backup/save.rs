@@ -18,23 +18,23 @@ use std::time::Duration;
 /// Arguments of `zebu backup`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The new file. It appears only when the backup is complete and verified.
+    /// The file to write. It is created only when the backup is complete and verified.
     file: PathBuf,
     /// Comma-separated AdminServers, as host:port or URL. They are tried in this order.
     #[arg(short, long, value_name = "HOST:PORT,…", value_delimiter = ',', default_value = "127.0.0.1:8080")]
     server: Vec<AdminUrl>,
-    /// File with an identity that has all permissions on /, for example digest:user:password [default: the IP address]
+    /// File with an identity that has all permissions on /, for example digest:user:password [default: authenticate by IP address]
     #[arg(long, value_name = "FILE")]
     auth_file: Option<PathBuf>,
     #[command(flatten)]
     tls: TlsAccess,
-    /// How long a server may be silent, in milliseconds.
+    /// Give up on a server that sends nothing for this many milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 300_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
     /// Replace the file if it exists.
     #[arg(long)]
     overwrite: bool,
-    /// Accept a snapshot that Apache's server took during writes, and that is not the state at one zxid.
+    /// Accept a snapshot that has only parts of the last transactions. Apache's server sends these during writes.
     #[arg(long)]
     allow_fuzzy: bool,
     /// Print the result as a JSON object.

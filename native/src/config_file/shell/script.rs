@@ -157,8 +157,10 @@ impl<'a> Shell<'a> {
                 Some(Word { text, doubt: None, .. }) => return self.script(Path::new(&text).into(), at.is_conditional),
                 _ => (Verdict::Refused, "the path of the script is not known; write it without variables".into()),
             },
-            "eval" | "read" => (Verdict::Refused, "it may set variables, and needs a shell; use assignments".into()),
-            _ => (Verdict::Irrelevant, "commands are not run".to_string()),
+            "eval" | "read" => {
+                (Verdict::Refused, "Zebu runs no commands, and this one may set variables; use NAME=value".into())
+            }
+            _ => (Verdict::Irrelevant, "Zebu runs no commands".to_string()),
         };
         let name = name.split('=').next().unwrap_or_default();
         self.findings.push(Finding::new(at.origin.clone(), format!("the command {name}"), verdict, reason));

@@ -144,9 +144,9 @@ impl<'a> Lexer<'a> {
                     self.parts(End::Parenthesis, depth + 1)?;
                     parts.push((line, Part::Computed));
                 }
-                ('<', End::Word) if self.takes("<") => return Err("here documents (<<) need a shell; remove it"),
+                ('<', End::Word) if self.takes("<") => return Err("here documents (<<) need a shell; remove this one"),
                 ('“' | '”' | '‘' | '’', End::Word) => {
-                    return Err("typographic quotes don't quote; use \" instead");
+                    return Err("typographic quotes are not valid here; use \" instead");
                 }
                 ('$', _) => parts.push((line, self.expansion(end, depth + 1)?)),
                 (c, _) => parts.push((line, Part::Char(c))),

@@ -2,7 +2,7 @@
 
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-const SET_PASSWORD: &str = "the store's password or passwordPath in zoo.cfg (for zebu cli: --key-password-file)";
+const SET_PASSWORD: &str = "the store's password or passwordPath in zoo.cfg (on the command line: --key-password-file)";
 
 /// A private key with its certificate, followed by those of its authorities.
 pub struct KeyEntry {
@@ -25,7 +25,7 @@ pub enum StoreError {
     NoPassword,
     #[error("the password is wrong, or the file is damaged; check {SET_PASSWORD}")]
     WrongPassword,
-    #[error("the private key has another password than the store; make them equal with `keytool -keypasswd`")]
+    #[error("the private key and the store have different passwords; make them equal with `keytool -keypasswd`")]
     OtherKeyPassword,
     #[error("the private key has an unsupported encryption; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
     OldEncryption,
