@@ -126,7 +126,10 @@ pub fn run(
                     step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
                     prepared.extend(begun.map(|begun| begun.elapsed()));
                 }
-                OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => inspect(&server),
+                OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
+                    context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
+                    inspect(&server);
+                }
                 OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
                 OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
             }

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use zebu_core::effect::Effect;
 use zebu_core::id::{ConnId, ServerId};
 use zebu_core::input::Input;
@@ -19,11 +20,30 @@ pub struct ObserverStats {
     requests: u64,
     /// The last transaction sent to it; -1 if there was none.
     last_zxid: i64,
+    #[serde(flatten)]
+    transport: Transport,
+}
+
+/// The part of the statistics that only the quorum port knows.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Transport {
+    pub remote_socket_address: Option<SocketAddr>,
+    pub queued_packets: usize,
+    /// In bytes.
+    pub queued_packets_size: usize,
 }
 
 impl ObserverStats {
     fn new(sid: i64, established: i64) -> ObserverStats {
-        ObserverStats { sid, established, packets_received: 0, packets_sent: 0, requests: 0, last_zxid: -1 }
+        ObserverStats {
+            sid,
+            established,
+            packets_received: 0,
+            packets_sent: 0,
+            requests: 0,
+            last_zxid: -1,
+            transport: Transport::default(),
+        }
     }
 }
 
@@ -61,6 +81,11 @@ impl Observers {
                 stats.last_zxid = zxid.0;
             }
         }
+    }
+
+    /// Updates what the quorum port knows about each connection.
+    pub fn refresh(&mut self, transport: impl Fn(ConnId) -> Option<Transport>) {
+        self.0.iter_mut().for_each(|(conn, stats)| stats.transport = transport(*conn).unwrap_or_default());
     }
 
     /// The statistics of a server's newest connection.

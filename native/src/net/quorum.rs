@@ -17,10 +17,12 @@ use super::listen::{self, ListenError, listen_patiently};
 use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::mailbox::{Mailbox, packet_weight};
+use crate::metrics::observers::Transport;
 use bytes::{Buf as _, Bytes, BytesMut};
 use history::HistoryFiles;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{
     AtomicBool, AtomicU64, AtomicUsize,
@@ -71,7 +73,7 @@ pub struct Quorum<Q> {
 /// The state that all connections share.
 struct Shared<Q> {
     mailbox: Arc<Mailbox<Q>>,
-    open: Mutex<HashMap<ConnId, Queue>>,
+    open: Mutex<BTreeMap<ConnId, Queue>>,
     next: AtomicU64,
     limits: Limits,
     /// How long a peer may give no sign of life. The core has shorter limits for peers that it knows.
@@ -82,21 +84,35 @@ struct Shared<Q> {
 /// A message to a connection's writer task.
 enum Outgoing {
     Message(PeerMsg),
-    /// Encoded messages that the socket has not accepted yet.
-    Encoded(Bytes),
+    /// Encoded messages that the socket has not accepted yet, and their number.
+    Encoded(Bytes, usize),
     /// Transactions from the disk, in pieces.
     History(Receiver<Bytes>),
 }
 
 impl Outgoing {
+    fn packets(&self) -> usize {
+        match self {
+            Outgoing::Encoded(_, count) => *count,
+            Outgoing::Message(_) | Outgoing::History(_) => 1,
+        }
+    }
+
     fn weight(&self) -> usize {
         match self {
             Outgoing::Message(msg) => weight(msg),
-            Outgoing::Encoded(bytes) => 64 + bytes.len(),
+            Outgoing::Encoded(bytes, _) => 64 + bytes.len(),
             // Only a few pieces are in memory at a time.
             Outgoing::History(_) => 64,
         }
     }
+}
+
+/// What a writer task has not written yet; 0 when it is idle.
+#[derive(Default)]
+struct Backlog {
+    bytes: AtomicUsize,
+    packets: AtomicUsize,
 }
 
 /// The send queue of a connection.
@@ -105,10 +121,11 @@ struct Queue {
     socket: Option<Arc<OwnedWriteHalf>>,
     /// Encoded messages that the owner thread writes at the end of its batch.
     turn: BytesMut,
+    packets_in_turn: usize,
+    remote: Option<SocketAddr>,
     /// The queue of the writer task.
     messages: UnboundedSender<Outgoing>,
-    /// Bytes that the writer task has not written yet; 0 when it is idle.
-    bytes: Arc<AtomicUsize>,
+    backlog: Arc<Backlog>,
     limit: Limit,
     /// Signals that the core has closed the connection.
     dropped: Arc<Notify>,
@@ -226,7 +243,7 @@ impl<Q: Send + 'static> Quorum<Q> {
     pub fn send(&self, conn: ConnId, msg: PeerMsg) {
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
-        let waiting = queue.bytes.load(Acquire);
+        let waiting = queue.backlog.bytes.load(Acquire);
         if !queue.limit.admits(waiting, &msg) {
             warn!("quorum connection {conn}: closing it, the peer does not read ({} MiB are waiting)", waiting >> 20);
             queue.dropped.notify_one();
@@ -237,6 +254,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         }
         if waiting == 0 && queue.turn.len() + weight(&msg) <= WRITE_BYTES {
             msg.encode(&mut queue.turn);
+            queue.packets_in_turn += 1;
         } else {
             queue.hand_over_turn();
             queue.hand_over(Outgoing::Message(msg));
@@ -265,6 +283,15 @@ impl<Q: Send + 'static> Quorum<Q> {
                 self.shared.mailbox.push(Input::HistoryFailed { conn, why });
             }
         }
+    }
+
+    /// The peer's address and what waits for it, if the connection is open.
+    pub fn transport(&self, conn: ConnId) -> Option<Transport> {
+        self.shared.open.lock().get(&conn).map(|queue| Transport {
+            remote_socket_address: queue.remote,
+            queued_packets: queue.backlog.packets.load(Relaxed),
+            queued_packets_size: queue.backlog.bytes.load(Relaxed),
+        })
     }
 
     /// Sends all queued packets.
@@ -300,15 +327,17 @@ impl<Q: Send + 'static> Quorum<Q> {
 impl Queue {
     /// Gives a message to the writer task.
     fn hand_over(&self, outgoing: Outgoing) {
-        self.bytes.fetch_add(outgoing.weight(), Relaxed);
+        self.backlog.bytes.fetch_add(outgoing.weight(), Relaxed);
+        self.backlog.packets.fetch_add(outgoing.packets(), Relaxed);
         // If the writer task has ended, it has reported that.
         let _ = self.messages.send(outgoing);
     }
 
     /// Gives the messages of the current batch to the writer task.
     fn hand_over_turn(&mut self) {
+        let packets = std::mem::take(&mut self.packets_in_turn);
         if !self.turn.is_empty() {
-            let encoded = Outgoing::Encoded(self.turn.split().freeze());
+            let encoded = Outgoing::Encoded(self.turn.split().freeze(), packets);
             self.hand_over(encoded);
         }
     }
@@ -351,9 +380,8 @@ impl<Q: Send> Shared<Q> {
     async fn serve(&self, channel: Channel, other: Sender, opened: impl FnOnce(ConnId) -> Input) {
         let conn = ConnId(self.next.fetch_add(1, Relaxed) + 1);
         let Channel { reader, writer, received, remote } = channel;
-        let remote = remote.map_or("?".into(), |a| a.to_string());
         let (messages, queue) = unbounded_channel();
-        let bytes = Arc::new(AtomicUsize::new(0));
+        let backlog = Arc::<Backlog>::default();
         let dropped = Arc::new(Notify::new());
         let awaits_peer = Arc::new(AtomicBool::new(false));
         let limit = Limit::Bytes(QUEUE_BYTES);
@@ -361,17 +389,20 @@ impl<Q: Send> Shared<Q> {
             socket: writer.socket(),
             turn: BytesMut::new(),
             messages,
-            bytes: bytes.clone(),
+            backlog: backlog.clone(),
+            packets_in_turn: 0,
+            remote,
             limit,
             dropped: dropped.clone(),
             awaits_peer: awaits_peer.clone(),
         };
         self.open.lock().insert(conn, opening);
         self.mailbox.push(opened(conn));
+        let remote = remote.map_or("?".into(), |a| a.to_string());
         let progress = || self.mailbox.push(Input::Progress { conn });
         // The last packet of a leader can be the commit that names its successor, so neither side may lose it.
         let sending = async {
-            match send(queue, writer, &bytes, &progress).await {
+            match send(queue, writer, &backlog, &progress).await {
                 // A packet that reaches a closed socket resets the connection, which discards what is not sent yet.
                 Ok(()) if awaits_peer.load(Acquire) => {}
                 Ok(()) => return,
@@ -465,19 +496,20 @@ fn detached(msg: PeerMsg) -> PeerMsg {
 async fn send(
     mut queue: UnboundedReceiver<Outgoing>,
     mut writer: Writer,
-    bytes: &AtomicUsize,
+    backlog: &Backlog,
     progress: &(dyn Fn() + Sync),
 ) -> std::io::Result<()> {
     let mut buf = BytesMut::new();
     while let Some(first) = queue.recv().await {
         let mut next = Some(first);
-        let mut taken = 0;
+        let (mut taken, mut packets) = (0, 0);
         let mut reported = Instant::now();
         while let Some(outgoing) = next {
             taken += outgoing.weight();
+            packets += outgoing.packets();
             match outgoing {
                 Outgoing::Message(msg) => msg.encode(&mut buf),
-                Outgoing::Encoded(bytes) => buf.extend_from_slice(&bytes),
+                Outgoing::Encoded(bytes, _) => buf.extend_from_slice(&bytes),
                 Outgoing::History(mut pieces) => {
                     write(&mut writer, &mut buf, &mut reported, progress).await?;
                     while let Some(mut piece) = pieces.recv().await {
@@ -489,7 +521,8 @@ async fn send(
         }
         write(&mut writer, &mut buf, &mut reported, progress).await?;
         // Only now may the owner thread write again.
-        bytes.fetch_sub(taken, Release);
+        backlog.bytes.fetch_sub(taken, Release);
+        backlog.packets.fetch_sub(packets, Relaxed);
         buf = BytesMut::new();
     }
     writer.close().await

@@ -635,6 +635,8 @@ class Members(EnsembleTest):
         (before,) = command(leader, "observers")["observers"]
         self.assertEqual((before["sid"], before["last_zxid"]), (3, zxid))
         self.assertGreater(min(before["requests"], before["packets_sent"], before["packets_received"]), 10)
+        self.assertRegex(before["remote_socket_address"], r"^127\.[\d.]+:\d+$")
+        self.assertEqual((before["queued_packets"], before["queued_packets_size"]), (0, 0))
         command(leader, "orst")
         (after,) = command(leader, "observers")["observers"]
         self.assertEqual((after["requests"], after["last_zxid"], after["established"]), (0, -1, before["established"]))
