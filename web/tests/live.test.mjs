@@ -197,7 +197,7 @@ test('a stream needs all permissions on the root, and ends when they are taken a
 
   const refused = await zebuLab(context, '-s', `${demo.admin(1)},${demo.servers}`);
   await refused.says(/access denied/);
-  await refused.says(/use the AdminServer port/);
+  await refused.says(/use the port in admin.serverPort/);
   const allowed = await zebuLab(context, '-s', demo.admin(1), '--auth', 'digest:u:p', '--rate', '0');
   const lab = await fresh(on, { address: allowed.address });
   await tree(lab, 'private');

@@ -61,6 +61,9 @@ pub struct Args {
 }
 
 fn admin_address(text: &str) -> Result<HostPort, String> {
+    if text.trim().starts_with("https://") {
+        return Err("write HOST:PORT without https://, and add --ca FILE for TLS".into());
+    }
     let text = text.trim().trim_start_matches("http://").trim_end_matches('/');
     let address: HostPort = text.parse().map_err(|error| format!("{error}"))?;
     let has_port = text.ends_with(&format!(":{}", address.port));

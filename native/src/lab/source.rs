@@ -36,7 +36,7 @@ enum SourceError {
     Io(#[from] io::Error),
     #[error("the server closed the stream")]
     Closed,
-    #[error("the response is not HTTP; use the AdminServer port (admin.serverPort), with --ca if it has TLS")]
+    #[error("the response is not HTTP; use the port in admin.serverPort. For TLS add --ca, and --cert if required")]
     NotHttp,
     #[error("this server has no event stream; it needs a current Zebu (if admin.commandURL is set, use --command-url)")]
     NotFound,

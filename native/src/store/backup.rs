@@ -113,7 +113,7 @@ impl Backup {
             return Err(SnapshotError::NoRoot.into());
         }
         if zxid.epoch().0 > Epoch::LAST.0 - 2 * SKIPPED_EPOCHS {
-            return Err(Unusable::Wrong(format!("too few epochs are left after its zxid {zxid}")));
+            return Err(Unusable::Wrong(format!("the epoch of its zxid {zxid} is too close to the maximum")));
         }
         let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
             Some(stored) if stored.tree == sum => Consistency::Exact,
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn a_backup_needs_its_acls_and_room_for_more_epochs() {
-        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "too few epochs")] {
+        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "too close to the maximum")] {
             let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
             writer.node("", None, acl_key, &StatPersisted { mzxid: Zxid(mzxid), ..StatPersisted::default() });
             let error = open(&writer.finish(None)).expect_err("refused").to_string();
