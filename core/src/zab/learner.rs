@@ -144,8 +144,12 @@ impl Learner {
     /// The leader still waits for a better vote. Apache's server restarts that wait with every notification, so it would
     /// never lead if it were asked after each attempt.
     pub(super) fn let_leader_finish(&mut self) {
-        self.ask_from = self.tries + TRIES;
-        self.max_tries = self.max_tries.max(MOST_TRIES.min(self.ask_from + 2 * TRIES));
+        if self.tries > self.max_tries {
+            return;
+        }
+        // The pauses grow, because the questions of several learners add up.
+        self.ask_from = self.tries.saturating_mul(2).saturating_add(TRIES - 1);
+        self.max_tries = self.max_tries.max(MOST_TRIES.min(self.ask_from.saturating_add(2 * TRIES)));
     }
 
     /// The connection to the leader.

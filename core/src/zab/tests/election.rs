@@ -120,7 +120,7 @@ fn a_leader_that_is_still_electing_gets_time_to_finish() {
         said = one.wait(Duration::from_millis(100));
         elapsed_ms += 100;
     }
-    assert_eq!(asked_at, [0, 500, 1000, 1500, 2000, 2500]);
+    assert_eq!(asked_at, [0, 500, 1500]);
     assert_eq!(one.peer.server_state(), ServerState::Looking);
 }
 
