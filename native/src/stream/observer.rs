@@ -133,7 +133,8 @@ impl Observer {
         if let Some(zxid) = self.schedule.take_due(state.history.committed())
             && self.is_summarising
         {
-            self.add_state(server, now, zxid);
+            // After a very large batch, the chosen transaction is no longer in memory.
+            self.add_state(server, now, if zxid > state.history.base() { zxid } else { state.history.committed() });
         }
         self.finish_step(server, now, out);
     }
@@ -289,7 +290,12 @@ impl Observer {
         items.retain(|item| !matches!(item, Item::Sent(own) | Item::Received(own) if own.peer == id));
         // Servers report their traffic at different times. With a summary, the last one would seem to be ahead.
         if !(self.is_summarising && matches!(items[..], [Item::Traffic(_)])) {
-            items.push(Item::Summary(Box::new(summary(server, now))));
+            let mut summary = summary(server, now);
+            if self.is_summarising && summary.status.serving {
+                // They would seem to run out between two summaries.
+                summary.timers.clear();
+            }
+            items.push(Item::Summary(Box::new(summary)));
         }
         Step { at: now, server: id, items }.encode(out);
     }
