@@ -9,6 +9,7 @@ mod finding;
 mod https;
 mod jaas;
 mod java;
+mod kerberos;
 mod keys;
 mod limits;
 mod literals;
@@ -39,6 +40,7 @@ pub use error::ConfigError;
 pub use finding::{Finding, Verdict};
 pub use jaas::login;
 pub use java::JavaArgs;
+pub use kerberos::KerberosCfg;
 use keys::{Keys, MILLIS, millis, one_host};
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
@@ -173,6 +175,8 @@ pub struct ZooCfg {
     pub service: ServiceRules,
     /// The rules for authentication and ACLs.
     pub access: Arc<AccessRules>,
+    /// The Kerberos settings, if clients log in with Kerberos.
+    pub kerberos: Option<KerberosCfg>,
     /// The TLS settings, if clients can use TLS.
     pub secure: Option<SecureCfg>,
     /// TLS and SASL between servers.
@@ -378,6 +382,7 @@ impl ZooCfg {
             observer_wait: observer_wait(&mut keys)?,
             service: service::rules(&mut keys, id, max_buffer)?,
             access: Arc::new(security::access(file, &mut keys, secure.is_some(), &mut remarks)?),
+            kerberos: kerberos::read(file, &mut keys)?,
             secure,
             quorum_security: quorum_security::read(file, &mut keys, &mut remarks)?,
             admin_https: https::admin(file, &mut keys, &mut remarks)?,

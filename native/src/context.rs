@@ -3,6 +3,7 @@
 use crate::audit::AuditLog;
 use crate::clock::Clock;
 use crate::config_file::ZooCfg;
+use crate::kerberos::Acceptor;
 use crate::mailbox::Mailbox;
 use crate::metrics::Metrics;
 use crate::net::client_conns::ClientConns;
@@ -57,6 +58,8 @@ pub struct ServerContext {
     pub cfg: ZooCfg,
     /// The audit log, if there is one.
     pub audit: Option<Arc<AuditLog>>,
+    /// The server's Kerberos key, if clients log in with Kerberos.
+    pub kerberos: Option<Acceptor>,
     /// The clocks.
     pub clock: Clock,
     /// The data tree.
@@ -85,6 +88,7 @@ impl ServerContext {
         let conns = Arc::new(ClientConns::new(cfg.limits.memory));
         ServerContext {
             audit: None,
+            kerberos: None,
             clock: Clock::new(),
             tree: SharedTree::new(conns.clone(), metrics.clone()),
             conns,

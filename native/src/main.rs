@@ -17,6 +17,7 @@ mod entropy;
 mod files;
 mod four_letter;
 mod introspection;
+mod kerberos;
 mod lab;
 #[cfg(feature = "tools")]
 mod lab_link;

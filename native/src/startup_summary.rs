@@ -26,8 +26,11 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
         Some(AuditTarget::File(file)) => format!("in {}", absolute(file)),
     };
     let on = |is_on: bool| if is_on { "on" } else { "off" };
-    let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some()));
+    let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some() || cfg.kerberos.is_some()));
     info!("snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}", cfg.snap_count);
+    if let Some(kerberos) = &cfg.kerberos {
+        info!("Kerberos for clients: principal {}, keytab {}", kerberos.principal, kerberos.keytab.display());
+    }
     let own = cfg.file.display().to_string();
     let applied = findings.iter().filter(|finding| matches!(finding.verdict, Verdict::Supported | Verdict::Adjusted));
     let others: Vec<_> =

@@ -221,6 +221,39 @@ pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
     Ok(program)
 }
 
+/// Installs what the feature `kerberos` and its tests need. Returns the folder with MIT's KDC. Its packages are only
+/// unpacked, since installing them would start servers.
+///
+/// # Errors
+/// A package is missing and can't be installed.
+pub fn kerberos(progress: &ProgressLine) -> Result<PathBuf> {
+    let mut missing = Vec::new();
+    for package in ["libkrb5-dev", "libclang-dev", "pkg-config", "libverto1"] {
+        let query = ["--show", "--showformat=${db:Status-Status}", package];
+        if run::capture(Command::new("dpkg-query").args(query), progress, COMMAND_TIMEOUT)?.output.trim() != "installed"
+        {
+            missing.push(package);
+        }
+    }
+    if on_path("javac").is_none() {
+        missing.push("default-jdk-headless");
+    }
+    if !missing.is_empty() {
+        apt_install(&missing, progress)?;
+    }
+    let home = target().join("test-tools/kdc");
+    for (package, program) in [("krb5-kdc", "krb5kdc"), ("krb5-admin-server", "kadmin.local")] {
+        if !home.join("usr/sbin").join(program).is_file() {
+            progress.show(&format!("apt-get download {package}"));
+            let file = download(Command::new("apt-get").args(["download", package]), &home.join("download"), progress)
+                .with_context(|| format!("can't download {package}; run `apt-get update` as root"))?;
+            let mut unpack = Command::new("dpkg-deb");
+            run::require_success(unpack.arg("--extract").arg(file).arg(&home), progress, COMMAND_TIMEOUT)?;
+        }
+    }
+    Ok(home)
+}
+
 /// Empties the folder `home`, and runs a command there that downloads one file. Returns that file.
 fn download(command: &mut Command, home: &Path, progress: &ProgressLine) -> Result<PathBuf> {
     if home.exists() {

@@ -1,6 +1,7 @@
 //! One client connection. Its task decodes frames, answers reads, submits writes to the owner thread and sends responses.
 
 mod incoming;
+mod kerberos;
 mod sizes;
 mod steps;
 pub mod stream;
@@ -12,6 +13,7 @@ use super::connection_metrics::ConnectionMetrics;
 use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
+use crate::kerberos::{Acceptor, Exchange};
 use crate::net::client_conns::{ConnHandle, Message, size};
 use crate::net::memory::SMALL;
 use crate::trace_mask::Kind;
@@ -63,6 +65,7 @@ pub struct Connection {
     submits: Vec<Input>,
     metrics: ConnectionMetrics,
     audit: Option<WriteAudit>,
+    kerberos: Option<Exchange>,
     /// How many of its requests are included in the total of outstanding requests.
     counted: usize,
     /// The bytes of its large requests that are included in the total.
@@ -100,6 +103,7 @@ impl Connection {
         steps.extend(effects);
         Connection {
             audit: context.audit.clone().map(|log| WriteAudit::new(log, handle.remote.ip())),
+            kerberos: context.kerberos.as_ref().map(Acceptor::exchange),
             link,
             handle,
             context,
@@ -375,7 +379,10 @@ impl Connection {
         }
         let pending = self.link.pending();
         let mut effects = Vec::new();
-        if !(self.context.limits.waited_too_long(arrived) && self.link.reject_late(&frame, &mut effects)) {
+        if let (Some(OpCode::Sasl), Some(exchange)) = (op, &mut self.kerberos) {
+            let rules = &self.context.cfg.access;
+            kerberos::on_sasl(exchange, &mut self.link, rules, self.handle.remote, frame, &mut effects);
+        } else if !(self.context.limits.waited_too_long(arrived) && self.link.reject_late(&frame, &mut effects)) {
             self.link.on_frame(frame, &mut effects);
         }
         let is_queued = self.link.pending() > pending;

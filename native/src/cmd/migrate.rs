@@ -1,6 +1,7 @@
 //! `zebu migrate check`: reports what a server would do with each setting of an Apache ZooKeeper installation.
 
 use crate::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
+use crate::kerberos::Acceptor;
 use crate::output::{say_error, try_line};
 use crate::store::dir::Dirs;
 use crate::tls::Tls;
@@ -77,6 +78,7 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     errors.extend(used.filter_map(|tls| Tls::new(tls).err()).map(|e| e.to_string()));
     // Several ports may use the same file.
     errors.dedup();
+    errors.extend(cfg.kerberos.as_ref().and_then(|cfg| Acceptor::load_or_restart(cfg).err()).map(|e| e.to_string()));
     if !cfg.create_dirs {
         errors.extend(Dirs::require(&cfg.data_dir, &cfg.data_log_dir).err().map(|e| e.to_string()));
     }

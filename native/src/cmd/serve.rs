@@ -9,6 +9,7 @@ use crate::context::{OwnerRequest, ServerContext};
 use crate::cut_links::CutLinks;
 use crate::entropy;
 use crate::files::FileError;
+use crate::kerberos::{Acceptor, KerberosError};
 use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
 use crate::net::election::Election;
@@ -73,6 +74,8 @@ enum ServeError {
     Listen(#[from] ListenError),
     #[error(transparent)]
     Tls(#[from] TlsError),
+    #[error(transparent)]
+    Kerberos(#[from] KerberosError),
     #[error("can't create a thread or socket: {0}")]
     System(#[from] std::io::Error),
     #[error("{0}")]
@@ -83,7 +86,7 @@ impl ServeError {
     /// The exit code: that of Apache's server if it has one for the case.
     fn exit_code(&self) -> u8 {
         match self {
-            ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) => 2,
+            ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) | ServeError::Kerberos(_) => 2,
             ServeError::Dir(_) | ServeError::Recovery(_) | ServeError::Halted(HaltReason::Storage(_)) => 3,
             ServeError::Listen(_) => 14,
             ServeError::System(_) | ServeError::Halted(_) => 1,
@@ -139,6 +142,7 @@ pub fn start_log(filter: Option<&str>) -> Result<(), String> {
 fn serve(args: &Args) -> Result<(), ServeError> {
     let review = ZooCfg::review(&args.config, &args.java)?;
     let cfg = review.result?;
+    let kerberos = cfg.kerberos.as_ref().map(Acceptor::load_or_restart).transpose()?;
     let mode = if cfg.standalone { "standalone".into() } else { format!("one of {} servers", cfg.servers.len()) };
     let (version, file) = (env!("CARGO_PKG_VERSION"), cfg.file.display());
     info!("starting zebu {version}: server {}, {mode}, configuration file {file}", cfg.id);
@@ -170,7 +174,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
     let admin_scheme = Scheme::for_admin(&cfg)?;
-    let context = Arc::new(ServerContext { audit: audit_log, ..ServerContext::new(cfg, metrics, last_snapshot) });
+    let context =
+        Arc::new(ServerContext { audit: audit_log, kerberos, ..ServerContext::new(cfg, metrics, last_snapshot) });
     let cfg = &context.cfg;
     let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context))?.unzip();
     let listeners = runtime.block_on(open_client_ports(cfg))?;

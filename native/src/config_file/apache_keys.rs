@@ -12,7 +12,7 @@ fn listed(list: &str, key: &str) -> bool {
 pub fn has_no_prefix(key: &str) -> bool {
     listed(
         "jute.maxbuffer readonlymode.enabled znode.container.* java.security.auth.login.config \
-         java.security.krb5.conf com.sun.net.ssl.checkRevocation",
+         java.security.krb5.conf java.security.krb5.realm com.sun.net.ssl.checkRevocation",
         key,
     )
 }
@@ -82,9 +82,12 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         "Zebu logs to standard error; --log sets the level",
     ),
     ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "there is no Java virtual machine"),
-    ("kerberos.* quorum.auth.kerberos.*", Verdict::Ignored, "Zebu doesn't support Kerberos; remove the setting"),
+    ("kerberos.*", Verdict::Ignored, "Zebu has no such setting for Kerberos; remove it"),
+    ("quorum.auth.kerberos.*", Verdict::Ignored, "Zebu doesn't support Kerberos between servers; remove the setting"),
+    ("kinit", Verdict::Irrelevant, "Zebu requests no Kerberos tickets"),
+    ("requireKerberosConfig", Verdict::Irrelevant, "with a Kerberos login, Zebu always requires a default realm"),
     (
-        "kinit requireKerberosConfig security.auth_to_local java.security.krb5.conf",
+        "security.auth_to_local java.security.krb5.conf java.security.krb5.realm",
         Verdict::Irrelevant,
         "it only matters with a Kerberos login in the JAAS file",
     ),

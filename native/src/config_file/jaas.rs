@@ -1,5 +1,5 @@
-//! Reads JAAS configuration files. Zebu only supports the login module for SASL's DIGEST-MD5, whose users are listed in
-//! this file.
+//! Reads JAAS configuration files. Zebu supports the login module for Kerberos, and that for SASL's DIGEST-MD5, whose
+//! users are listed in this file.
 //!
 //! ```text
 //! // comment  /* comment */
@@ -18,10 +18,32 @@ use zebu_core::config::Secret;
 
 /// A login module in a section.
 #[derive(Debug, PartialEq, Eq)]
-struct Module {
-    line: usize,
-    class: String,
+pub struct Module {
+    pub line: usize,
+    pub class: String,
     options: Vec<(String, String)>,
+}
+
+impl Module {
+    /// The value of an option. If it is repeated, the last one, as in Java.
+    pub fn option(&self, name: &str) -> Option<&str> {
+        self.options.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+}
+
+/// The login module for Kerberos in a section of `file`, if there is one.
+///
+/// # Errors
+/// The file can't be read or parsed, or the section has other modules too.
+pub fn kerberos(file: &Path, section: &str) -> Result<Option<Module>, ConfigError> {
+    let mut modules = parse(file, &read(file)?)?.remove(section).unwrap_or_default();
+    let Some(index) = modules.iter().position(|module| module.class.ends_with("Krb5LoginModule")) else {
+        return Ok(None);
+    };
+    let module = modules.remove(index);
+    let Some(Module { line, class, .. }) = modules.pop() else { return Ok(Some(module)) };
+    let what = "a section with Kerberos can have only one login module; remove the others".into();
+    Err(ConfigError::Unsupported { file: file.into(), line, key: section.into(), value: class, what })
 }
 
 /// The users in a section of `file` with their passwords; `None` if there is no such section.
@@ -43,6 +65,10 @@ pub fn login(file: &Path, section: &str) -> Result<(String, Secret), ConfigError
 fn read(file: &Path) -> Result<String, ConfigError> {
     // Comments may have any encoding. The parser refuses options that can't be decoded.
     text::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
+}
+
+fn parse(file: &Path, text: &str) -> Result<BTreeMap<String, Vec<Module>>, ConfigError> {
+    Parser { file, rest: text.chars().peekable(), line: 1, next: None }.sections()
 }
 
 fn login_in(file: &Path, text: &str, section: &str) -> Result<(String, Secret), ConfigError> {
@@ -74,8 +100,7 @@ pub fn users_in(file: &Path, text: &str, section: &str) -> Result<Option<BTreeMa
 
 /// The login modules of a section. All of them must be for DIGEST-MD5.
 fn modules(file: &Path, text: &str, section: &str) -> Result<Option<Vec<Module>>, ConfigError> {
-    let mut sections = Parser { file, rest: text.chars().peekable(), line: 1, next: None }.sections()?;
-    let Some(modules) = sections.remove(section) else { return Ok(None) };
+    let Some(modules) = parse(file, text)?.remove(section) else { return Ok(None) };
     for module in &modules {
         let (line, value) = (module.line, module.class.clone());
         let unsupported = |what: &str| {
@@ -86,8 +111,8 @@ fn modules(file: &Path, text: &str, section: &str) -> Result<Option<Vec<Module>>
             "org.apache.zookeeper.server.auth.DigestLoginModule" => {}
             class if class.ends_with("Krb5LoginModule") => {
                 return Err(unsupported(
-                    "Kerberos (GSSAPI) is not available; use TLS certificates, or passwords with \
-                     org.apache.zookeeper.server.auth.DigestLoginModule",
+                    "Kerberos (GSSAPI) is not available between servers or in Zebu's own client; use TLS \
+                     certificates, or passwords with org.apache.zookeeper.server.auth.DigestLoginModule",
                 ));
             }
             _ => return Err(unsupported("use org.apache.zookeeper.server.auth.DigestLoginModule")),

@@ -64,6 +64,9 @@ fn sasl_users(
         };
     };
     let name = section.as_deref().unwrap_or("Server");
+    if jaas::kerberos(&jaas, name)?.is_some() {
+        return Ok(None);
+    }
     let mut users = match jaas::users(&jaas, name)? {
         Some(users) => users,
         None if section.is_some() => {
@@ -104,7 +107,7 @@ pub fn refuse_fips(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> 
 }
 
 /// Checks the two keys for Kerberos that also apply to DIGEST-MD5, where they only change user names with a realm.
-/// Without such users, the result is the same as in Apache's server. A Kerberos login is refused with its JAAS section.
+/// Without such users, the result is the same as in Apache's server.
 fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(), ConfigError> {
     let with_realm = rules.sasl_users.iter().flat_map(BTreeMap::keys).find(|user| user.contains('@'));
     for key in ["kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"] {
@@ -202,7 +205,11 @@ fn enforced(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigEr
     Ok(())
 }
 
-fn text(keys: &mut Keys<'_>, key: &str, what: &str) -> Result<Option<String>, ConfigError> {
+/// The value of a key, if it is set.
+///
+/// # Errors
+/// The value is empty instead of being `what`.
+pub fn text(keys: &mut Keys<'_>, key: &str, what: &str) -> Result<Option<String>, ConfigError> {
     match keys.find(key) {
         Some(entry) => not_empty(keys, entry, what).map(Some),
         None => Ok(None),

@@ -5,6 +5,7 @@
 mod clients;
 mod faults;
 mod kazoo;
+mod kerberos;
 mod mixed;
 mod power;
 mod report;
@@ -40,6 +41,7 @@ pub const STAGES: &[Stage] = &[
         run: mixed::run,
     },
     Stage { name: "mixed-3.9", about: "the same with Apache ZooKeeper 3.9, and backups", run: mixed::run_3_9 },
+    Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
     Stage { name: "power", about: "100 power failures of one server, and of three", run: power::run },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },

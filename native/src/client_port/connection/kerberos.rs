@@ -1,0 +1,68 @@
+//! Answers SASL requests with Kerberos. The core can't, since it does no I/O. The responses are as for DIGEST-MD5.
+
+use crate::kerberos::{Exchange, Progress};
+use bytes::{Bytes, BytesMut};
+use std::net::SocketAddr;
+use tokio::task::block_in_place;
+use tracing::{debug, warn};
+use zebu_core::auth::sasl;
+use zebu_core::client_conn::{ClientConn, ClientConnEffect};
+use zebu_core::config::AccessRules;
+use zebu_core::effect::CloseReason;
+use zebu_core::error::ZkError;
+use zebu_core::id::Zxid;
+use zebu_core::wire::client::{ReplyHeader, Request, RequestHeader, Response};
+use zebu_core::wire::frame::put_frame;
+use zebu_core::wire::op::OpCode;
+
+/// Processes a frame with a SASL request.
+pub fn on_sasl(
+    exchange: &mut Exchange,
+    link: &mut ClientConn,
+    rules: &AccessRules,
+    remote: SocketAddr,
+    frame: Bytes,
+    out: &mut Vec<ClientConnEffect>,
+) {
+    // The core handles invalid requests and null tokens.
+    let Some((xid, token)) = token_in(frame.clone()) else { return link.on_frame(frame, out) };
+    let close = |why: &str| ClientConnEffect::Close(CloseReason::BadRequest(format!("SASL: {why}")));
+    if link.session().is_none() {
+        return out.push(close("the client sent a token before its session was open"));
+    }
+    // The library uses files. A slow disk must not delay other connections.
+    match block_in_place(|| exchange.respond(&token)) {
+        Ok(Progress::Challenge(token)) => out.push(response(xid, None, Some(token))),
+        Ok(Progress::Authenticated(user)) => {
+            debug!("client {remote}: authenticated by Kerberos as {user:?}");
+            link.identify(sasl::identities(rules, &user), out);
+            if !link.is_closed() {
+                out.push(response(xid, None, None));
+            }
+        }
+        Err(failure) if rules.requires_sasl() => {
+            out.extend([response(xid, Some(ZkError::SessionClosedRequireAuth), None), close(&failure.to_string())]);
+        }
+        Err(failure) if rules.allow_failed_sasl => {
+            warn!("client {remote}: continuing without SASL (allowSaslFailedClients): {failure}");
+            out.push(response(xid, None, None));
+        }
+        Err(failure) => out.extend([response(xid, Some(ZkError::AuthFailed), None), close(&failure.to_string())]),
+    }
+}
+
+fn token_in(frame: Bytes) -> Option<(i32, Bytes)> {
+    let (header, body) = RequestHeader::decode(frame).ok()?;
+    let Ok(Request::Sasl { token }) = Request::decode(OpCode::Sasl, body) else { return None };
+    Some((header.xid, token?))
+}
+
+/// Unlike other responses, this one has a body after an error too.
+fn response(xid: i32, error: Option<ZkError>, token: Option<Bytes>) -> ClientConnEffect {
+    let mut out = BytesMut::new();
+    put_frame(&mut out, |out| {
+        ReplyHeader { xid, zxid: Zxid::ZERO, err: error.map_or(0, ZkError::code) }.encode(out);
+        Response::Token(token).encode(out);
+    });
+    ClientConnEffect::Write(out.freeze())
+}

@@ -1,0 +1,91 @@
+//! The settings for clients that log in with Kerberos.
+
+use super::error::ConfigError;
+use super::keys::Keys;
+use super::tls::unsupported;
+use super::{jaas, security};
+use std::path::{Path, PathBuf};
+
+const NOT_BUILT: &str = "Kerberos (GSSAPI) is not available in this build; build Zebu with `cargo install --locked \
+    --path native --features kerberos` (Debian packages: libkrb5-dev libclang-dev pkg-config), or use TLS \
+    certificates, or passwords with org.apache.zookeeper.server.auth.DigestLoginModule";
+
+/// The Kerberos settings of a server.
+#[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "kerberos"), allow(dead_code))]
+pub struct KerberosCfg {
+    /// The server's principal, with or without a realm.
+    pub principal: String,
+    /// The file with its keys.
+    pub keytab: PathBuf,
+    /// `java.security.krb5.conf`; `None` leaves it to the system.
+    pub krb5_conf: Option<PathBuf>,
+    /// `java.security.krb5.realm`, which replaces the default realm of `krb5.conf`.
+    pub realm: Option<String>,
+    /// `kerberos.removeHostFromPrincipal`.
+    pub remove_host: bool,
+    /// `kerberos.removeRealmFromPrincipal`.
+    pub remove_realm: bool,
+}
+
+/// Reads the settings, if the JAAS section for clients uses Kerberos.
+///
+/// # Errors
+/// A setting is missing or not supported, or this build has no Kerberos.
+pub fn read(file: &Path, keys: &mut Keys<'_>) -> Result<Option<KerberosCfg>, ConfigError> {
+    let Some(jaas) = security::jaas_file(keys)? else { return Ok(None) };
+    let section = keys.find("sasl.serverconfig").map_or("Server", |entry| &entry.value);
+    let Some(module) = jaas::kerberos(&jaas, section)? else { return Ok(None) };
+    let refused = |what: &str| {
+        let (key, value) = (section.into(), module.class.clone());
+        ConfigError::Unsupported { file: jaas.clone(), line: module.line, key, value, what: what.into() }
+    };
+    if !cfg!(feature = "kerberos") {
+        return Err(refused(NOT_BUILT));
+    }
+    let uses_keytab = module.option("useKeyTab").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    let Some(keytab) = module.option("keyTab").filter(|path| uses_keytab && !path.is_empty()) else {
+        return Err(refused("the section names no keytab; set useKeyTab=true and keyTab=\"PATH\""));
+    };
+    let Some(principal) = module.option("principal").filter(|name| !matches!(*name, "" | "*")) else {
+        return Err(refused("the section must name one principal; set principal=\"zookeeper/HOST@REALM\""));
+    };
+    if let Some(entry) = keys.find("security.auth_to_local").filter(|entry| entry.value.trim() != "DEFAULT") {
+        let what = "Zebu only has the rule DEFAULT; add the names that it gives to the ACLs, then remove the setting";
+        return Err(unsupported(file, entry, what.into()));
+    }
+    Ok(Some(KerberosCfg {
+        principal: principal.into(),
+        keytab: ["file:", "FILE:"].iter().find_map(|prefix| keytab.strip_prefix(prefix)).unwrap_or(keytab).into(),
+        krb5_conf: security::text(keys, "java.security.krb5.conf", "the path of a file")?.map(PathBuf::from),
+        realm: security::text(keys, "java.security.krb5.realm", "the name of a realm")?,
+        remove_host: is_true(keys, "kerberos.removeHostFromPrincipal"),
+        remove_realm: is_true(keys, "kerberos.removeRealmFromPrincipal"),
+    }))
+}
+
+/// Apache's server reads even `TRUE` as false here. Any other reading would change who matches an ACL.
+fn is_true(keys: &mut Keys<'_>, key: &str) -> bool {
+    let Some(entry) = keys.find(key) else { return false };
+    if entry.value != "true" && !entry.value.eq_ignore_ascii_case("false") {
+        keys.note(entry, "read as false, as in Apache's server; only true in lower case turns it on");
+    }
+    entry.value == "true"
+}
+
+#[cfg(all(test, not(feature = "kerberos")))]
+mod tests {
+    use super::super::ZooCfg;
+    use std::path::Path;
+
+    #[test]
+    fn the_refusal_says_how_to_build_with_kerberos() {
+        let jaas = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(jaas.path(), "Server {\na.Krb5LoginModule required; };").expect("written");
+        let text = format!("dataDir=/d\nclientPort=2181\njava.security.auth.login.config={}", jaas.path().display());
+        let error = ZooCfg::from_bytes(Path::new("zoo.cfg"), text.as_bytes()).expect_err("refused").to_string();
+        for part in ["line 2", "cargo install --locked --path native --features kerberos", "libkrb5-dev"] {
+            assert!(error.contains(part), "{error}");
+        }
+    }
+}

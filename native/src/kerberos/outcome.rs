@@ -1,0 +1,52 @@
+//! The results and errors of Kerberos.
+
+use bytes::Bytes;
+use std::io;
+use std::path::PathBuf;
+
+/// The result of a valid token.
+pub enum Progress {
+    /// The client has to answer this token.
+    Challenge(Bytes),
+    /// The client has proved that it is the user with this name in ACLs.
+    Authenticated(String),
+}
+
+/// Why a server can't use its Kerberos settings.
+#[derive(Debug, thiserror::Error)]
+pub enum KerberosError {
+    #[cfg(not(feature = "kerberos"))]
+    #[error("this build has no Kerberos; build Zebu with --features kerberos")]
+    Disabled,
+    #[error("Kerberos: can't read {file} ({setting}): {error}", file = file.display())]
+    Unreadable { setting: &'static str, file: PathBuf, error: io::Error },
+    #[error("Kerberos: can't restart with KRB5_KTNAME and KRB5_CONFIG set: {0}")]
+    Restart(io::Error),
+    #[error("Kerberos: can't find the default realm: {0}; check krb5.conf and its default_realm")]
+    Realm(String),
+    #[error(
+        "Kerberos: can't use the key of {principal} in {keytab}: {why}; compare the JAAS file with `klist -k {keytab}`",
+        keytab = keytab.display()
+    )]
+    Key { principal: String, keytab: PathBuf, why: String },
+}
+
+/// Why a client's login failed.
+#[derive(Debug, thiserror::Error)]
+pub enum LoginError {
+    #[cfg(feature = "kerberos")]
+    #[error("Kerberos rejected the client's token: {}", .0.to_string().replace(char::is_control, " "))]
+    Rejected(#[from] libgssapi::error::Error),
+    #[error("the client sent no Kerberos ticket; it may use DIGEST-MD5, but this server only accepts GSSAPI")]
+    NoTicket,
+    #[error("the client's Kerberos token is too large ({0} bytes)")]
+    TooLarge(usize),
+    #[error("the client sent an unexpected Kerberos token")]
+    Unexpected,
+    #[error("the client did not choose the quality of protection \"auth\"; use TLS for encryption")]
+    SecurityLayer,
+    #[error("the client's Kerberos ticket is anonymous")]
+    Anonymous,
+    #[error("the principal {0:?} must be NAME@REALM or NAME/HOST@REALM, in UTF-8 and without escaped characters")]
+    Principal(String),
+}
