@@ -115,17 +115,20 @@ measure('memory', async ({ demo, browser, servers, watch }) => {
   console.log(await load);
 });
 
-measure('data', async ({ context, demo, browser }) => {
+measure('data', async ({ context, demo, browser, servers }) => {
   await bench(demo, 'memory', '--znodes', 100_000, '--keep');
-  for (let round = 0; round < 3; round += 1) {
+  await Promise.all(servers.map((server) => server.stop('SIGTERM')));
+  for (let round = 0; round < ROUNDS; round += 1) {
+    // The time to open an empty browser window is not counted.
+    const page = await browser.newPage();
+    await sleep(1000);
     const begun = Date.now();
     const { address } = await zebuLab(context, '--data', demo.dir(1));
     const served = Date.now() - begun;
-    const lab = await open(browser, address);
-    await lab.until('three servers', (servers) => servers.length === 3);
-    const shown = Date.now() - begun;
-    await lab.leader();
-    console.log(`100,000 znodes: served after ${served} ms, shown after ${shown} ms, a simulated leader after ${Date.now() - begun} ms`);
-    await lab.close();
+    await page.goto(address);
+    await page.waitForFunction(() => /Simulated/.test(document.querySelector('.live-bar')?.textContent)
+      && /leading/.test(document.querySelector('[data-testid="servers"]').textContent));
+    console.log(`100,000 znodes: served after ${served} ms, a simulated leader after ${Date.now() - begun} ms`);
+    await page.close();
   }
 });
