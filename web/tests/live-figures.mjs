@@ -48,7 +48,10 @@ async function compareOrder(lab, servers, killedAt) {
   const lines = IDS.flatMap((id) => servers[id - 1].output().split('\n').map((line) => [line, id]));
   const logged = lines.filter(([line]) => line > killedAt).sort()
     .flatMap(([line, id]) => MILESTONES.filter(([, inLog]) => inLog.test(line)).map(([name]) => `${id} ${name}`));
+  await lab.page.getByRole('tab', { name: 'Events' }).click();
+  await lab.page.locator('.events').waitFor();
   const events = await lab.page.locator('.events .what').allTextContents();
+  await lab.page.getByRole('tab', { name: /^Server/ }).click();
   const shown = events.reverse()
     .flatMap((text) => MILESTONES.filter(([, , onPage]) => onPage.test(text)).map(([name]) => `${/\d+/.exec(text)} ${name}`));
   const last = shown.slice(-logged.length);
@@ -64,7 +67,6 @@ measure('delay', async ({ demo, browser, servers, start, watch }) => {
       window.firstSeen[epoch] ??= Date.now();
     }).observe(document.body, { subtree: true, characterData: true, childList: true });
   });
-  await lab.page.getByRole('tab', { name: 'Events' }).click();
   const delays = [];
   for (let round = 0; round < ROUNDS; round += 1) {
     const old = await lab.leader();

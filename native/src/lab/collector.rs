@@ -14,7 +14,7 @@ use zebu_core::stream::{Item, Step};
 use zebu_core::time::Instant;
 
 /// How long a step waits for earlier steps of other servers.
-pub(super) const DELAY: Duration = Duration::from_millis(40);
+pub(super) const DELAY: Duration = Duration::from_millis(20);
 
 /// The time between two additions to the capture.
 const INTERVAL: Duration = Duration::from_millis(10);

@@ -202,7 +202,7 @@ impl ClockOffset {
             self.least.map(|(least, then)| least + (arrived.0.saturating_sub(then.0) / Self::DRIFT).cast_signed());
         let offset = known.filter(|known| *known < seen).unwrap_or_else(|| self.least.insert((seen, arrived)).0);
         // On the same machine, a small difference is only the delay of the stream.
-        if self.is_local && (0..DELAY.as_micros() as i64 / 2).contains(&offset) {
+        if self.is_local && (0..DELAY.as_micros() as i64).contains(&offset) {
             at
         } else {
             Instant(at.0.saturating_add_signed(offset))

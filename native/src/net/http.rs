@@ -94,6 +94,8 @@ async fn serve_within(
         // The semaphore is never closed.
         let Ok(place) = places.clone().acquire_owned().await else { return };
         let (stream, remote) = accept(&listener, purpose).await;
+        // Otherwise a record of the event stream can wait 40 ms. This only fails on a connection that has ended.
+        let _ = stream.set_nodelay(true);
         let service = TowerToHyperService::new(router.clone().layer(Extension(ConnectInfo(remote))));
         let (scheme, refusals) = (scheme.clone(), refusals.clone());
         tokio::spawn(async move {
