@@ -25,7 +25,7 @@ use zebu_core::zab::Role;
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The longest time between two states while summarising.
-const STATE_INTERVAL: Duration = Duration::from_secs(3);
+const STATE_INTERVAL: Duration = Duration::from_secs(4);
 
 /// After a quiet time, a burst may have as many events as the rate limit allows in this many seconds.
 const BURST_SECONDS: u64 = 30;

@@ -8,7 +8,7 @@ use zebu_core::id::Zxid;
 use zebu_core::wire::txn::TxnHeader;
 
 /// The first transaction of each period is chosen.
-const PERIOD_MS: i64 = 2000;
+const PERIOD_MS: i64 = 3000;
 
 /// The next chosen transaction.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ mod tests {
                 schedule.logged(Zxid(n), &header.into());
                 schedule.take_due(Zxid(n - lag))
             });
-            assert_eq!(chosen.collect::<Vec<_>>(), [Zxid(7), Zxid(14), Zxid(20)]);
+            assert_eq!(chosen.collect::<Vec<_>>(), [Zxid(10), Zxid(20)]);
         }
     }
 }
