@@ -125,7 +125,7 @@ impl fmt::Display for RecipeCondition {
                 write!(f, "the recipe of client {} is {is}{with}", letters(clients))
             }
             RecipeCondition::Holders { path, count } => write!(f, "{count} clients believe that they hold {path}"),
-            RecipeCondition::Notified { path, count } => write!(f, "{count} watch events of {path} were delivered"),
+            RecipeCondition::Notified { path, count } => write!(f, "{count} watch events of {path} have been told"),
             RecipeCondition::Children { path, count } => write!(f, "{path} has {count} children"),
             RecipeCondition::TokensRise(clients) => write!(f, "the tokens of {} rise", letters(clients)),
         }
