@@ -589,7 +589,10 @@ fn observer_wait(keys: &mut Keys<'_>) -> Result<Duration, ConfigError> {
 
 fn notification_limits(keys: &mut Keys<'_>) -> Result<(Duration, Duration), ConfigError> {
     let min = keys.number("fastleader.minNotificationInterval", MILLIS)?.unwrap_or(200);
-    let max = keys.number("fastleader.maxNotificationInterval", MILLIS)?.unwrap_or(60_000);
+    // Only a repeated vote opens a new connection. With Apache's default, an ensemble could stay without a leader for a
+    // minute after a long partition has ended.
+    let default_max = min.clamp(200, 6000) * 10;
+    let max = keys.number("fastleader.maxNotificationInterval", MILLIS)?.unwrap_or(default_max);
     if min > max {
         let entry = keys.find("fastleader.minNotificationInterval").or(keys.find("fastleader.maxNotificationInterval"));
         if let Some(entry) = entry {
