@@ -44,7 +44,7 @@ pub use kerberos::KerberosCfg;
 use keys::{Keys, MILLIS, millis, one_host};
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
-pub use membership::{MembershipFiles, lines};
+pub use membership::{MembershipFiles, lines, reachable_lines};
 pub use observation::{Admin, Prometheus, RestorePolicy};
 pub use operation::AuditTarget;
 pub use properties::parse as parse_properties;

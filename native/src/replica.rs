@@ -61,7 +61,7 @@ pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send;
 impl Outputs {
     /// Passes new members to all parts that need them, also if they are only proposed.
     fn members_changed(&self, members: &Membership) {
-        let servers = crate::config_file::lines(members);
+        let servers = crate::config_file::reachable_lines(members, &self.context.cfg.servers);
         if let Some(quorum) = &self.quorum {
             quorum.members(&servers);
         }
@@ -76,7 +76,8 @@ impl Outputs {
     /// have another host.
     fn dial(&self, quorum: &Quorum<OwnerRequest>, to: ServerId) {
         let moved = self.election.as_ref().and_then(|election| election.moved_to(to));
-        if let Some(mut line) = crate::config_file::lines(&self.context.members.lock()).remove(&to) {
+        let mut servers = crate::config_file::reachable_lines(&self.context.members.lock(), &self.context.cfg.servers);
+        if let Some(mut line) = servers.remove(&to) {
             line.host = moved.unwrap_or(line.host);
             quorum.members(&BTreeMap::from([(to, line)]));
         }

@@ -243,9 +243,37 @@ pub fn lines(members: &Membership) -> BTreeMap<ServerId, ServerLine> {
     all.filter_map(|(id, member)| Some((id, members::ServerLine::of(member)?))).collect()
 }
 
+/// Like [`lines`], for connecting. A server may list itself as `0.0.0.0`, and its list becomes everybody's when it leads.
+/// Its host is then taken from this server's own configuration.
+pub fn reachable_lines(members: &Membership, own: &BTreeMap<ServerId, ServerLine>) -> BTreeMap<ServerId, ServerLine> {
+    replace_wildcards(lines(members), own)
+}
+
+fn replace_wildcards(
+    mut lines: BTreeMap<ServerId, ServerLine>,
+    own: &BTreeMap<ServerId, ServerLine>,
+) -> BTreeMap<ServerId, ServerLine> {
+    for (id, line) in &mut lines {
+        if line.host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_unspecified())
+            && let Some(known) = own.get(id)
+        {
+            line.host.clone_from(&known.host);
+        }
+    }
+    lines
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leader_that_lists_itself_as_a_wildcard_keeps_its_host() {
+        let lines_of = |e: Ensemble| e.members().map(|(id, m)| (id, ServerLine::of(m).unwrap())).collect();
+        let leaders = Ensemble::parse("server.1=0.0.0.0:1:2:participant\nserver.2=new:1:2:participant\n").unwrap();
+        let lines = replace_wildcards(lines_of(leaders), &lines_of(ensemble(0)));
+        assert_eq!(lines.values().map(|line| line.host.as_str()).collect::<Vec<_>>(), ["h1", "new"]);
+    }
 
     fn ensemble(version: i64) -> Ensemble {
         let text = "server.1=h1:1:2:participant;0.0.0.0:2181\nserver.2=h2:1:2:participant;0.0.0.0:2181\n";
