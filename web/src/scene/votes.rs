@@ -3,7 +3,7 @@
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
-use zebu_core::sim::view::{DisplayState, WorldView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::wire::notification::Vote;
 
 /// One server's vote.
@@ -15,9 +15,9 @@ pub struct VoterRow {
     pub vote: Vote,
     /// It is the best vote.
     pub best: bool,
-    /// Its voter already follows or leads.
+    /// Its voter already follows or leads, and doesn't wait for its candidate to end the same election.
     pub settled: bool,
-    /// It elected a leader that doesn't lead any more: it no longer counts.
+    /// It elected a server that doesn't lead now: it no longer counts.
     pub void: bool,
 }
 
@@ -40,7 +40,8 @@ impl Board {
         let looking = view.servers.iter().any(|s| s.state == DisplayState::Looking);
         let votes = view.servers.iter().filter(|s| s.state != DisplayState::Down).filter_map(|s| {
             let vote = s.vote.filter(|v| v.leader != ServerId::NONE)?;
-            Some((s.id, vote, s.state != DisplayState::Looking))
+            let is_early = view.servers.iter().any(|candidate| has_decided_before(s, candidate));
+            Some((s.id, vote, s.state != DisplayState::Looking && !is_early))
         });
         let leads = |id: ServerId| view.servers.iter().any(|s| s.id == id && s.state == DisplayState::Leading);
         let need = view.servers.first().map_or(1, |s| s.quorum);
@@ -82,6 +83,16 @@ impl Board {
         let have = ballots.iter().filter(|b| b.best).count();
         Some(Board { ballots, decided, have, need })
     }
+}
+
+/// Whether `voter` has elected `candidate`, which is still in the same election. Each server ends its election by
+/// itself, so a follower can be first. Its vote still counts.
+fn has_decided_before(voter: &ServerView, candidate: &ServerView) -> bool {
+    // A leader that has just given up shows its old round and vote, but has collected no votes.
+    let is_voting = candidate.state == DisplayState::Looking && !candidate.ballots.is_empty();
+    // Rounds begin at 1 again after a restart. A voter that serves clients is from an earlier election.
+    let is_same_election = !voter.serving && voter.round == candidate.round && voter.vote == candidate.vote;
+    is_voting && is_same_election && voter.vote.is_some_and(|vote| vote.leader == candidate.id)
 }
 
 #[cfg(test)]
@@ -135,6 +146,43 @@ mod tests {
         let seen: Vec<_> = board.ballots.iter().map(|b| (b.voter.0, b.best, b.void)).collect();
         assert_eq!(seen, [(1, true, false), (2, false, true), (4, false, true), (5, false, true)]);
         assert_eq!((board.have, board.need), (1, 3));
+    }
+
+    /// All five vote for server 3. Only server 1 has ended its election.
+    fn early_follower() -> WorldView {
+        let mut view = five();
+        for server in &mut view.servers {
+            server.serving = false;
+        }
+        for server in &mut view.servers[1..] {
+            server.state = DisplayState::Looking;
+            server.ballots = vec![(server.id, vote(1, 2, 3))];
+        }
+        view
+    }
+
+    #[test]
+    fn the_vote_of_a_follower_that_decides_before_its_leader_counts() {
+        let board = Board::new(&early_follower()).unwrap();
+        assert!(board.ballots.iter().all(|b| b.best && !b.void), "{board:?}");
+        assert_eq!((board.decided, board.have), (None, 5));
+    }
+
+    #[test]
+    fn a_vote_is_void_once_its_candidate_has_left_that_election() {
+        let changes: [fn(&mut WorldView); 5] = [
+            |view| view.servers[2].state = DisplayState::Down,
+            |view| view.servers[2].round += 1,
+            |view| view.servers[2].vote = Some(vote(1, 2, 5)),
+            |view| view.servers[2].ballots.clear(),
+            |view| view.servers[0].serving = true,
+        ];
+        for (case, change) in changes.into_iter().enumerate() {
+            let mut view = early_follower();
+            change(&mut view);
+            let row = Board::new(&view).unwrap().ballots[0];
+            assert!(row.void && !row.best, "case {case}");
+        }
     }
 
     #[test]
