@@ -56,7 +56,7 @@ pub enum Owner {
 pub struct TreeModel {
     /// Whose.
     pub server: ServerId,
-    /// The leader that it is compared with; `None` if this is the leader, or no server leads.
+    /// The leader that it is compared with; `None` if this server leads or is down, or if no server leads.
     pub leader: Option<ServerId>,
     /// Znodes in path order.
     pub lines: Vec<TreeRow>,
@@ -84,6 +84,8 @@ impl TreeModel {
 
     fn compared(view: &WorldView, server: ServerId, leader: Option<&ServerView>) -> Option<TreeModel> {
         let own = view.servers.iter().find(|s| s.id == server)?;
+        // The znodes of a server that is down are unknown, not missing.
+        let leader = leader.filter(|_| own.state != DisplayState::Down);
         let theirs: Option<BTreeMap<&str, &ZnodeView>> =
             leader.map(|l| l.tree.iter().map(|z| (z.path.as_str(), z)).collect());
         let owner = |session: SessionId| {
@@ -163,5 +165,14 @@ mod tests {
         assert_eq!(tree.leader, Some(ServerId(3)));
         assert_eq!(TreeModel::new(&view, ServerId(3)).unwrap().leader, None);
         assert_eq!(TreeModel::new(&view, ServerId(9)), None);
+    }
+
+    #[test]
+    fn a_server_that_is_down_is_not_compared_with_the_leader() {
+        let mut view = five();
+        view.servers[0].state = DisplayState::Down;
+        view.servers[0].tree.clear();
+        let tree = TreeModel::new(&view, ServerId(1)).unwrap();
+        assert_eq!((tree.leader, tree.lines.len(), tree.more), (None, 0, 0));
     }
 }
