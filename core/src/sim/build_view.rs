@@ -182,7 +182,7 @@ impl World {
             }
             Next::ClientTimer(id) => (Place::Client(id), format!("client {id} sends a ping"), true),
             Next::RandomFault => (Place::Server(ServerId(1)), "a random fault begins or ends".into(), true),
-            Next::Sweep => (Place::Server(ServerId(1)), "the next request, fault or check of the seed".into(), true),
+            Next::Sweep => (Place::Server(ServerId(1)), "a random request, fault or check begins".into(), true),
             Next::Queued(due) => self.due_text(due, 0)?,
         };
         Some(NextEvent { at, place, what, quiet })
@@ -271,9 +271,11 @@ impl World {
                 (Place::Server(server), format!("server {server} reads history for a learner from its disk"), false)
             }
             Due::ReportTouched { server, .. } => {
-                (Place::Server(server), format!("server {server} notes which sessions were heard from"), true)
+                (Place::Server(server), format!("server {server} records which sessions are active"), true)
             }
-            Due::ClientDial { client, .. } => (Place::Client(client), format!("client {client} dials a server"), true),
+            Due::ClientDial { client, .. } => {
+                (Place::Client(client), format!("client {client} tries to connect"), true)
+            }
         })
     }
 
@@ -284,9 +286,9 @@ impl World {
             Some(Deadline::Notifications) => (format!("server {id} sends its vote again"), true),
             Some(Deadline::Finalize) => (format!("server {id} has waited long enough for a better vote"), false),
             Some(Deadline::Join) => (format!("server {id} gives up waiting"), false),
-            Some(Deadline::Tick) => (format!("server {id} ticks: it pings its learners and counts them"), true),
+            Some(Deadline::Tick) => (format!("server {id} sends heartbeats and checks timeouts"), true),
             Some(Deadline::LeaderSilent) => (format!("server {id} has not heard from its leader"), false),
-            Some(Deadline::Redial) => (format!("server {id} dials its leader again"), true),
+            Some(Deadline::Redial) => (format!("server {id} reconnects to its leader"), true),
             Some(Deadline::Session) => (format!("server {id} checks for expired sessions"), true),
             Some(Deadline::Containers) => (format!("server {id} checks for empty containers"), true),
             Some(Deadline::ReadOnly) => (format!("server {id} begins to serve reads without a leader"), false),
