@@ -200,8 +200,8 @@ const ONLY: &[(&str, &[&str], &str)] = &[
         &["SUBJECT"],
         "clients are identified by the subject of their certificate, so x509 ACLs must name the subject",
     ),
-    ("multiAddress.enabled", &["false"], "Zebu supports one address per server, so keep one in each server.N line"),
-    ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to survive the failure of one"),
+    ("multiAddress.enabled", &["false"], "Zebu supports only one address in each server.N line"),
+    ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to tolerate one server failure"),
     ("request_throttle_drop_stale", &["true"], "requests of closed connections are always dropped"),
 ];
 
@@ -249,7 +249,7 @@ impl ZooCfg {
 
         let data_dir = keys
             .path("dataDir")?
-            .ok_or_else(|| keys.missing("dataDir", "set it to the directory for the data and the file myid"))?;
+            .ok_or_else(|| keys.missing("dataDir", "set it to the directory that holds the data and the myid file"))?;
         let data_log_dir = keys.path("dataLogDir")?.unwrap_or_else(|| data_dir.clone());
         let changes = keys.flag("reconfigEnabled", false)?;
         let members = match membership::dynamic_file(file, &mut keys)? {
@@ -494,10 +494,9 @@ fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, C
             if let Some(other) = taken.insert((server.host.clone(), port), *id) {
                 let value = server.to_string();
                 let entry = properties::Entry { line: server.line, key: format!("server.{id}"), value };
-                return Err(keys.wrong(
-                    &entry,
-                    format_args!("on ports that no other server uses; server.{other} also uses port {port}"),
-                ));
+                return Err(
+                    keys.wrong(&entry, format_args!("given its own ports; server.{other} also uses port {port}"))
+                );
             }
         }
     }

@@ -64,10 +64,10 @@ fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {
     let needed = ensemble.quorum_size();
     let heard = match others {
         [] => "no other voter is taking".to_owned(),
-        [one] => format!("this server sees server {one} taking"),
+        [one] => format!("besides this server, only server {one} is taking"),
         several => {
             let names: Vec<_> = several.iter().map(ToString::to_string).collect();
-            format!("this server sees servers {} taking", names.join(", "))
+            format!("besides this server, only servers {} are taking", names.join(", "))
         }
     };
     format!(
@@ -87,8 +87,8 @@ mod tests {
         let five = Ensemble::new((1..=5).map(member).collect());
         let end = "part in the election. At least 3 of 5 voters must run, have their data and reach each other's ports";
         assert_eq!(too_few(&[], &five), format!("no other voter is taking {end}"));
-        assert_eq!(too_few(&[ServerId(4)], &five), format!("this server sees server 4 taking {end}"));
+        assert_eq!(too_few(&[ServerId(4)], &five), format!("besides this server, only server 4 is taking {end}"));
         let two = [ServerId(2), ServerId(4)];
-        assert_eq!(too_few(&two, &five), format!("this server sees servers 2, 4 taking {end}"));
+        assert_eq!(too_few(&two, &five), format!("besides this server, only servers 2, 4 are taking {end}"));
     }
 }

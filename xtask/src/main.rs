@@ -40,12 +40,12 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Build the lab: a folder that any web server can serve, and beside it one HTML file that contains everything.
+    /// Build the lab as a folder for any web server, and as a single self-contained HTML file next to the folder.
     Lab {
-        /// The folder. [default: dist/ in the repository]
+        /// Output folder [default: dist/ in the repository]
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
-        /// Build a larger and slower lab into target/demo-lab/, in a fraction of the time.
+        /// Build quickly, into target/demo-lab/. The resulting lab is larger and slower.
         #[arg(long, conflicts_with = "out")]
         quick: bool,
     },
@@ -58,17 +58,17 @@ enum Command {
     },
     /// Build an archive and a Debian package with the program, its manual pages and a systemd unit.
     Package,
-    /// Make the lab's Chinese fonts again, after a test has found characters that they don't have.
+    /// Regenerate the lab's Chinese fonts. Run this when a test reports missing characters.
     Font,
     /// Install the test tools and run all tests.
     Test(stage::Args),
     /// Compare Zebu with Apache ZooKeeper, using other projects' clients and their tests.
     ///
-    /// Set ZEBU to test another program than the release build.
+    /// To test a binary other than the release build, set ZEBU to its path.
     Compat(stage::Args),
     /// Benchmark three Zebu servers against three Apache ZooKeeper servers.
     ///
-    /// Set ZEBU to measure another program than the release build.
+    /// To measure a binary other than the release build, set ZEBU to its path.
     Bench(stage::Args),
 }
 

@@ -127,7 +127,10 @@ fn check_list_ids(line: usize, comment: &str, report: &mut impl FnMut(usize, Str
     static ID: LazyLock<Regex> = LazyLock::new(|| pattern(r"\b[A-Z][0-9]{1,2}\b"));
     for found in ID.find_iter(&replace_code_spans(comment)) {
         let id = found.as_str();
-        report(line, format!("{id} looks like an item of a list; say what it means, or write `{id}` if it is code"));
+        report(
+            line,
+            format!("{id} looks like a reference to an unknown list; say what it means, or write `{id}` if it is code"),
+        );
     }
 }
 
@@ -135,7 +138,7 @@ fn check_list_ids(line: usize, comment: &str, report: &mut impl FnMut(usize, Str
 fn check_sections(line: usize, comment: &str, report: &mut impl FnMut(usize, String)) {
     let names_source = ["RFC", "paper", "://"].iter().any(|source| comment.contains(source));
     if comment.contains('§') && !names_source {
-        report(line, "a section (§) of an unknown document".to_owned());
+        report(line, "a section (§) is cited without its document; name the RFC, paper or URL".to_owned());
     }
 }
 
@@ -146,7 +149,10 @@ fn check_test_names(text: &str, report: &mut impl FnMut(usize, String)) {
     });
     for (index, line) in text.lines().enumerate() {
         if let Some(id) = NAME.captures(line).and_then(|captures| captures.iter().skip(1).flatten().next()) {
-            report(index + 1, format!("the test name begins with {}, an item of an unknown list", id.as_str()));
+            report(
+                index + 1,
+                format!("the test name begins with the label {}; name the test after what it checks", id.as_str()),
+            );
         }
     }
 }

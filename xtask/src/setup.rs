@@ -293,7 +293,7 @@ pub fn cli_mt(progress: &ProgressLine) -> Result<PathBuf> {
 /// This isn't Linux, the user isn't root, or a tool is missing and can't be installed.
 pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
     if !cfg!(target_os = "linux") || !is_root() {
-        bail!("network namespaces and disk images are needed, which require Linux and root");
+        bail!("these tests need Linux and root, since they use network namespaces and disk images");
     }
     let tools = [
         ("ip", "iproute2"),
@@ -307,7 +307,7 @@ pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
         apt_install(&missing, progress)?;
     }
     run::require_success(Command::new("unshare").args(["--net", "--mount", "true"]), progress, COMMAND_TIMEOUT)
-        .context("can't create network namespaces; in a container, run it as a privileged one")?;
+        .context("can't create network namespaces; if this is a container, start it in privileged mode")?;
     if !Path::new("/dev/loop-control").exists() {
         bail!("can't mount disk images because /dev/loop-control is missing; run `modprobe loop` as root");
     }

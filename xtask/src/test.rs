@@ -80,7 +80,7 @@ fn build_lab_once(progress: &ProgressLine) -> Result<usize> {
 fn lab(progress: &ProgressLine) -> Result<Outcome> {
     let bytes = build_lab_once(progress)?;
     let small = bytes <= LAB_BYTES;
-    let output = format!("the lab has {bytes} bytes with gzip; the limit is {LAB_BYTES}");
+    let output = format!("the gzipped lab is {bytes} bytes; the limit is {LAB_BYTES}");
     Ok(Outcome { count: Count::check(true) + Count::check(small), output })
 }
 

@@ -188,7 +188,7 @@ class KerberosTest(EnsembleTest):
             (self.jaas("nobody/localhost"), "can't use the key of nobody/localhost"),
             ({KRB5_CONF: self.folder / "missing"}, f"missing ({KRB5_CONF})"),
             ({KRB5_CONF: self.folder / "empty"}, "can't find the default realm"),
-            ({"zookeeper.security.auth_to_local": "RULE:[1:a]"}, "only has the rule DEFAULT"),
+            ({"zookeeper.security.auth_to_local": "RULE:[1:a]"}, "supports only the rule DEFAULT"),
         ]:
             self.configure("zebu", properties)
             for arguments, expected in ((["serve"], 2), (["migrate", "check"], 1)):

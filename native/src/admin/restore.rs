@@ -71,13 +71,13 @@ enum RestoreError {
     FarAhead(Epoch),
     #[error("this server has no leader; try again when it has one")]
     NoLeader,
-    #[error("send the backup to the leader, server {0}, which restores it on all servers")]
+    #[error("send the backup to the leader, server {0}; the leader restores it on all servers")]
     NotLeader(ServerId),
     #[error(transparent)]
     Refused(#[from] RestoreRefusal),
     #[error("another server was elected meanwhile, and its data replaced the backup; try again")]
     Discarded,
-    #[error("it is unknown whether the backup was restored; read this server's log, and check the data")]
+    #[error("the restore may or may not have succeeded; check this server's log and the data")]
     Unconfirmed,
     #[error(transparent)]
     File(#[from] FileError),

@@ -63,7 +63,9 @@ impl AuditLog {
         let path = file.path.display();
         match (&written, file.is_failing) {
             (Err(e), false) => {
-                error!("can't write the audit log {path}: {e}; its lines go to standard error meanwhile")
+                error!(
+                    "can't write the audit log {path}: {e}; writing audit lines to standard error until this is fixed"
+                )
             }
             (Ok(()), true) => info!("writing the audit log {path} again"),
             (Err(_), true) | (Ok(()), false) => {}

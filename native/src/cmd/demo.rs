@@ -193,7 +193,7 @@ impl Demo {
         let Leader { id, epoch } = match change {
             Change::Leads(leader) => leader,
             Change::NoLeader(time) => {
-                return print(&format!("still no leader after {} s; see zebu.log of each server", time.as_secs()));
+                return print(&format!("still no leader after {} s; see each server's zebu.log", time.as_secs()));
             }
         };
         // A server that was restarted by hand is not a child of the demo.

@@ -26,7 +26,7 @@ pub struct Args {
     /// Open a file that was saved in the lab or written by `zebu sim`.
     #[arg(group = "source")]
     file: Option<PathBuf>,
-    /// Watch running servers. These are the addresses of their AdminServers (default port 8080).
+    /// Watch running servers, given by the addresses of their AdminServers (default port 8080).
     #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
     servers: Vec<HostPort>,
     /// Open a server's recording: a file, or its recording.dir. Repeat this for each server.
@@ -130,7 +130,8 @@ fn watch(mut args: Args) -> Result<Live, String> {
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
-    const OTHER: &str = "it was not saved in the lab; use --recording for a recording, or --data for a data directory";
+    const OTHER: &str =
+        "this is not a file saved by the lab; use --recording for a recording, or --data for a data directory";
     let metadata = path.metadata()?;
     if !metadata.is_file() || metadata.len() > Decoder::MAX_RECORD as u64 {
         return Err(OTHER.into());
@@ -147,7 +148,7 @@ fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
 
 fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
     if args.filter != Filter::default() {
-        return Err("--data loads all znodes; its only filter is --no-contents".into());
+        return Err("--data loads all znodes; the only filter that works with it is --no-contents".into());
     }
     let mut origin = data_folder::origin(&args.data)?;
     origin.replace_acls(Filter::without_hashes)?;

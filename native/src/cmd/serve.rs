@@ -52,7 +52,7 @@ use zebu_core::server::Server;
 pub struct Args {
     /// The configuration file, in the format of Apache's zoo.cfg, or the directory that contains zoo.cfg.
     pub config: PathBuf,
-    /// Set by `zebu demo`: wait briefly for the lab, and let it cut links.
+    /// Used by `zebu demo`: wait briefly for the lab to connect, and allow it to cut links between servers.
     #[arg(long, hide = true)]
     pub in_demo: bool,
     #[command(flatten)]

@@ -271,7 +271,7 @@ fn show(bar: &ProgressBar, totals: &Totals, began: Instant) {
     let left = bar.length().unwrap_or(done).saturating_sub(done) as f64 / rate.max(0.001);
     bar.set_position(done);
     bar.set_message(format!(
-        "{rate:.0} seeds/s  simulated time {ratio:.0} times real time  {} left",
+        "{rate:.0} seeds/s  {ratio:.0} times real time  {} left",
         HumanDuration(Duration::from_secs_f64(left.min(1e9)))
     ));
 }

@@ -50,12 +50,12 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
     (
         "syncEnabled observer.syncEnabled",
         Verdict::Irrelevant,
-        "Zebu's observers always write to disk; forceSync=no on an observer saves the syncs",
+        "Zebu's observers always write to disk; to skip the disk syncs, set forceSync=no on the observer",
     ),
     (
         "connectToLearnerMasterLimit",
         Verdict::Ignored,
-        "Zebu limits each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
+        "Zebu has a timeout for each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
     ),
     (
         "leader.maxTimeToWaitForEpoch",

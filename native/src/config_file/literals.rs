@@ -28,14 +28,14 @@ pub fn check(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
             continue;
         }
         if matches!(entry.value.as_bytes(), [drive, b':', ..] if drive.is_ascii_alphabetic()) {
-            return Err(keys.wrong(entry, "a path of this system, without a Windows drive letter"));
+            return Err(keys.wrong(entry, "a Unix path, without a Windows drive letter"));
         }
         // Otherwise a server that is started in another directory would serve an empty tree.
         let file = std::path::absolute(file).unwrap_or_else(|_| file.into());
         let mut nearby = file.ancestors().skip(1).take(2).map(|folder| folder.join(&entry.value));
         if let Some(found) = nearby.find(|dir| dir.join("version-2").is_dir()) {
             let allowed = format_args!(
-                "an absolute path: it does not exist in the working directory, but there is data in {}",
+                "an absolute path. This relative path does not exist in the working directory, but there is data in {}",
                 found.display()
             );
             return Err(keys.wrong(entry, allowed));

@@ -26,7 +26,7 @@ pub fn audit(keys: &mut Keys<'_>) -> Result<Option<AuditTarget>, ConfigError> {
         };
     }
     if let Some(class) = class.filter(|class| !LOGGERS.contains(&class.value.as_str())) {
-        return Err(keys.wrong(class, "left out, since Zebu can't load Java classes; use audit.file instead"));
+        return Err(keys.wrong(class, "removed, since Zebu can't load Java classes; use audit.file instead"));
     }
     match file {
         Some(file) if file.value.is_empty() => Err(keys.wrong(file, "the path of a file")),
@@ -59,7 +59,9 @@ pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
         Some(entry) if entry.value.eq_ignore_ascii_case("false") => {
             keys.note(
                 entry,
-                format_args!("false leaves this turned on, as in Apache's server; use {key}=no to turn it off"),
+                format_args!(
+                    "the value false does not turn this off (same as in Apache's server); use {key}=no to turn it off"
+                ),
             );
             Ok(true)
         }
@@ -72,8 +74,8 @@ pub fn observer_master_port(keys: &mut Keys<'_>) -> Result<Option<u16>, ConfigEr
     let port = keys.number("observerMasterPort", -1..=i64::from(u16::MAX))?;
     let port = port.and_then(|port| u16::try_from(port).ok()).filter(|port| *port > 0);
     if let (Some(_), Some(entry)) = (port, keys.find("observerMasterPort")) {
-        let note = "this takes no load off the leader: Zebu's followers forward the port to the leader, and Zebu's \
-                    observers connect to the leader directly";
+        let note = "this does not reduce the leader's load: Zebu's followers forward these connections to the leader, \
+                    and Zebu's observers connect to the leader directly";
         keys.note(entry, note);
     }
     Ok(port)

@@ -189,7 +189,7 @@ impl Run<'_> {
             (State::Active, Some(known)) => match usage.note(key) {
                 Some(note) => (Verdict::Adjusted, note),
                 None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => {
-                    (Verdict::Supported, format!("Apache's server ignores this line, and needs -D{key} instead"))
+                    (Verdict::Supported, format!("Apache's server ignores this line; for Apache servers, use -D{key}"))
                 }
                 None if known == key => (Verdict::Supported, String::new()),
                 None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => {

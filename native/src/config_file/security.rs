@@ -114,7 +114,8 @@ fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(),
         let entry = keys.find(key).filter(|entry| !entry.value.eq_ignore_ascii_case("false"));
         if let (Some(entry), Some(user)) = (entry, with_realm) {
             let what = format!(
-                "Zebu doesn't shorten user names; in the JAAS file, rename the SASL user {user} to its name in ACLs"
+                "Zebu doesn't shorten user names; in the JAAS file, rename the SASL user {user} to the name used in \
+                 ACLs"
             );
             return Err(unsupported(file, entry, what));
         }
@@ -195,7 +196,7 @@ fn enforced(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigEr
             "digest" => "remove DigestAuthenticationProvider.enabled=false".into(),
             _ => "use ip, digest, x509 or sasl".into(),
         };
-        let allowed = format!("used with schemes that have a provider, but {unknown} has none; {remedy}");
+        let allowed = format!("used with enabled authentication schemes, but {unknown} has no provider; {remedy}");
         return Err(match by {
             Some(entry) => keys.wrong(entry, allowed),
             None => keys.missing("enforce.auth.schemes", allowed),

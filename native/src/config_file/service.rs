@@ -35,8 +35,8 @@ pub fn size_remark(keys: &mut Keys<'_>, max_buffer: usize) -> Option<String> {
     let line = keys.find("jute.maxbuffer")?.line;
     (line > 0 && max_buffer > MAX_FRAME).then(|| {
         format!(
-            "line {line}: Apache's server ignores jute.maxbuffer in zoo.cfg. If this ensemble has such servers, start \
-             them with -Djute.maxbuffer={max_buffer}, or they can't read large transactions"
+            "line {line}: Apache's server ignores jute.maxbuffer in zoo.cfg. If this ensemble includes Apache servers, \
+             start them with -Djute.maxbuffer={max_buffer}, or they can't read large transactions"
         )
     })
 }

@@ -277,7 +277,7 @@ pub fn unsupported(file: &Path, entry: &Entry, what: String) -> ConfigError {
 }
 
 fn protocols(keys: &mut Keys<'_>, prefix: &str) -> Result<Protocols, ConfigError> {
-    const ALLOWED: &str = "a list of TLSv1.2 and TLSv1.3";
+    const ALLOWED: &str = "TLSv1.2, TLSv1.3 or both";
     let one = keys.find(&format!("{prefix}.protocol"));
     let Some(entry) = keys.find(&format!("{prefix}.enabledProtocols")).or(one) else {
         return Ok(Protocols { v12: true, v13: true });
@@ -375,8 +375,8 @@ mod tests {
             ("secureClientPortAddress=a b\n", "an address or a host name"),
             ("client.portUnification=yes\n", "false or true"),
             ("ssl.clientAuth=maybe\n", "need or want or none"),
-            ("ssl.protocol=SSLv3\n", "a list of TLSv1.2 and TLSv1.3"),
-            ("ssl.enabledProtocols=TLSv1.1\n", "a list of TLSv1.2 and TLSv1.3"),
+            ("ssl.protocol=SSLv3\n", "TLSv1.2, TLSv1.3 or both"),
+            ("ssl.enabledProtocols=TLSv1.1\n", "TLSv1.2, TLSv1.3 or both"),
             ("ssl.keyStore.location=\n", "the path of a PEM, JKS or PKCS12 file"),
             ("ssl.keyStore.location=/k\nssl.keyStore.type=DER\n", "must be PEM, JKS or PKCS12"),
             ("ssl.keyStore.location=/k.bcfks\n", "keytool -importkeystore"),

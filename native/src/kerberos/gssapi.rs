@@ -66,7 +66,9 @@ fn key_of(principal: &str) -> Result<Cred, Error> {
 fn default_realm() -> Result<String, KerberosError> {
     let name = parse("zebu").and_then(|name| name.display_name()).map_err(|e| KerberosError::Realm(e.to_string()))?;
     let name = String::from_utf8_lossy(&name);
-    name.strip_prefix("zebu@").map(String::from).ok_or_else(|| KerberosError::Realm(format!("{name} has none")))
+    name.strip_prefix("zebu@")
+        .map(String::from)
+        .ok_or_else(|| KerberosError::Realm(format!("the name {name} has no realm")))
 }
 
 /// The next token of a client.

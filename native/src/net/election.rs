@@ -203,7 +203,7 @@ async fn greet(
     let ip = remote.ip().to_canonical();
     let named = initial.addresses.iter().filter_map(|text| Place::parse(text)).find(|place| place.is_of_use(ip));
     let Some(peer) = peers.caller(from, named.clone()) else {
-        return Err(format!("it claims to be server {from}, which is not in zoo.cfg, and gives no address"));
+        return Err(format!("it claims to be server {from}, which is not in zoo.cfg, and it sent no address"));
     };
     if from < rules.me {
         debug!(

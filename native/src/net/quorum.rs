@@ -245,7 +245,10 @@ impl<Q: Send + 'static> Quorum<Q> {
         let Some(queue) = open.get_mut(&conn) else { return };
         let waiting = queue.backlog.bytes.load(Acquire);
         if !queue.limit.admits(waiting, &msg) {
-            warn!("quorum connection {conn}: closing it, the peer does not read ({} MiB are waiting)", waiting >> 20);
+            warn!(
+                "quorum connection {conn}: closing it, the other server is not reading ({} MiB are waiting to be sent)",
+                waiting >> 20
+            );
             queue.dropped.notify_one();
             open.remove(&conn);
             drop(open);

@@ -12,7 +12,7 @@ pub enum RecordError {
     File(#[from] FileError),
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("another server records into this directory; give each server its own recording.dir")]
+    #[error("another server is recording to this directory; give each server its own recording.dir")]
     Locked,
     #[error("less than {0} MiB are free on the disk that also holds the server's data; free some space")]
     LowSpace(u64),

@@ -151,7 +151,7 @@ impl fmt::Display for Backup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let check = match self.consistency {
             Consistency::Exact => "digest matches",
-            Consistency::Fuzzy => "taken during writes, so it has only a part of the last transactions",
+            Consistency::Fuzzy => "taken during writes, so the last transactions may be incomplete",
             Consistency::Unknown => "no digest to compare",
         };
         write!(f, "zxid 0x{:x}, {} znodes, {} sessions, {check}", self.zxid.0, self.znodes, self.sessions)

@@ -102,8 +102,8 @@ fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryErr
         files::sync_dir(&dirs.snapshots)?;
     }
     warn!(
-        "starting anyway; all data will be copied from the leader and the damaged files kept as {}*. Until then: \
-         {integrity}",
+        "starting anyway; all data will be copied from the leader, and the damaged files will be kept as {}*. Until \
+         then: {integrity}",
         damage_marker::PREFIX
     );
     let (accepted, current) = epochs.unwrap_or((Epoch(0), Epoch(0)));

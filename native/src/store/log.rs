@@ -191,7 +191,7 @@ impl LogWriter {
         if let Some(seal) = log.encoder.seal() {
             log.sealed = true;
             if let Err(error) = log.file.write_ahead(&seal, log.position) {
-                warn!("{}: can't write the sync marker: {error}; the transactions are on disk", log.path.display());
+                warn!("{}: can't write the sync mark: {error}; the transactions are on disk", log.path.display());
             }
         }
     }
@@ -225,7 +225,7 @@ impl LogWriter {
         let last = match keep.pop() {
             Some((_, path)) => Some((end_after(&path, to, is_snapshot)?, path)),
             None if is_snapshot => None,
-            None => return Err(missing(&self.dir, to, "all log files begin after it")),
+            None => return Err(missing(&self.dir, to, "all log files begin with later transactions")),
         };
         for (_, path) in above.into_iter().rev() {
             info!("truncating the log after {to}: removing {}", path.display());
@@ -257,7 +257,7 @@ fn end_after(path: &Path, to: Zxid, is_snapshot: bool) -> Result<usize, FileErro
     }
     match records.end() {
         _ if reached => Ok(end),
-        Some(LogEnd::Clean { .. }) | None => Err(missing(path, to, "the file ends before it")),
+        Some(LogEnd::Clean { .. }) | None => Err(missing(path, to, "the file ends before that transaction")),
         Some(fault) => Err(missing(path, to, &fault.to_string())),
     }
 }

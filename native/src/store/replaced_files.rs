@@ -39,7 +39,7 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
     make_folders(snapshot_dir, log_dir, zxid)?;
     warn!(
         "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are \
-         kept in {} until this happens again; remove them if you don't need them",
+         kept in {} until the next such replacement; remove them if you don't need them",
         folder(snapshot_dir, zxid).display()
     );
     Ok(true)

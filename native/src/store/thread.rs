@@ -235,8 +235,9 @@ impl Executor {
                 if let Some(Err(failure)) = self.settings.membership.as_ref().map(|files| files.write(&members)) {
                     error!(
                         "{failure}. The new list of members is saved in the data directory, but not in the \
-                         configuration files: a start with an empty data directory would use the old list. Make the \
-                         configuration directory writable; the next reconfiguration writes the files again"
+                         configuration files: if the server started with an empty data directory, it would use the old \
+                         list. Make the configuration directory writable; the next reconfiguration writes the files \
+                         again"
                     );
                 }
                 Ok(())

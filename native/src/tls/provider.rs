@@ -31,7 +31,10 @@ pub fn provider(cfg: &TlsCfg) -> Result<CryptoProvider, TlsError> {
         return Err(TlsError::Setting { key, what });
     }
     if !left_out.is_empty() {
-        warn!("{key}: not supported: {left_out}; using only {}", names(&provider.cipher_suites));
+        warn!(
+            "{key}: ignoring values that are not supported: {left_out}; using only {}",
+            names(&provider.cipher_suites)
+        );
     }
     Ok(provider)
 }

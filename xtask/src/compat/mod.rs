@@ -37,12 +37,16 @@ pub const STAGES: &[Stage] = &[
     Stage { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },
     Stage {
         name: "mixed",
-        about: "Zebu and Apache ZooKeeper in one ensemble, and on each other's files",
+        about: "Zebu and Apache ZooKeeper in one ensemble, and reading each other's files",
         run: mixed::run,
     },
-    Stage { name: "mixed-3.9", about: "the same with Apache ZooKeeper 3.9, and backups", run: mixed::run_3_9 },
+    Stage {
+        name: "mixed-3.9",
+        about: "mixed ensembles, files and backups with Apache ZooKeeper 3.9",
+        run: mixed::run_3_9,
+    },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
-    Stage { name: "power", about: "100 power failures of one server, and of three", run: power::run },
+    Stage { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
     Stage {

@@ -64,7 +64,7 @@ impl fmt::Display for AdminUrl {
 /// Why a download failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DownloadError {
-    #[error("the URL and the options don't match; use https:// with --ca, or http:// without it")]
+    #[error("the URL and the options don't match; https:// requires --ca, and http:// can't be used with --ca")]
     Scheme,
     #[error("can't connect: {0}; check admin.serverAddress and admin.serverPort of the server")]
     Connect(io::Error),

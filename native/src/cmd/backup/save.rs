@@ -34,7 +34,7 @@ pub struct Args {
     /// Replace the file if it exists.
     #[arg(long)]
     overwrite: bool,
-    /// Accept a snapshot that has only parts of the last transactions. Apache's server sends these during writes.
+    /// Accept a snapshot whose last transactions may be incomplete. Apache's server sends these during writes.
     #[arg(long)]
     allow_fuzzy: bool,
     /// Print the result as a JSON object.

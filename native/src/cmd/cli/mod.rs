@@ -35,7 +35,7 @@ pub struct Args {
     /// Accept a read-only server (one without a quorum).
     #[arg(short, long)]
     read_only: bool,
-    /// Wait for a session before the first command, and end with an error if there is none.
+    /// Wait for a session before the first command. Exit with an error if no session can be opened.
     #[arg(long, alias = "waitforconnection")]
     wait_for_connection: bool,
     /// Authenticate first, for example with digest:user:password. Can be repeated.

@@ -278,7 +278,7 @@ pub const COMMANDS: &[Command] = &[
             value("-B", "val", "hard limit on bytes of data: writes beyond it fail if the servers enforce quotas"),
         ],
         args: &["path"],
-        help: "limit a znode and everything below it; prints a warning if a limit is already exceeded",
+        help: "set a quota on a znode and everything below it; prints a warning if a limit is already exceeded",
     },
     Command {
         name: Name::Stat,

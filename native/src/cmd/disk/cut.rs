@@ -47,7 +47,8 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
     let plan = plan(path, after)?;
     let copy = path.with_file_name(format!("{COPY}{name}"));
     if plan.bytes == 0 {
-        let said = format!("{}: the log already ends after {}, nothing to cut", path.display(), show::hex(after));
+        let said =
+            format!("{}: nothing to cut, the log already ends with transaction {}", path.display(), show::hex(after));
         line(out, if json { facts(path, after, &plan, None, false).to_string() } else { said })?;
         return Ok(CheckStatus::Ok);
     }

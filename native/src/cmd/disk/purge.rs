@@ -55,7 +55,10 @@ pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, F
         line(out, text)?;
     }
     if old.is_empty() && !args.json {
-        line(out, format!("nothing to remove: no files are older than the {} snapshots to keep", args.keep))?;
+        line(
+            out,
+            format!("nothing to remove: no files are older than the newest {} snapshots, which are kept", args.keep),
+        )?;
     }
     Ok(CheckStatus::Ok)
 }

@@ -29,7 +29,7 @@ pub struct Args {
     /// Comma-separated servers, with an optional chroot path.
     #[arg(short, long, value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
     server: ConnectString,
-    /// Session timeout in milliseconds, and timeout for the first connection.
+    /// Session timeout in milliseconds. It also limits the wait for the first connection.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
     /// For shared-lock: lock for reading, together with other readers.

@@ -63,7 +63,7 @@ pub fn summary(state: &State, report: &Report) {
     row("Inputs", report.inputs.to_string());
     row("Process starts", report.starts.to_string());
     let digests = match (report.differs_at, report.digest) {
-        (Some(number), _) => format!("DIFFER from the server's, first after input {number}"),
+        (Some(number), _) => format!("DIFFER from the server's; the first difference is after input {number}"),
         (None, Some(digest)) => format!("match the server's ({} compared, the last is {digest})", report.matched),
         (None, None) => "not compared: this part of the recording has no digest".into(),
     };

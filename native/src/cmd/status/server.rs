@@ -157,7 +157,7 @@ impl fmt::Display for StatusError {
             StatusError::NoAnswer => {
                 f.write_str("down: closed the connection without an answer; if this port uses TLS, add --ca")
             }
-            StatusError::Unexpected => f.write_str("not the answer of a ZooKeeper server"),
+            StatusError::Unexpected => f.write_str("the response is not from a ZooKeeper server"),
         }
     }
 }

@@ -157,9 +157,10 @@ impl<'a> Shell<'a> {
                 Some(Word { text, doubt: None, .. }) => return self.script(Path::new(&text).into(), at.is_conditional),
                 _ => (Verdict::Refused, "the path of the script is not known; write it without variables".into()),
             },
-            "eval" | "read" => {
-                (Verdict::Refused, "Zebu runs no commands, and this one may set variables; use NAME=value".into())
-            }
+            "eval" | "read" => (
+                Verdict::Refused,
+                "this command may set variables, but Zebu runs no commands; set them with NAME=value".into(),
+            ),
             _ => (Verdict::Irrelevant, "Zebu runs no commands".to_string()),
         };
         let name = name.split('=').next().unwrap_or_default();

@@ -196,7 +196,10 @@ impl HistoryFiles {
             .is_some_and(|(next, _)| (is_snapshot && next.follows(after)) || joins_log(after, log.before(), *next));
         if !joins {
             let next = first.map_or("nothing".into(), |(next, _)| next.to_string());
-            return Err(Stop::Fault(format!("{}: the transaction after {after} is {next}", self.logs.display())));
+            return Err(Stop::Fault(format!(
+                "{}: the log does not continue from transaction {after} (found {next})",
+                self.logs.display()
+            )));
         }
         send_log(out, log, first, after, upto)
     }

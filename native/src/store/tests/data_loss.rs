@@ -40,7 +40,7 @@ fn truncation_after_a_missing_transaction_fails() {
     fs::remove_file(disk.log(z(1))).expect("removed");
     let said = after(&disk, Record::Truncate { to: z(2) });
     assert!(
-        matches!(&said[..], [Input::StorageFailed { what }] if what.contains("all log files begin after it")),
+        matches!(&said[..], [Input::StorageFailed { what }] if what.contains("begin with later transactions")),
         "{said:?}"
     );
     assert!(disk.log(z(4)).exists(), "checked before anything is removed");

@@ -102,11 +102,11 @@ fn block<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], StoreError> {
 }
 
 fn take<'a>(rest: &mut &'a [u8], size: usize) -> Result<&'a [u8], StoreError> {
-    rest.split_off(..size).ok_or_else(|| invalid("it is cut off"))
+    rest.split_off(..size).ok_or_else(|| invalid("it is truncated"))
 }
 
 fn cut_off(_: TryGetError) -> StoreError {
-    invalid("it is cut off")
+    invalid("it is truncated")
 }
 
 fn invalid(why: impl ToString) -> StoreError {
