@@ -121,26 +121,29 @@ impl ClientPort {
         };
         match tls {
             None => self.talk(stream, remote, Transport::Plain, None).await,
-            Some(tls) => {
-                let Some(handshake) = Handshake::begin(&self.context.limits) else {
-                    self.context.metrics.counters.tls_handshake_exceeded.fetch_add(1, Relaxed);
-                    warn!(
-                        "client {remote}: closing connection, too many concurrent TLS handshakes \
+            // Boxed, or the task of every connection would be as large as one with TLS.
+            Some(tls) => Box::pin(self.serve_tls(stream, remote, tls)).await,
+        }
+    }
+
+    async fn serve_tls(self: &Arc<Self>, stream: TcpStream, remote: SocketAddr, tls: Tls) {
+        let Some(handshake) = Handshake::begin(&self.context.limits) else {
+            self.context.metrics.counters.tls_handshake_exceeded.fetch_add(1, Relaxed);
+            warn!(
+                "client {remote}: closing connection, too many concurrent TLS handshakes \
                         (netty.server.outstandingHandshake.limit)"
-                    );
-                    return;
-                };
-                let accepted = timeout(self.context.cfg.sessionless_timeout, tls.accept(stream)).await;
-                drop(handshake);
-                match accepted {
-                    Ok(Ok((stream, subject))) => {
-                        let transport = if subject.is_some() { Transport::MutualTls } else { Transport::Tls };
-                        self.talk(stream, remote, transport, subject).await;
-                    }
-                    Ok(Err(e)) => warn!("client {remote}: closing connection, TLS handshake failed: {e}"),
-                    Err(_) => warn!("client {remote}: closing connection, TLS handshake timed out"),
-                }
+            );
+            return;
+        };
+        let accepted = timeout(self.context.cfg.sessionless_timeout, tls.accept(stream)).await;
+        drop(handshake);
+        match accepted {
+            Ok(Ok((stream, subject))) => {
+                let transport = if subject.is_some() { Transport::MutualTls } else { Transport::Tls };
+                self.talk(stream, remote, transport, subject).await;
             }
+            Ok(Err(e)) => warn!("client {remote}: closing connection, TLS handshake failed: {e}"),
+            Err(_) => warn!("client {remote}: closing connection, TLS handshake timed out"),
         }
     }
 
