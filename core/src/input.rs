@@ -3,11 +3,12 @@
 
 use crate::id::{ClientConnId, ConnId, Lsn, ServerId, SessionId, Zxid};
 use crate::protocol_event::SyncKind;
-use crate::wire::client::ConnectRequest;
+use crate::wire::client::{ConnectRequest, Request};
 use crate::wire::notification::Notification;
 use crate::wire::op::OpCode;
 use crate::wire::peer::PeerMsg;
 use crate::wire::record::Id;
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -151,6 +152,43 @@ pub enum Submission {
     },
     /// The connection ended, and can't be sent anything. The session continues.
     Gone,
+    /// A read between two writes. Answered directly after the requests before it. A connection only submits it after
+    /// [`crate::client_conn::ClientConn::limit_submitted_reads`].
+    Read {
+        /// Its session.
+        session: SessionId,
+        /// The client's number of the request.
+        xid: i32,
+        /// What to read.
+        read: Box<SubmittedRead>,
+    },
+}
+
+/// A getData or an exists without a watch. Neither copies anything, so they hardly delay commits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubmittedRead {
+    /// The znode.
+    pub path: String,
+    /// True for getData, false for exists.
+    pub with_data: bool,
+    /// The client's identities.
+    pub auth: Vec<Id>,
+}
+
+impl SubmittedRead {
+    /// Whether the request is such a read.
+    pub fn can_be(request: &Request) -> bool {
+        matches!(request, Request::GetData { watch: false, .. } | Request::Exists { watch: false, .. })
+    }
+
+    /// `None` if the request is not such a read.
+    pub fn new(request: Request, auth: Vec<Id>) -> Option<SubmittedRead> {
+        match request {
+            Request::GetData { path, watch: false } => Some(SubmittedRead { path, with_data: true, auth }),
+            Request::Exists { path, watch: false } => Some(SubmittedRead { path, with_data: false, auth }),
+            _ => None,
+        }
+    }
 }
 
 /// Why history could not be sent from the disk.

@@ -60,6 +60,7 @@ fn weight<Q>(message: &OwnerMessage<Q>) -> usize {
         OwnerMessage::Input(Input::Packet { msg, .. }) => packet_weight(msg),
         OwnerMessage::Input(Input::Notification { notification, .. }) => notification.config.len(),
         OwnerMessage::Input(Input::Submit { request: Submission::Write { body, .. }, .. }) => body.len(),
+        OwnerMessage::Input(Input::Submit { request: Submission::Read { read, .. }, .. }) => read.path.len(),
         OwnerMessage::Input(_) | OwnerMessage::Request(_) => 0,
     }
 }

@@ -3,7 +3,8 @@
 //! A client's requests are processed and answered in order. Writes go through the server and are answered later. A read
 //! that follows an unanswered write of the same client waits here, without affecting other connections. A write that
 //! follows a waiting read is submitted only after that read is answered. Otherwise the read could show the effect of
-//! the later write, with a higher zxid than the write's own reply. Pings are answered at once.
+//! the later write, with a higher zxid than the write's own reply. With [`ClientConn::limit_submitted_reads`], the server
+//! answers simple reads between two writes, and the second write doesn't wait. Pings are answered at once.
 //!
 //! A driver passes on frames and messages from the server, and carries out [`ClientConnEffect`]s in order:
 //!
@@ -14,6 +15,7 @@
 //! ```
 
 mod access;
+mod pipeline;
 
 use crate::auth::{self, digest_md5};
 use crate::config::AccessRules;
@@ -35,6 +37,7 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use pipeline::Pipeline;
 
 /// The most requests that a client may send before the handshake is answered.
 const EARLY_MAX: usize = 64;
@@ -74,6 +77,7 @@ pub struct ClientConn {
     queue: VecDeque<Pending>,
     /// A `Read` is not answered yet.
     reading: bool,
+    pipeline: Pipeline,
     last_zxid: Zxid,
 }
 
@@ -89,8 +93,8 @@ enum State {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Pending {
     /// The server will answer it.
-    Submitted { xid: i32, closes: bool },
-    /// It is submitted once the reads before it are answered.
+    Submitted { xid: i32, closes: bool, is_read: bool },
+    /// It is submitted once the reads before it are answered or submitted.
     Held { xid: i32, closes: bool, submission: Box<Submission> },
     /// It is answered from the data tree in its turn.
     Read { xid: i32, request: Request },
@@ -110,6 +114,7 @@ impl ClientConn {
             state: State::New,
             queue: VecDeque::new(),
             reading: false,
+            pipeline: Pipeline::default(),
             last_zxid: Zxid::ZERO,
         }
     }
@@ -305,21 +310,11 @@ impl ClientConn {
     /// by a read or a rejected request.
     fn submit(&mut self, xid: i32, closes: bool, submission: Submission, out: &mut Vec<ClientConnEffect>) {
         if self.queue.back().is_none_or(|last| matches!(last, Pending::Submitted { .. })) {
-            self.queue.push_back(Pending::Submitted { xid, closes });
+            self.queue.push_back(Pending::Submitted { xid, closes, is_read: false });
             out.push(ClientConnEffect::Submit(submission));
         } else {
             self.queue.push_back(Pending::Held { xid, closes, submission: Box::new(submission) });
-        }
-    }
-
-    /// Submits the held requests at the head of the queue, up to the next read.
-    fn submit_held(&mut self, out: &mut Vec<ClientConnEffect>) {
-        for pending in &mut self.queue {
-            let Pending::Held { xid, closes, .. } = pending else { return };
-            let submitted = Pending::Submitted { xid: *xid, closes: *closes };
-            if let Pending::Held { submission, .. } = core::mem::replace(pending, submitted) {
-                out.push(ClientConnEffect::Submit(*submission));
-            }
+            self.submit_held(out);
         }
     }
 
@@ -400,9 +395,8 @@ impl ClientConn {
     }
 
     fn on_reply(&mut self, xid: i32, zxid: Zxid, outcome: &Outcome, out: &mut Vec<ClientConnEffect>) {
-        let Some(Pending::Submitted { xid: waiting, closes }) = self.queue.front() else { return };
-        let closes = *closes;
-        if *waiting != xid {
+        let Some(&Pending::Submitted { xid: waiting, closes, is_read }) = self.queue.front() else { return };
+        if waiting != xid {
             return;
         }
         if is_moved(outcome) {
@@ -411,7 +405,11 @@ impl ClientConn {
         }
         self.queue.pop_front();
         self.last_zxid = zxid;
+        self.pipeline.send_events_upto(zxid, out);
         out.push(ClientConnEffect::Write(reply_frame(xid, zxid, outcome)));
+        if is_read {
+            self.pipeline.read_answered(out);
+        }
         if closes && let State::Open { session, .. } = self.state {
             self.close(CloseReason::SessionEnded(session), out);
         } else {
@@ -450,6 +448,7 @@ impl ClientConn {
     fn close(&mut self, why: CloseReason, out: &mut Vec<ClientConnEffect>) {
         self.state = State::Closed;
         self.queue.clear();
+        self.pipeline.send_events(out);
         out.push(ClientConnEffect::Close(why));
     }
 }

@@ -42,7 +42,7 @@ pub(super) fn get(path: &str) -> Request {
     Request::GetData { path: path.into(), watch: false }
 }
 
-fn set(path: &str) -> Request {
+pub(super) fn set(path: &str) -> Request {
     Request::SetData { path: path.into(), data: None, version: -1 }
 }
 
@@ -314,7 +314,7 @@ fn a_session_moved_error_in_a_multi_closes_the_connection() {
     for (code, ends) in [(ZkError::SessionMoved, true), (ZkError::NoNode, false)] {
         let mut conn = ClientConn::new(ClientConnId(1), "127.0.0.1");
         conn.state = State::Open { session: SessionId(5), timeout_ms: 4000 };
-        conn.queue.push_back(Pending::Submitted { xid: 3, closes: false });
+        conn.queue.push_back(Pending::Submitted { xid: 3, closes: false, is_read: false });
         let mut out = Vec::new();
         let results = vec![OpResult::Error(0), OpResult::Error(code.code())];
         conn.on_server(ToClient::Reply { xid: 3, zxid: Zxid(9), outcome: Ok(Response::Multi(results)) }, &mut out);

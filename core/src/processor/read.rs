@@ -6,6 +6,7 @@ use crate::auth::{self, AclCache};
 use crate::collections::Names;
 use crate::error::ZkError;
 use crate::id::{ClientConnId, SessionId, Zxid};
+use crate::input::SubmittedRead;
 use crate::tree::{Applied, Node, Tree, path};
 use crate::wire::client::{EventKind, OpResult, Outcome, Request, Response, WatchLists, WatcherEvent};
 use crate::wire::record::{Id, Stat, perms};
@@ -136,6 +137,14 @@ impl ReadState {
     /// Answers a read that doesn't change watches. `None` if the request needs [`ReadState::answer`].
     pub fn answer_shared(&self, requester: Requester<'_>, request: &Request) -> Option<Outcome> {
         self.find_shared(requester, request).map(Found::outcome)
+    }
+
+    /// Answers a read that was submitted to the server.
+    pub(crate) fn answer_submitted(&self, conn: ClientConnId, session: SessionId, read: SubmittedRead) -> Outcome {
+        let SubmittedRead { path, with_data, auth } = read;
+        let watch = false;
+        let request = if with_data { Request::GetData { path, watch } } else { Request::Exists { path, watch } };
+        self.read(Requester { conn, session, auth: &auth }, &request)
     }
 
     /// Like [`ReadState::answer_shared`], but returns the result before it is copied into a reply.

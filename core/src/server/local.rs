@@ -125,6 +125,7 @@ impl Service {
     /// Decides what to do with a write from a client of this server. Only decodes the request if its session is local.
     pub(super) fn route_write(
         &mut self,
+        store: &impl ReadStore,
         conn: ClientConnId,
         session: SessionId,
         (xid, op, body): (i32, OpCode, &Bytes),
@@ -133,11 +134,11 @@ impl Service {
         let is_local = self.local.sessions.is_live(session);
         if is_local && op == OpCode::CloseSession {
             self.local.sessions.set_closing(session);
-            self.wait(session, Waiting::closing_local(conn, xid), fx);
+            self.wait(store, session, Waiting::closing_local(conn, xid), fx);
             return WriteRoute::Done;
         }
         if self.is_read_only() {
-            self.wait(session, Waiting::with_reply(conn, xid, Err(ZkError::NotReadOnly)), fx);
+            self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::NotReadOnly)), fx);
             return WriteRoute::Done;
         }
         if !is_local || !asks_for_ephemeral(op, body) {
@@ -153,7 +154,7 @@ impl Service {
             // In a multi, this error belongs to the single operation, so the leader reports it.
             _ if op == OpCode::Multi => WriteRoute::Forward,
             _ => {
-                self.wait(session, Waiting::with_reply(conn, xid, Err(ZkError::EphemeralOnLocalSession)), fx);
+                self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::EphemeralOnLocalSession)), fx);
                 WriteRoute::Done
             }
         }
@@ -205,36 +206,39 @@ impl Service {
     }
 
     /// Adds a request to the unanswered ones of its session, and sends all replies that are ready.
-    pub(super) fn wait(&mut self, session: SessionId, waiting: Waiting, fx: &mut Effects) {
+    pub(super) fn wait(&mut self, store: &impl ReadStore, session: SessionId, waiting: Waiting, fx: &mut Effects) {
         self.waiting.entry(session).or_default().push_back(waiting);
-        self.send_ready_replies(session, fx);
+        self.send_ready_replies(store, session, fx);
     }
 
     /// A sync is complete, and is answered in its turn. Other requests in the queue may be answered without the leader,
     /// but a connection expects replies in order.
-    pub(super) fn on_sync_done(&mut self, asked: OwnSync, fx: &mut Effects) {
+    pub(super) fn on_sync_done(&mut self, store: &impl ReadStore, asked: OwnSync, fx: &mut Effects) {
         let OwnSync { session, conn, xid, path } = asked;
         let queue = self.waiting.get_mut(&session);
         let place = queue.and_then(|queue| queue.iter_mut().find(|w| w.is_open_sync(conn, xid)));
         // If the request is no longer in the queue, its session and connection have ended.
         if let Some(waiting) = place {
             waiting.ready_reply = Some(Ok(Response::Path(path)));
-            self.send_ready_replies(session, fx);
+            self.send_ready_replies(store, session, fx);
         }
     }
 
     /// Sends the oldest replies of a session that no longer wait for anything.
-    pub(super) fn send_ready_replies(&mut self, session: SessionId, fx: &mut Effects) {
+    pub(super) fn send_ready_replies(&mut self, store: &impl ReadStore, session: SessionId, fx: &mut Effects) {
         while let Some(queue) = self.waiting.get_mut(&session) {
-            let Some((conn, xid, outcome, ends)) = queue.front().and_then(Waiting::ready) else {
+            let Some(Waiting { conn, xid, closes, ready_reply, read, .. }) = queue.pop_front_if(|w| w.is_ready())
+            else {
                 if queue.is_empty() {
                     self.waiting.remove(&session);
                 }
                 return;
             };
-            queue.pop_front();
-            fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
-            if ends {
+            let read = read.map(|read| store.read(|state| state.answer_submitted(conn, session, *read)));
+            if let Some(outcome) = ready_reply.or(read) {
+                fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
+            }
+            if closes {
                 self.end_local(session, false, fx);
             }
         }
@@ -244,21 +248,21 @@ impl Service {
 impl Waiting {
     /// A request with a known reply that has to wait its turn.
     fn with_reply(conn: ClientConnId, xid: i32, outcome: Outcome) -> Waiting {
-        Waiting { conn, xid, closes: false, sync: false, ready_reply: Some(outcome) }
+        Waiting { ready_reply: Some(outcome), ..Waiting::write(conn, xid) }
     }
 
     /// The closeSession of a local session.
     fn closing_local(conn: ClientConnId, xid: i32) -> Waiting {
-        Waiting { conn, xid, closes: true, sync: false, ready_reply: Some(Ok(Response::Empty)) }
+        Waiting { closes: true, ..Waiting::with_reply(conn, xid, Ok(Response::Empty)) }
     }
 
     fn is_open_sync(&self, conn: ClientConnId, xid: i32) -> bool {
         self.sync && self.ready_reply.is_none() && (self.conn, self.xid) == (conn, xid)
     }
 
-    /// Connection, request number, reply, and whether the session ends with it, if the reply is ready.
-    fn ready(&self) -> Option<(ClientConnId, i32, Outcome, bool)> {
-        self.ready_reply.clone().map(|outcome| (self.conn, self.xid, outcome, self.closes))
+    /// Whether it only waits for the requests before it.
+    pub(super) fn is_ready(&self) -> bool {
+        self.ready_reply.is_some() || self.read.is_some()
     }
 }
 

@@ -161,7 +161,7 @@ impl<R: ReadStore> Server<R> {
             }
         }
         self.service.update_read_only(&self.peer, &mut self.store, now, fx);
-        self.service.answer_syncs(&self.peer, fx);
+        self.service.answer_syncs(&self.store, &self.peer, fx);
         self.service.maybe_compact(&self.peer, fx);
         if let Some(why) = self.service.take_fault() {
             self.halted = true;

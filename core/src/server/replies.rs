@@ -1,5 +1,6 @@
 //! Answers clients when their transactions are applied or their syncs are complete, and requests snapshots.
 
+use super::read_store::ReadStore;
 use super::service::{PendingSync, Service, SyncFor, Waiting, close};
 use crate::effect::{CloseReason, Effect, Effects, ToClient};
 use crate::id::{SessionId, Zxid};
@@ -14,7 +15,15 @@ use alloc::collections::VecDeque;
 
 impl Service {
     /// A transaction of this size was applied. Answers the client here that asked for it, if any.
-    pub(super) fn on_applied(&mut self, txn: &Txn, bytes: usize, outcome: Outcome, now: Now, fx: &mut Effects) {
+    pub(super) fn on_applied(
+        &mut self,
+        store: &impl ReadStore,
+        txn: &Txn,
+        bytes: usize,
+        outcome: Outcome,
+        now: Now,
+        fx: &mut Effects,
+    ) {
         let TxnHeader { session, cxid, zxid, .. } = txn.header;
         self.applied = zxid;
         self.trigger.count(Volume { count: 1, bytes });
@@ -45,7 +54,7 @@ impl Service {
                 self.remember_closed(session, now);
                 // The closeSession of an expired session has number 0, which a client may also use for a write.
                 let asked = self.waiting.get(&session).and_then(VecDeque::front).is_some_and(|w| w.closes);
-                let answered = asked && self.answer(session, cxid, zxid, Ok(Response::Empty), fx);
+                let answered = asked && self.answer(store, session, cxid, zxid, Ok(Response::Empty), fx);
                 self.waiting.remove(&session);
                 self.granted_timeouts.remove(&session);
                 if let Some(conn) = self.connections.remove(&session) {
@@ -56,7 +65,7 @@ impl Service {
                 }
             }
             _ => {
-                self.answer(session, cxid, zxid, outcome, fx);
+                self.answer(store, session, cxid, zxid, outcome, fx);
             }
         }
     }
@@ -64,6 +73,7 @@ impl Service {
     /// Answers the oldest write of a session, if the transaction belongs to it.
     pub(super) fn answer(
         &mut self,
+        store: &impl ReadStore,
         session: SessionId,
         cxid: i32,
         zxid: Zxid,
@@ -71,12 +81,12 @@ impl Service {
         fx: &mut Effects,
     ) -> bool {
         let Some(queue) = self.waiting.get_mut(&session) else { return false };
-        if queue.front().is_none_or(|w| w.xid != cxid || w.sync || w.ready_reply.is_some()) {
+        if queue.front().is_none_or(|w| w.xid != cxid || w.sync || w.is_ready()) {
             return false;
         }
         let Some(Waiting { conn, xid, .. }) = queue.pop_front() else { return false };
         fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid, outcome } });
-        self.send_ready_replies(session, fx);
+        self.send_ready_replies(store, session, fx);
         true
     }
 
@@ -90,21 +100,26 @@ impl Service {
     }
 
     /// Leader: answers the syncs that no longer have to wait.
-    pub(super) fn answer_syncs(&mut self, peer: &Peer, fx: &mut Effects) {
+    pub(super) fn answer_syncs(&mut self, store: &impl ReadStore, peer: &Peer, fx: &mut Effects) {
         let (committed, confirmed) = (peer.state().history.committed(), peer.confirmed_round());
-        self.answer_oldest_syncs(|sync| sync.after <= committed && sync.round <= confirmed, fx);
+        self.answer_oldest_syncs(store, |sync| sync.after <= committed && sync.round <= confirmed, fx);
     }
 
     /// Leader: `zxid` is about to be committed. Its quorum also confirms that this server led when the syncs before it
     /// arrived. They are answered first, because learners expect the replies to a session in the order of its requests.
-    pub(super) fn answer_syncs_before(&mut self, zxid: Zxid, fx: &mut Effects) {
-        self.answer_oldest_syncs(|sync| sync.after < zxid, fx);
+    pub(super) fn answer_syncs_before(&mut self, store: &impl ReadStore, zxid: Zxid, fx: &mut Effects) {
+        self.answer_oldest_syncs(store, |sync| sync.after < zxid, fx);
     }
 
-    pub(super) fn answer_oldest_syncs(&mut self, is_due: impl Fn(&PendingSync) -> bool, fx: &mut Effects) {
+    pub(super) fn answer_oldest_syncs(
+        &mut self,
+        store: &impl ReadStore,
+        is_due: impl Fn(&PendingSync) -> bool,
+        fx: &mut Effects,
+    ) {
         while let Some(sync) = self.lead.as_mut().and_then(|lead| lead.syncs.pop_front_if(|sync| is_due(sync))) {
             match sync.by {
-                SyncFor::Own(asked) => self.on_sync_done(asked, fx),
+                SyncFor::Own(asked) => self.on_sync_done(store, asked, fx),
                 SyncFor::Learner(conn) => fx.push(Effect::Send { conn, msg: PeerMsg::Sync }),
             }
         }

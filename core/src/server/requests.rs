@@ -60,14 +60,14 @@ impl Service {
                     fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
                     return;
                 }
-                match self.route_write(conn, session, (xid, op, &body), fx) {
+                match self.route_write(store, conn, session, (xid, op, &body), fx) {
                     WriteRoute::Done => return,
                     WriteRoute::Upgrade { timeout_ms } => {
                         self.create_session(peer, store, now, session, timeout_ms, fx)
                     }
                     WriteRoute::Forward => {}
                 }
-                let waiting = Waiting { conn, xid, closes: op == OpCode::CloseSession, sync: false, ready_reply: None };
+                let waiting = Waiting { closes: op == OpCode::CloseSession, ..Waiting::write(conn, xid) };
                 self.waiting.entry(session).or_default().push_back(waiting);
                 let request = Forwarded { session, cxid: xid, op: op.code(), body, auth };
                 if self.lead.is_some() {
@@ -81,7 +81,7 @@ impl Service {
                 fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
             }
             Submission::Sync { session, xid, path } => {
-                let waiting = Waiting { conn, xid, closes: false, sync: true, ready_reply: None };
+                let waiting = Waiting { sync: true, ..Waiting::write(conn, xid) };
                 self.waiting.entry(session).or_default().push_back(waiting);
                 if self.lead.is_some() {
                     self.on_sync(peer, now, SyncFor::Own(OwnSync { session, conn, xid, path }), fx);
@@ -93,6 +93,12 @@ impl Service {
                     self.forwarded_syncs.push_back(OwnSync { session, conn, xid, path });
                     peer.send_to_leader(fx, PeerMsg::Request(request));
                 }
+            }
+            Submission::Read { session, .. } if self.connections.get(&session) != Some(&conn) => {
+                close(fx, conn, CloseReason::SessionMoved);
+            }
+            Submission::Read { session, xid, read } => {
+                self.wait(store, session, Waiting { read: Some(read), ..Waiting::write(conn, xid) }, fx);
             }
             Submission::Gone => {}
         }
@@ -338,7 +344,7 @@ impl Service {
             PeerEvent::Revalidated { session, valid } => self.on_revalidated(session, valid, fx),
             PeerEvent::Synced => {
                 if let Some(asked) = self.forwarded_syncs.pop_front() {
-                    self.on_sync_done(asked, fx);
+                    self.on_sync_done(store, asked, fx);
                 }
             }
             PeerEvent::Touched { conn, sessions } => {

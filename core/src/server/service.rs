@@ -11,6 +11,7 @@ use crate::collections::BTreeMap;
 use crate::config::{AccessRules, Config, Ensemble, ServiceRules};
 use crate::effect::{CloseReason, Effect, Effects, HaltReason, Serving, ToClient};
 use crate::id::{ClientConnId, ConnId, SessionId, Zxid};
+use crate::input::SubmittedRead;
 use crate::processor::{ContainerScan, OverQuota, Prep, SessionIds, SessionTracker};
 use crate::protocol_event::ProtocolEvent;
 use crate::rng::Rng;
@@ -19,6 +20,7 @@ use crate::time::{Instant, Now};
 use crate::tree::{Tree, path};
 use crate::wire::client::{ConnectRequest, ConnectResponse, Outcome};
 use crate::zab::Peer;
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -28,7 +30,7 @@ use core::time::Duration;
 /// The shortest time between two reports about the same quota.
 const QUOTA_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A client's write or sync that waits for its transaction, its SYNC packet, or the requests before it.
+/// A client's request that waits for its transaction, its SYNC packet, or the requests before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Waiting {
@@ -40,6 +42,16 @@ pub(super) struct Waiting {
     pub sync: bool,
     /// Its reply, if it only waits for the requests before it.
     pub ready_reply: Option<Outcome>,
+    /// If it is a read: what to read when it is its turn.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub read: Option<Box<SubmittedRead>>,
+}
+
+impl Waiting {
+    /// A write that its transaction answers.
+    pub fn write(conn: ClientConnId, xid: i32) -> Waiting {
+        Waiting { conn, xid, closes: false, sync: false, ready_reply: None, read: None }
+    }
 }
 
 /// A sync of one of this server's own clients.
@@ -120,7 +132,7 @@ pub struct Service {
     pub(super) opening: BTreeMap<SessionId, (ClientConnId, ConnectRequest)>,
     /// Sessions that clients want to continue here, while the leader is asked about them.
     pub(super) revalidating: BTreeMap<SessionId, VecDeque<(Option<ClientConnId>, ConnectRequest, i32)>>,
-    /// Unanswered writes and syncs of each session, in order.
+    /// Unanswered requests of each session, in order.
     pub(super) waiting: BTreeMap<SessionId, VecDeque<Waiting>>,
     /// Syncs forwarded to the leader, in order.
     pub(super) forwarded_syncs: VecDeque<OwnSync>,

@@ -79,11 +79,11 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
         for (conn, event) in fired {
             fx.push(Effect::ToClient { conn, msg: ToClient::Event(event) });
         }
-        self.service.on_applied(&txn, bytes, applied.outcome, self.now, fx);
+        self.service.on_applied(self.store, &txn, bytes, applied.outcome, self.now, fx);
     }
 
     fn confirm_before(&mut self, zxid: Zxid, fx: &mut Effects) {
-        self.service.answer_syncs_before(zxid, fx);
+        self.service.answer_syncs_before(self.store, zxid, fx);
     }
 
     fn snapshot(&mut self, ahead: &[Entry]) -> Bytes {

@@ -22,7 +22,9 @@ const LISTS_PER_STATE: u32 = 32;
 impl World {
     pub(super) fn on_client_connected(&mut self, index: usize, conn: u64) {
         let link = ClientConnId(conn);
-        self.processes[index].client_conns.insert(link, ClientConn::new(link, ADDRESS).with_rules(self.spec.access()));
+        let mut conn = ClientConn::new(link, ADDRESS).with_rules(self.spec.access());
+        conn.limit_submitted_reads(self.spec.submitted_reads);
+        self.processes[index].client_conns.insert(link, conn);
     }
 
     /// The client has closed the connection.

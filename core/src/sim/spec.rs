@@ -316,9 +316,16 @@ pub struct WorldSpec {
     /// it gets a snapshot at once, as the lab's scenarios explain it.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub history_from_disk: bool,
+    /// The limit for [`crate::client_conn::ClientConn::limit_submitted_reads`]. With 0, a write waits for all reads before it.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub submitted_reads: usize,
     /// The world gets the faults and clients of its seed in a sweep, until a violation or a command from outside.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sweep: Option<Box<SweepSpec>>,
+}
+
+fn is_zero(number: &usize) -> bool {
+    *number == 0
 }
 
 impl Default for WorldSpec {
@@ -353,6 +360,7 @@ impl Default for WorldSpec {
             first_vote: FirstVote::Old,
             hazards: Hazards::default(),
             history_from_disk: false,
+            submitted_reads: 0,
             sweep: None,
         }
     }

@@ -48,7 +48,7 @@ impl WriteAudit {
                 let write = Write { session: *session, users: users.join(","), op: *op, body: body.clone() };
                 self.pending.push_back((*xid, Some(write)));
             }
-            Submission::Sync { xid, .. } => self.pending.push_back((*xid, None)),
+            Submission::Sync { xid, .. } | Submission::Read { xid, .. } => self.pending.push_back((*xid, None)),
             Submission::Connect(_) | Submission::Gone => {}
         }
     }

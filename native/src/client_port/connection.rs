@@ -2,6 +2,7 @@
 
 mod incoming;
 mod kerberos;
+mod read_allowance;
 mod sizes;
 mod steps;
 pub mod stream;
@@ -14,11 +15,12 @@ use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
 use crate::kerberos::{Acceptor, Exchange};
-use crate::net::client_conns::{ConnHandle, Message, size};
+use crate::net::client_conns::{ConnHandle, Message, OUTBOX_MAX, size};
 use crate::net::memory::SMALL;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
 use incoming::Incoming;
+use read_allowance::ReadAllowance;
 use sizes::{LINGER, WRITE_SIZE};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -63,6 +65,7 @@ pub struct Connection {
     /// The memory of this connection as [`ClientConns`](super::client_conns::ClientConns) knows it.
     reported: usize,
     submits: Vec<Input>,
+    allowance: ReadAllowance,
     metrics: ConnectionMetrics,
     audit: Option<WriteAudit>,
     kerberos: Option<Exchange>,
@@ -104,6 +107,7 @@ impl Connection {
         Connection {
             audit: context.audit.clone().map(|log| WriteAudit::new(log, handle.remote.ip())),
             kerberos: context.kerberos.as_ref().map(Acceptor::exchange),
+            allowance: ReadAllowance::new(context.cfg.max_buffer),
             link,
             handle,
             context,
@@ -200,7 +204,7 @@ impl Connection {
             if self.handle.is_evicted() {
                 break;
             }
-            if self.handle.is_overrun() {
+            if self.handle.is_overrun() || self.link.waiting_event_bytes() > OUTBOX_MAX {
                 warn!("client {remote}: closing connection, {}", WriteError::SlowReader);
                 break;
             }
@@ -301,7 +305,8 @@ impl Connection {
     fn report(&mut self, unread_since: Option<Instant>) {
         let unanswered = self.incoming.bytes.len() + self.metrics.waiting_bytes();
         let listing = self.steps.listing().map_or(0, |_| self.listing_bytes);
-        let held = unanswered + self.inbox_bytes + self.steps.bytes() + listing + self.out.len();
+        let messages = self.inbox_bytes + self.link.waiting_event_bytes();
+        let held = unanswered + messages + self.steps.bytes() + listing + self.out.len();
         if held > SMALL || self.reported > SMALL {
             self.handle.holds(held, unread_since);
             self.context.conns.relieve_if_full();
@@ -392,6 +397,9 @@ impl Connection {
             Some(bytes) => self.release_large(bytes),
             None => {}
         }
+        if op.is_some_and(|op| matches!(op, OpCode::Auth | OpCode::Sasl)) {
+            self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
+        }
         self.steps.extend(effects);
         self.execute_steps();
     }
@@ -443,7 +451,8 @@ impl Connection {
                             counters.connection_revalidate_count.fetch_add(1, Relaxed);
                         }
                     }
-                    _ => self.metrics.submitted(),
+                    Submission::Read { read, .. } => self.metrics.submitted_read(&read.path),
+                    Submission::Write { .. } | Submission::Sync { .. } | Submission::Gone => self.metrics.submitted(),
                 }
                 if let Some(audit) = &mut self.audit {
                     audit.submitted(&request);
@@ -465,8 +474,10 @@ impl Connection {
         if let Some(audit) = &mut self.audit {
             audit.answered(&msg.content);
         }
-        if matches!(msg.content, ToClient::Reply { .. }) {
-            self.metrics.replied();
+        if let ToClient::Reply { outcome, .. } = &msg.content
+            && let Some(size) = self.metrics.replied(outcome)
+        {
+            self.read_answered(size);
         }
         if matches!(msg.content, ToClient::Event(_)) && self.traces(Kind::EventDelivery) {
             trace!("client {}: sending {:?}", self.handle.remote, msg.content);
@@ -510,6 +521,7 @@ impl Connection {
             // The path of a missing znode may be made up, so it is not counted.
             let is_there = found.error().is_none();
             let size = self.reply(xid, zxid, found);
+            self.read_answered(size);
             if is_there {
                 self.metrics.read(request, size);
             }
@@ -517,6 +529,12 @@ impl Connection {
             self.steps.extend(effects);
         }
         self.metrics.completed_to(self.link.pending());
+    }
+
+    /// Adapts the number of reads that may be submitted to a response of this size.
+    fn read_answered(&mut self, size: usize) {
+        self.allowance.responded(size);
+        self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
     }
 
     /// Queues the response to a read and returns its size.

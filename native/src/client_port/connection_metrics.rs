@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use zebu_core::error::ZkError;
-use zebu_core::wire::client::{Request, xid};
+use zebu_core::wire::client::{Outcome, Request, Response, xid};
 use zebu_core::wire::op::OpCode;
 
 /// A received request.
@@ -18,6 +18,13 @@ struct InFlight {
     xid: i32,
     op: Option<OpCode>,
     bytes: usize,
+}
+
+/// A request that was submitted to the server.
+#[derive(Debug)]
+enum Submitted {
+    Write { at: Instant },
+    Read { namespace: Option<Box<str>> },
 }
 
 /// The collected metrics of a connection.
@@ -33,8 +40,8 @@ pub struct ConnectionMetrics {
     waiting: VecDeque<InFlight>,
     waiting_bytes: usize,
     answered: Vec<InFlight>,
-    /// When the outstanding writes were submitted to the server.
-    submitted: VecDeque<Instant>,
+    /// The outstanding requests that were submitted to the server.
+    submitted: VecDeque<Submitted>,
     written: Vec<u64>,
     waited: Vec<u64>,
     /// How long throttled frames waited.
@@ -141,13 +148,29 @@ impl ConnectionMetrics {
 
     /// Records that a write is submitted to the server.
     pub fn submitted(&mut self) {
-        self.submitted.push_back(self.came);
+        self.submitted.push_back(Submitted::Write { at: self.came });
     }
 
-    /// Records that the server has answered the oldest write.
-    pub fn replied(&mut self) {
-        if let Some(at) = self.submitted.pop_front() {
-            self.written.push(micros(at, Instant::now()));
+    /// Records that a read is submitted to the server.
+    pub fn submitted_read(&mut self, path: &str) {
+        self.submitted.push_back(Submitted::Read { namespace: namespace(path).map(Box::from) });
+    }
+
+    /// Records that the server has answered the oldest submitted request. For a read, returns the size of the response.
+    pub fn replied(&mut self, outcome: &Outcome) -> Option<usize> {
+        match self.submitted.pop_front()? {
+            Submitted::Write { at } => {
+                self.written.push(micros(at, Instant::now()));
+                None
+            }
+            Submitted::Read { namespace } => {
+                self.reads();
+                let size = reply_size(outcome);
+                if let Some(name) = namespace.filter(|_| outcome.is_ok()) {
+                    self.read_in(&name, size);
+                }
+                Some(size)
+            }
         }
     }
 
@@ -161,9 +184,13 @@ impl ConnectionMetrics {
     /// Records a successful read of so many bytes.
     pub fn read(&mut self, request: &Request, bytes: usize) {
         if let Some(name) = path_of(request).and_then(namespace) {
-            self.names.push_str(name);
-            self.reads.push((self.names.len(), bytes as u64));
+            self.read_in(name, bytes);
         }
+    }
+
+    fn read_in(&mut self, namespace: &str, bytes: usize) {
+        self.names.push_str(namespace);
+        self.reads.push((self.names.len(), bytes as u64));
     }
 
     /// Records a sent frame with its length prefix. Of a large frame, `frame` may be only the start.
@@ -262,6 +289,18 @@ fn micros(from: Instant, to: Instant) -> u64 {
     u64::try_from(to.saturating_duration_since(from).as_micros()).unwrap_or(u64::MAX)
 }
 
+/// The size of the frame that answers a submitted read.
+fn reply_size(outcome: &Outcome) -> usize {
+    // Length, xid, zxid and error.
+    const HEAD: usize = 20;
+    const STAT: usize = 68;
+    match outcome {
+        Ok(Response::Data(data, _)) => HEAD + 4 + data.as_ref().map_or(0, bytes::Bytes::len) + STAT,
+        Ok(_) => HEAD + STAT,
+        Err(_) => HEAD,
+    }
+}
+
 /// Whether an operation is a write.
 fn changes(op: OpCode) -> bool {
     matches!(
@@ -330,7 +369,7 @@ mod tests {
         assert_eq!(handle.stats.snapshot().last_op, "PING");
 
         collected.wrote(&event_frame(Zxid(-1), &WatcherEvent { kind: EventKind::Deleted, path: "/a".into() }));
-        collected.replied();
+        collected.replied(&Ok(Response::Empty));
         let reply = reply_frame(1, Zxid(9), &Ok(Response::Empty));
         collected.wrote(&reply);
         collected.completed_to(1);

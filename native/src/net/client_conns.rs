@@ -13,11 +13,11 @@ use tracing::warn;
 use zebu_core::client_conn::{ClientConn, ClientConnEffect};
 use zebu_core::effect::{CloseReason, ToClient};
 use zebu_core::id::{ClientConnId, SessionId, Zxid};
-use zebu_core::wire::client::{EVENT_ZXID, WatcherEvent, event_frame};
+use zebu_core::wire::client::{EVENT_ZXID, Response, WatcherEvent};
 
 /// The most bytes that may wait for a connection. Above this limit it is closed, since its client does not read. The
 /// connection's task may hold as many again.
-const OUTBOX_MAX: usize = 32 << 20;
+pub const OUTBOX_MAX: usize = 32 << 20;
 
 /// A client that hardly reads anything for this long counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -51,9 +51,7 @@ impl Message {
     /// Passes it to the connection, and adds what has to be done to `effects`.
     pub fn deliver(self, conn: &mut ClientConn, effects: &mut Vec<ClientConnEffect>) {
         match self.content {
-            ToClient::Event(event) if !conn.is_closed() => {
-                effects.push(ClientConnEffect::Write(event_frame(self.fired_by, &event)));
-            }
+            ToClient::Event(event) => conn.on_event(self.fired_by, &event, effects),
             content => conn.on_server(content, effects),
         }
     }
@@ -92,11 +90,15 @@ impl Outbox {
     }
 }
 
-/// The memory of a message. The content of a reply is not included, since the number of requests is limited (see
-/// `PENDING_MAX`).
+/// The memory of a message. The content of a reply to a write is not included, since the number of requests is limited
+/// (see `PENDING_MAX`).
 pub fn size(msg: &Message) -> usize {
-    let path = if let ToClient::Event(event) = &msg.content { event.path.len() } else { 0 };
-    size_of::<Message>() + path
+    let content = match &msg.content {
+        ToClient::Event(event) => event.path.len(),
+        ToClient::Reply { outcome: Ok(Response::Data(Some(data), _)), .. } => data.len(),
+        _ => 0,
+    };
+    size_of::<Message>() + content
 }
 
 /// A handle to a connection, for other threads.

@@ -171,6 +171,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
         // Observers serve clients like followers do: half of the seeds have some.
         spec.observers = (seed % 4).saturating_sub(1) as u32;
         spec.service = ServiceRules { local_sessions: spec.service.local_sessions, ..draw_rules(seed) };
+        if !options.bare {
+            // The model checks every response, so it finds a read that is answered too early or too late.
+            spec.submitted_reads = *crate::rng::Rng::new(seed).fork(94).pick(&[0, 1, 16, 16]).unwrap_or(&0);
+        }
     }
     // An ensemble grows from an odd number of voters (see `begin_to_grow`).
     if modes.has(FailureMode::MixedLists) && !spec.reconfig && !options.fixed_size {

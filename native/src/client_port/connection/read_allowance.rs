@@ -1,0 +1,70 @@
+//! Decides how many reads a connection may submit to the owner thread.
+//!
+//! Their responses are made before the client reads them, so they take memory. A connection earns its allowance with
+//! small responses, and loses it with a large one.
+
+use crate::net::client_conns::OUTBOX_MAX;
+use zebu_core::wire::record::Id;
+
+/// The largest allowance. Submitted reads delay commits a little.
+const MOST: usize = 64;
+
+/// A response with more bytes is large.
+const SMALL_RESPONSE: usize = 16 << 10;
+
+/// The owner thread compares each identity with the ACL, so a client with many or long identities gets no allowance.
+const MOST_IDENTITIES: usize = 8;
+const LONGEST_IDENTITY: usize = 512;
+
+/// The allowance of one connection.
+#[derive(Debug)]
+pub struct ReadAllowance {
+    earned: usize,
+    most: usize,
+}
+
+impl ReadAllowance {
+    /// Begins with none. Responses of `max_buffer` bytes can never fill more than half of the outbox.
+    pub fn new(max_buffer: usize) -> ReadAllowance {
+        ReadAllowance { earned: 0, most: (OUTBOX_MAX / 2 / max_buffer.max(1)).min(MOST) }
+    }
+
+    /// Records the size of the response to a read.
+    pub fn responded(&mut self, bytes: usize) {
+        self.earned = if bytes > SMALL_RESPONSE { 0 } else { (self.earned + 1).min(self.most) };
+    }
+
+    /// The allowance of a client with these identities.
+    pub fn of(&self, identities: &[Id]) -> usize {
+        let are_few =
+            identities.len() <= MOST_IDENTITIES && identities.iter().all(|id| id.id.len() <= LONGEST_IDENTITY);
+        if are_few { self.earned } else { 0 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn small_responses_raise_the_allowance_and_a_large_one_ends_it() {
+        let mut allowance = ReadAllowance::new(1 << 20);
+        assert_eq!(allowance.of(&[]), 0);
+        allowance.responded(100);
+        assert_eq!(allowance.of(&[]), 1);
+        (0..100).for_each(|_| allowance.responded(SMALL_RESPONSE));
+        assert_eq!(allowance.of(&[]), 16);
+        allowance.responded(SMALL_RESPONSE + 1);
+        assert_eq!(allowance.of(&[]), 0);
+    }
+
+    #[test]
+    fn clients_with_many_or_long_identities_have_no_allowance() {
+        let mut allowance = ReadAllowance::new(1 << 20);
+        allowance.responded(100);
+        let id = |length| Id { scheme: "digest".into(), id: "x".repeat(length) };
+        assert_eq!(allowance.of(&vec![id(LONGEST_IDENTITY); MOST_IDENTITIES]), 1);
+        assert_eq!(allowance.of(&vec![id(1); MOST_IDENTITIES + 1]), 0);
+        assert_eq!(allowance.of(&[id(LONGEST_IDENTITY + 1)]), 0);
+    }
+}
