@@ -92,7 +92,7 @@ impl Filter {
 
     /// The data that is shown of a znode. The ancestors of the wanted znode are shown without data.
     fn data(&self, znode: &str, data: Option<&Bytes>) -> Option<Bytes> {
-        data.filter(|_| self.shows(znode)).map(|data| data.slice(..data.len().min(self.data_bytes as usize)))
+        data.filter(|_| self.shows(znode)).map(|data| shortened(data, self.data_bytes as usize))
     }
 
     /// A transaction without what is filtered out. Empty if it can't be decoded.
@@ -183,6 +183,20 @@ fn is_within(znode: &str, top: &str) -> bool {
     znode.strip_prefix(top.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
+/// At most `most` bytes of the data. Shortened data ends with an ellipsis, so that nobody takes it for the whole value.
+fn shortened(data: &Bytes, most: usize) -> Bytes {
+    const ELLIPSIS: &[u8] = "…".as_bytes();
+    let Some(room) = most.checked_sub(ELLIPSIS.len()).filter(|_| data.len() > most) else {
+        return data.slice(..data.len().min(most));
+    };
+    let end = match std::str::from_utf8(&data[..room]) {
+        // The cut is in the middle of a character.
+        Err(error) if error.error_len().is_none() => error.valid_up_to(),
+        Ok(_) | Err(_) => room,
+    };
+    [&data[..end], ELLIPSIS].concat().into()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -221,6 +235,14 @@ mod tests {
         let expected = ["/a=", "/a/b=se", "/a/b/c=se"];
         assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())), Zxid(5)).unwrap()), expected);
         assert_eq!(listing(&tree_of(creates().map(|txn| Txn::decode(filter.txn(&txn.encode())).unwrap()))), expected);
+    }
+
+    #[test]
+    fn shortened_data_ends_with_an_ellipsis_and_stays_within_the_limit() {
+        for (data, most, shown) in [("abcdef", 6, "abcdef"), ("abcdefg", 6, "abc…"), ("a锁锁", 6, "a…"), ("abc", 0, "")]
+        {
+            assert_eq!(shortened(&Bytes::from(data), most), shown);
+        }
     }
 
     #[test]
