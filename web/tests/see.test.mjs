@@ -165,7 +165,7 @@ test('what happens is said in words, with the reason', async () => {
 test('votes are labelled, clocks have an arc, the board names the comparison that wins', async () => {
   const lab = await open({ hash: '#/?paused' });
   for (let i = 0; i < 40 && !(await lab.page.getByTestId('decided').count()); i += 1) await lab.press('Step');
-  assert.match(await lab.text('decided'), /wins: same epoch, same zxid, larger id \(\d against \d\)/);
+  assert.match(await lab.text('decided'), /is best: same epoch, same zxid, larger id \(\d against \d\)/);
   const rows = await lab.page.getByTestId('ballots').first().locator('tbody tr').count();
   assert.ok(rows >= 2, `${rows} ballots`);
   assert.ok(await lab.page.locator('[data-clock]').count(), 'an arc is drawn');
