@@ -57,13 +57,19 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
     let members: BTreeMap<ServerId, MemberKind> = match configured.chain(stored).next() {
         Some(ensemble) if ensemble.members().count() > 1 => {
             if ensemble.lines().contains("group.") {
-                say_error!("groups and weights are not simulated; using a majority of the voters as the quorum");
+                say_error!(
+                    "the group and weight settings are not simulated; in the simulation, any majority \
+                     of the voters is a quorum"
+                );
             }
             ensemble.members().map(|(id, member)| (id, member.kind)).collect()
         }
         Some(_) | None => {
             let count = sources.len().max(SMALLEST_ENSEMBLE);
-            say_error!("found no other members; simulating {count} servers (if there are others, specify the zoo.cfg)");
+            say_error!(
+                "the data lists no other servers, so {count} servers are simulated; to simulate your \
+                 ensemble, pass its zoo.cfg to --data"
+            );
             let mut ids = sources.iter().filter_map(|(_, settings, _)| settings.id).chain((1..).map(ServerId));
             let mut members = BTreeMap::new();
             while members.len() < count {
@@ -111,7 +117,8 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
     let mut tree: Tree = tree.unwrap_or_default();
     if files::logs(&folders.logs)?.is_empty() {
         say_error!(
-            "{}: no transaction log; using only the snapshot (if dataLogDir is set, specify the zoo.cfg)",
+            "{}: no transaction log; using only the snapshot (if the server has a dataLogDir, pass its \
+             zoo.cfg to --data)",
             folders.logs.display()
         );
     }

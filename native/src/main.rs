@@ -69,7 +69,7 @@ enum Command {
     Migrate(cmd::migrate::Args),
     /// Run a local ensemble of three servers and the web lab.
     Demo(cmd::demo::Args),
-    /// Serve the web lab, and show running servers, a recording or a data directory in it.
+    /// Serve the web lab, which can also show running servers, a recording or a data directory.
     Lab(Box<cmd::lab::Args>),
     /// Simulate ensembles under random faults and check the protocol's invariants after every event.
     #[cfg(feature = "tools")]
@@ -101,7 +101,7 @@ enum Command {
     /// Benchmark Zebu or any other ZooKeeper server.
     #[cfg(feature = "tools")]
     Bench(Box<cmd::bench::Args>),
-    /// Print the completions for a shell.
+    /// Print a tab-completion script for a shell.
     #[cfg(feature = "tools")]
     Completions(cmd::manual::CompletionsArgs),
     /// Write the manual pages into a directory.

@@ -41,16 +41,17 @@ pub struct Args {
     /// Address of the web lab.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     http: SocketAddr,
-    /// Client ports, one server per port (3 to 9).
+    /// Range of 3 to 9 client ports. One server is started for each port.
     #[arg(long, value_name = "FIRST-LAST", default_value = "2181-2183")]
     client_ports: PortRange,
-    /// First quorum port, where followers connect to the leader. Each further server uses the next port.
+    /// Quorum port of server 1; each further server uses the next port. Followers connect to the leader's quorum port.
     #[arg(long, value_name = "PORT", default_value_t = 2888)]
     quorum_port: u16,
-    /// First election port. Each further server uses the next port.
+    /// Election port of server 1; each further server uses the next port.
     #[arg(long, value_name = "PORT", default_value_t = 3888)]
     election_port: u16,
-    /// First AdminServer port. A server whose port is already in use runs without its AdminServer.
+    /// AdminServer port of server 1; each further server uses the next port. A server whose port is already in use runs
+    /// without its AdminServer.
     #[arg(long, value_name = "PORT", default_value_t = 8081)]
     admin_port: u16,
     /// Serve the web lab from this directory instead of the built-in copy.

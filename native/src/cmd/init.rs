@@ -16,7 +16,8 @@ pub struct Args {
     /// Directory for zoo.cfg, with a subdirectory for the data. It is created if it doesn't exist.
     #[arg(value_name = "DIR")]
     dir: PathBuf,
-    /// All servers of the ensemble, in the same order on each of them. Without this, the server is standalone.
+    /// All servers of the ensemble. Give the same list, in the same order, on every server. Without this option, the
+    /// server is standalone.
     #[arg(long, value_name = "HOST,…", value_delimiter = ',', requires = "id")]
     servers: Vec<String>,
     /// Id of this server: its position in --servers, starting at 1.
@@ -35,8 +36,8 @@ Examples:
   zebu init /srv/zookeeper
   zebu init /srv/zookeeper --servers zk1,zk2,zk3 --id 1
 
-Servers talk to each other on ports 2888 and 3888. To change that, use HOST:QUORUMPORT:ELECTIONPORT. Existing files are
-never overwritten.";
+Servers talk to each other on ports 2888 and 3888. For other ports, write each entry of --servers as
+HOST:QUORUMPORT:ELECTIONPORT. Existing files are never overwritten.";
 
 /// The ports between servers, as in Apache's documentation.
 const QUORUM_PORTS: &str = "2888:3888";
@@ -149,7 +150,7 @@ maxClientCnxns=60
 
 # Basic time unit in milliseconds. Session timeouts are between 2 and 20 ticks.
 tickTime=2000
-# Ticks that a server may take to connect to the leader and to copy its data. Increase this for large data.
+# Ticks that a server may take to connect to the leader and to copy its data. Increase this for large data sets.
 initLimit=10
 # Ticks without a message after which leader and follower close their connection.
 syncLimit=5
@@ -203,8 +204,8 @@ fn next_steps(file: &Path, client_port: u16, servers: &[ServerLine]) -> String {
     if voters > 0 && voters % 2 == 0 {
         let less = voters - 1;
         text.push_str(&format!(
-            "An ensemble of {voters} voters tolerates only as many failures as an ensemble of {less}. Use an odd \
-             number.\n"
+            "An ensemble of {voters} voters tolerates only as many failures as an ensemble of {less}. Use an \
+             odd number of voters.\n"
         ));
     }
     let hosts: BTreeSet<_> = servers.iter().map(|server| &server.host).collect();

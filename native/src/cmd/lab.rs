@@ -29,13 +29,15 @@ pub struct Args {
     /// Watch running servers, given by the addresses of their AdminServers (default port 8080).
     #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
     servers: Vec<HostPort>,
-    /// Open a server's recording: a file, or its recording.dir. Repeat this for each server.
+    /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat this for each
+    /// server.
     #[arg(long, group = "source", value_name = "PATH")]
     recording: Vec<PathBuf>,
     /// Open the recordings at this time, for example 2026-03-01T14:03:59Z.
     #[arg(long, requires = "recording", value_name = "TIME")]
     at: Option<jiff::Timestamp>,
-    /// Start a simulation from a data directory or a zoo.cfg, without changing it. Can be repeated for other servers.
+    /// Start a simulation from a server's data, given as its data directory or its zoo.cfg. No file is changed. Can be
+    /// repeated for other servers.
     #[arg(long, group = "source", value_name = "PATH")]
     data: Vec<PathBuf>,
     /// Show znodes without their data.
@@ -48,10 +50,10 @@ pub struct Args {
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// Authenticate as this user, for example digest:user:password. It needs all permissions on /.
+    /// Authenticate as this user, for example digest:user:password. The user needs all permissions on the root znode.
     #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
     auth: String,
-    /// The servers' admin.commandURL.
+    /// URL path of the AdminServer's commands, as set by admin.commandURL on the servers.
     #[arg(long, value_name = "PATH", default_value = "/commands", value_parser = one_line)]
     command_url: String,
     #[command(flatten)]

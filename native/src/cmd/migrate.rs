@@ -104,7 +104,7 @@ impl Report {
         lines.extend(self.errors.iter().map(|error| format!("error: {error}")));
         let counts: Vec<String> = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.name())).collect();
         let counts = if counts.is_empty() { "no settings".into() } else { counts.join(", ") };
-        let outcome = if self.is_accepted { "accepts" } else { "does not start with" };
+        let outcome = if self.is_accepted { "accepts" } else { "would not start with" };
         lines.push(format!("Zebu {outcome} this configuration: {counts}."));
         lines.join("\n")
     }

@@ -12,10 +12,10 @@ use zebu_core::id::{Epoch, Zxid};
 /// Arguments of `zebu replay`.
 #[derive(clap::Args, Debug)]
 pub struct Args {
-    /// A server's recording.dir, or one file from it.
+    /// The directory with a server's recordings (recording.dir in zoo.cfg), or one file from it.
     #[arg(value_name = "FILE|DIR")]
     path: PathBuf,
-    /// Stop after the recorded input with this number, as printed by --events and --inputs.
+    /// Stop after the recorded input with this number. The output of --events and --inputs shows the numbers.
     #[arg(long, value_name = "NUMBER", group = "until")]
     until_input: Option<u64>,
     /// Stop when this transaction is applied, for example 0x100000001 or 1:1.
@@ -30,10 +30,10 @@ pub struct Args {
     /// Print every input and all its effects.
     #[arg(long)]
     inputs: bool,
-    /// Print the sessions and znodes of the last state.
+    /// Print the sessions and znodes as they are when the replay stops.
     #[arg(long)]
     tree: bool,
-    /// Print the result and the last state as JSON.
+    /// Print the result and the server's final state as JSON.
     #[arg(long, conflicts_with_all = ["events", "inputs", "tree"])]
     json: bool,
 }

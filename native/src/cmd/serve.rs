@@ -211,7 +211,10 @@ fn serve(args: &Args) -> Result<(), ServeError> {
             match &secure {
                 Some(secure) => secure.moved(own),
                 None if own.secure.is_some() => {
-                    error!("server.{me} now has a TLS port; to open it, set the ssl. keys and restart this server");
+                    error!(
+                        "server.{me} now has a TLS port; to open it, add the ssl.* settings to zoo.cfg and \
+                         restart this server"
+                    );
                 }
                 None => {}
             }

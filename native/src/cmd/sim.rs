@@ -19,10 +19,10 @@ use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions, log_digest};
 /// Simulate ensembles under random faults and check the protocol's invariants after every event.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Number of seeds to run.
+    /// Number of simulations to run, each with its own seed.
     #[arg(long, value_name = "N", default_value_t = 1000)]
     seeds: u64,
-    /// First seed.
+    /// Seed of the first simulation. Each further one uses the next number.
     #[arg(long, value_name = "SEED", default_value_t = 1)]
     from: u64,
     /// Number of voting servers [default: 3 to 5, chosen by the seed]
@@ -225,7 +225,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
             ExitCode::SUCCESS
         }
         Some((seed, outcome)) => {
-            say!("found in seed {seed}, the {} seed tried", nth(seed - args.from + 1));
+            say!("first failure found in seed {seed}, the {} seed tried", nth(seed - args.from + 1));
             report(*seed, outcome, sweep, args);
             ExitCode::FAILURE
         }

@@ -27,7 +27,7 @@ pub enum DataFolderError {
     #[error("{file}: {key} must be {expected}", file = file.display())]
     Setting { file: PathBuf, key: &'static str, expected: &'static str },
     /// The server lines are invalid.
-    #[error("{file}: can't read the members: {error}", file = file.display())]
+    #[error("{file}: can't parse the server.N lines: {error}", file = file.display())]
     Members { file: PathBuf, error: TextError },
     /// Snapshots, logs or epochs can't be read.
     #[error("{}. Check the directory with `zebu data verify`, or use another server's directory", .0.fact())]

@@ -164,7 +164,8 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
         lane.end_with(Item::Stopped);
         if lanes.iter().any(|other| other.server == lane.server) {
             problems.push(format!(
-                "ignored, because server {} is given twice; specify the directory with all its recordings instead",
+                "ignored, because server {} is given twice; pass the directory with all its recordings to a \
+                 single --recording",
                 lane.server
             ));
         } else {

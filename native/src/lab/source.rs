@@ -38,11 +38,17 @@ enum SourceError {
     Closed,
     #[error("the response is not HTTP; use the port in admin.serverPort. For TLS add --ca, and --cert if required")]
     NotHttp,
-    #[error("this server has no event stream; it needs a current Zebu (if admin.commandURL is set, use --command-url)")]
+    #[error(
+        "this server has no event stream; it must run a recent version of Zebu (if it sets \
+         admin.commandURL, pass that path to --command-url)"
+    )]
     NotFound,
     #[error("access denied; use `zebu lab --auth` with a user that has all permissions on /")]
     Denied,
-    #[error("ignored, because {1} has the same server id ({0}); list each server once, from one ensemble only")]
+    #[error(
+        "this server is ignored, because {1} has the same server id ({0}); list each server once, from \
+         one ensemble only"
+    )]
     SameId(ServerId, HostPort),
     #[error("{0}")]
     Refused(String),

@@ -20,7 +20,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Arguments of `zebu restore`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Stop all servers, run this on each of them with the same backup, then start them.")]
+#[command(after_help = "Stop all servers, run this command on each of them with the same backup, then start them.")]
 pub struct Args {
     /// The backup: a file written by `zebu backup`, or a snapshot of Zebu or Apache ZooKeeper.
     file: PathBuf,

@@ -23,7 +23,8 @@ pub struct Args {
     /// Comma-separated AdminServers, as host:port or URL. They are tried in this order.
     #[arg(short, long, value_name = "HOST:PORT,…", value_delimiter = ',', default_value = "127.0.0.1:8080")]
     server: Vec<AdminUrl>,
-    /// File with an identity that has all permissions on /, for example digest:user:password [default: authenticate by IP address]
+    /// File with an identity that has all permissions on the root znode, for example digest:user:password
+    /// [default: authenticate by IP address]
     #[arg(long, value_name = "FILE")]
     auth_file: Option<PathBuf>,
     #[command(flatten)]
@@ -34,7 +35,8 @@ pub struct Args {
     /// Replace the file if it exists.
     #[arg(long)]
     overwrite: bool,
-    /// Accept a snapshot whose last transactions may be incomplete. Apache's server sends these during writes.
+    /// Accept a snapshot whose last transactions may be incomplete. Apache ZooKeeper sends such snapshots while clients
+    /// are writing.
     #[arg(long)]
     allow_fuzzy: bool,
     /// Print the result as a JSON object.
@@ -61,8 +63,8 @@ enum SaveError {
     #[error("the snapshot is not usable: {0}")]
     Invalid(#[from] Unusable),
     #[error(
-        "the snapshot doesn't match its digest. Apache's server sends such snapshots during writes; try again without \
-         writes, or use --allow-fuzzy"
+        "the snapshot doesn't match its digest. Apache ZooKeeper sends such snapshots while clients are \
+         writing; try again when no client writes, or use --allow-fuzzy"
     )]
     Fuzzy,
     #[error("no server sent a usable snapshot, so no backup was written")]

@@ -19,7 +19,7 @@ const DELETES_MAX: usize = 100;
 /// Create znodes synchronously and delete them asynchronously.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Number of clients, spread over the servers. Each has one create in flight.
+    /// Number of clients, spread over the servers. Each sends one create request at a time.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = at_least_one)]
     pub connections: usize,
     /// Size of each znode's data.

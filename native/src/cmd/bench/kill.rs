@@ -25,12 +25,14 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Kill the leader and measure how long writes are interrupted.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Command that kills the leader, run with `sh -c`. ZEBU_BENCH_LEADER has the leader's host:port. Without this option,
-    /// the leader's process is killed; --pids must then list the processes in the order of the servers.
+    /// Shell command that kills the leader. It gets the leader's host:port in the variable ZEBU_BENCH_LEADER. Without
+    /// this option, the benchmark sends SIGKILL itself; --pids must then list the processes in the order of the
+    /// servers.
     #[arg(long, value_name = "COMMAND")]
     pub kill: Option<String>,
-    /// Command that restarts the killed server after each round, run with `sh -c`. ZEBU_BENCH_LEADER has its host:port.
-    /// Needed for more than one round. Can't be combined with --pids, since the new process has another id.
+    /// Shell command that restarts the killed server after each round. It gets that server's host:port in the variable
+    /// ZEBU_BENCH_LEADER. Needed for more than one round. Can't be combined with --pids, since the new process has
+    /// another id.
     #[arg(long, value_name = "COMMAND", conflicts_with = "pids")]
     pub restart: Option<String>,
     /// How long to write before the leader is killed, and again after writes resume.

@@ -46,10 +46,11 @@ Examples:
   zebu bench mix --reads 90 -s 10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181
   zebu bench mix --reads 50 --rate 2000 --duration 30      latency at a fixed rate
   zebu bench mix --reads 0 --compare localhost:2181 localhost:2191 --name zebu --name apache \\
-      --pids 100,101,102 --pids 200,201,202 --rounds 9     two ensembles with their CPU time
+      --pids 100,101,102 --pids 200,201,202 --rounds 9     compare two ensembles, including CPU time
   zebu bench kill -s h1,h2,h3 --kill 'ssh ${ZEBU_BENCH_LEADER%:*} killall -9 java'
-All znodes are created below --root and deleted at the end. Results are medians over all rounds. Two targets are measured
-in turns (A B, B A, A B …). Each ratio is the median of the ratios of the rounds, with a 95 % interval from bootstrapping.
+All znodes are created below --root and deleted at the end. Results are medians over all rounds. With --compare, the two
+ensembles take turns (A B, B A, A B …). A ratio is computed for each round; the report shows the median ratio and its
+95 % confidence interval (bootstrap method).
 The exit code is 1 if the benchmark could not be completed.";
 
 /// The options of all workloads.
@@ -75,10 +76,11 @@ struct Common {
     /// of --compare.
     #[arg(long, global = true, value_name = "PID,…")]
     pids: Vec<String>,
-    /// Number of measurements per ensemble [default: 1, or 5 with --compare]. `memory` and `idle` always run once.
+    /// Number of measurements per ensemble [default: 1, or 5 with --compare]. The benchmarks `memory` and `idle` always
+    /// run once.
     #[arg(long, global = true, value_name = "N", value_parser = workload::at_least_one)]
     rounds: Option<usize>,
-    /// Write the results as JSON to this file. `-` writes them to standard output instead of the table.
+    /// Write the results as JSON to this file. With `-`, the JSON replaces the table on standard output.
     #[arg(long, global = true, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Znode below which the benchmark creates its znodes.
@@ -91,7 +93,7 @@ struct Common {
 
 #[derive(Debug, clap::Subcommand)]
 enum Load {
-    /// Read and write a set of znodes.
+    /// Measure a mix of reads and writes on a set of znodes.
     Mix(mix::Options),
     /// Create znodes synchronously and delete them asynchronously.
     Create(create::Options),

@@ -49,11 +49,11 @@ pub struct Loop {
     /// Number of sessions, spread over the servers.
     #[arg(long, value_name = "N", default_value_t = 32, value_parser = at_least_one)]
     pub connections: usize,
-    /// Requests in flight on each connection. The next one is sent after each response.
+    /// Number of requests in flight on each connection. Each response triggers a new request.
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = at_least_one)]
     pub in_flight: usize,
-    /// Send requests at this rate, on all connections together, instead of waiting for responses. Latency is then measured
-    /// from the time at which a request was due.
+    /// Send this many requests per second, in total over all connections, without waiting for responses. Latency is
+    /// then measured from the time at which a request was due.
     #[arg(long, value_name = "PER-SECOND", conflicts_with = "in_flight", value_parser = rate)]
     pub rate: Option<f64>,
     /// Length of each measurement.

@@ -12,7 +12,7 @@ use zebu_core::config::Secret;
 /// The flags for TLS.
 #[derive(Debug, clap::Args)]
 pub struct TlsAccess {
-    /// Use TLS, and trust servers with certificates from these authorities (PEM).
+    /// Use TLS, and trust the certificate authorities in this file (PEM).
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
     /// Client certificate with its chain (PEM).

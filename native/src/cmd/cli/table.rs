@@ -151,7 +151,7 @@ pub const COMMANDS: &[Command] = &[
             flag("-B", "remove the hard limit on bytes"),
         ],
         args: &["path"],
-        help: "remove limits of a quota, or the whole quota if no flag is given",
+        help: "remove the limits that the flags select; without flags, remove the whole quota",
     },
     Command {
         name: Name::Get,
@@ -217,8 +217,8 @@ pub const COMMANDS: &[Command] = &[
         flags: &[
             STAT,
             value("-v", "version", "only if the configuration has this version (hexadecimal)"),
-            value("-file", "path", "file with server.N lines for all new members"),
-            value("-members", "list", "all new members: server.1=host:port:port;port,…"),
+            value("-file", "path", "file with a server.N line for each member of the new configuration"),
+            value("-members", "list", "all members of the new configuration: server.1=host:port:port;port,…"),
             value("-add", "list", "servers to add, in the same format as -members"),
             value("-remove", "ids", "ids of servers to remove: 1,2"),
         ],

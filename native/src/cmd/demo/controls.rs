@@ -18,7 +18,7 @@ pub enum ControlError {
     Command(#[from] CommandError),
     #[error("server {0} is down, or was not started by the demo")]
     NoProcess(ServerId),
-    #[error("this only works in a simulation")]
+    #[error("this action only works in a simulation")]
     OnlySimulated,
     #[error("{0}")]
     Start(String),

@@ -108,7 +108,7 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
         start.digests,
     );
     if let Some((path, end)) = &start.torn {
-        text += &format!("\nthe server would remove an incomplete write at the end: {}: {end}", path.display());
+        text += &format!("\nthe server would remove an incomplete write at the end of {}: {end}", path.display());
     }
     if let Some(fact) = &start.possible_damage {
         text += &format!(
@@ -117,8 +117,10 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
         );
     }
     if let Some(zxid) = start.diverged {
-        text +=
-            &format!("\ndigest mismatch from transaction {} on: the data differs from the leader's", show::hex(zxid));
+        text += &format!(
+            "\ndigest mismatch starting at transaction {}: the data differs from the leader's",
+            show::hex(zxid)
+        );
     }
     text
 }

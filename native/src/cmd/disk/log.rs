@@ -35,7 +35,8 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Check all transactions and report how each file ends. The exit code is 1 if a file is damaged.
+    /// Check all transactions and report whether each file is complete, cut short or damaged. The exit code is 1 if a
+    /// file is damaged.
     Verify {
         /// Log files, or directories with log files.
         #[arg(required = true, value_name = "FILE|DIR")]
@@ -46,13 +47,14 @@ enum Action {
     },
     /// Truncate a damaged log so that a standalone server can start.
     ///
-    /// Transactions after ZXID are lost, even if clients were told that they succeeded. Damage usually means that
-    /// acknowledged writes are affected. The exception is a log without sync marks after a power failure, where a write
-    /// that was never acknowledged can look like damage. Apache ZooKeeper, older versions of Zebu and servers with
-    /// forceSync=no write logs without sync marks.
+    /// Transactions after ZXID are lost, even if clients were told that they succeeded. Cutting a damaged log usually
+    /// loses such acknowledged writes. There is one exception: after a power failure, a write that was never
+    /// acknowledged can look like damage if the log has no sync marks (records of how much of the log had reached the
+    /// disk). Logs have no sync marks if they were written by Apache ZooKeeper, by an older version of Zebu or with
+    /// forceSync=no.
     ///
-    /// Don't use this in an ensemble: there the server copies all data from the leader by itself. A copy of the original file
-    /// is kept in the same directory.
+    /// The command keeps a copy of the original file in the same directory. Don't use it in an ensemble, where a server
+    /// with a damaged log copies all data from the leader automatically.
     Cut {
         /// The newest log file of a data directory. The server must be stopped.
         #[arg(value_name = "FILE")]

@@ -33,7 +33,7 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Read snapshots completely and check their checksums. The exit code is 1 if a snapshot is unusable.
+    /// Verify the checksums of snapshots by reading each file to its end. The exit code is 1 if a snapshot is unusable.
     Verify {
         /// Snapshot files, or directories with snapshots.
         #[arg(required = true, value_name = "FILE|DIR")]

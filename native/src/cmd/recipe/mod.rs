@@ -22,8 +22,8 @@ pub struct Args {
     /// double-barrier, collector or assigner. Also accepted: membership, producer and consumer.
     #[arg(value_name = "RECIPE")]
     kind: String,
-    /// The znode of the recipe, then its arguments: a member's name, elements for a queue, sources, or the number of clients
-    /// for a double barrier.
+    /// The path of the recipe's znode, followed by the recipe's arguments: the name of a member, the elements to add to
+    /// a queue, the log sources for an assigner, or the number of clients of a double barrier.
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
     /// Comma-separated servers, with an optional chroot path.
@@ -57,12 +57,14 @@ When the command runs:
   election                       while this client is the leader
   member                         while this client is a member
   barrier, double-barrier        when the barrier opens
-  queue, consumer                for each element, with its data on standard input; removes the element on exit code 0
+  queue, consumer                for each element, with its data on standard input; exit code 0 removes the element
   config                         for each new value, with the value on standard input
-  The exit code is that of the command. Its environment has ZEBU_NODE or ZEBU_ITEM, and ZEBU_TOKEN with the fencing token, a
-  number that increases with each new holder.
-  If the lock or the leadership is lost, the command gets SIGTERM and is killed after 5 seconds. A lock then ends with exit
-  code 75; an election continues as a candidate. Ctrl-C ends the command and releases the lock.
+  Zebu exits with the command's exit code. For a lock or an election, the command's environment has ZEBU_NODE (this
+  client's znode) and ZEBU_TOKEN (the fencing token, a number that increases with each new holder). For a queue, it has
+  ZEBU_ITEM (the element's name).
+  If the lock or the leadership is lost, the command gets SIGTERM and is killed after 5 seconds. After losing a lock,
+  Zebu exits with code 75; after losing the leadership, it becomes a candidate again.
+  Ctrl-C ends the command and releases the lock.
   Without a command, all events are printed until Ctrl-C.";
 
 /// The exit code when a lock was lost (EX_TEMPFAIL: try again later).

@@ -37,7 +37,7 @@ pub struct Args {
 const AFTER_HELP: &str = "\
 Columns:
   EPOCH, ZXID   the last transaction that the server has applied
-  LAG           how many transactions it is behind the leader
+  LAG           how many transactions the server is behind the leader
   SESSIONS      open sessions in the ensemble (a dash if mntr is not in the server's 4lw.commands.whitelist)
   CONNECTIONS   client connections of this server
   AVG/MAX MS    response times since the start of the server
