@@ -193,8 +193,8 @@ pub struct ZooCfg {
 /// values are refused, since ignoring them would be misleading.
 const ONLY: &[(&str, &[&str], &str)] = &[
     ("ssl.authProvider", &["x509"], "Zebu can't load Java classes, so x509 is the only provider"),
-    ("ssl.quorum.context.supplier.class", &[], "Zebu can't load Java classes, and needs ssl.quorum.keyStore.location"),
-    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes, and needs ssl.keyStore.location"),
+    ("ssl.quorum.context.supplier.class", &[], "Zebu can't load Java classes, so set ssl.quorum.keyStore.location"),
+    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes, so set ssl.keyStore.location"),
     (
         "X509AuthenticationProvider.clientCertIdType",
         &["SUBJECT"],
@@ -473,8 +473,8 @@ fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigEr
     let verifies_hosts = security.connects_with_tls && security.tls.as_ref().is_some_and(|tls| tls.hosts.servers);
     let forwards = cfg.observer_master_port.is_some() && !cfg.standalone && cfg.ensemble.is_voter(cfg.id);
     let Some(entry) = keys.find("observerMasterPort").filter(|_| forwards && verifies_hosts) else { return Ok(()) };
-    let what = "Zebu forwards this port to the leader, so host name verification fails with sslQuorum; remove the line \
-                on all servers, beginning with the observers";
+    let what = "Zebu forwards connections on this port to the leader, which breaks the host name verification of \
+                sslQuorum; remove the line on all servers, beginning with the observers";
     Err(tls::unsupported(&cfg.file, entry, what.into()))
 }
 
@@ -555,8 +555,10 @@ fn client_address(
         (Some(_), Some((_, line_port))) => {
             let entry = keys.find("clientPort").cloned();
             let entry = entry.unwrap_or(properties::Entry { line: 0, key: "clientPort".into(), value: String::new() });
-            Err(keys
-                .wrong(&entry, format_args!("{line_port}, as in the server.N line of this server (or is myid wrong?)")))
+            Err(keys.wrong(
+                &entry,
+                format_args!("{line_port}, the port in this server's server.N line; also check that myid is correct"),
+            ))
         }
     }
 }

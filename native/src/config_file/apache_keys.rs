@@ -55,7 +55,7 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
     (
         "connectToLearnerMasterLimit",
         Verdict::Ignored,
-        "Zebu has a timeout for each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
+        "Zebu uses cnxTimeout to limit each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
     ),
     (
         "leader.maxTimeToWaitForEpoch",
@@ -66,7 +66,7 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
     (
         "leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs",
         Verdict::Ignored,
-        "the leader synchronises any number of servers at once; to limit its load, start them one at a time",
+        "the leader synchronises any number of servers at once; to limit its load, start the servers one at a time",
     ),
     (
         "forceSnapshotSync",
@@ -74,7 +74,7 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         "commitLogCount and snapshotSizeFactor decide when a follower or observer gets a snapshot",
     ),
     ("closeSessionTxn.enabled", Verdict::Ignored, "a leader always writes the format of ZooKeeper 3.6 and later"),
-    ("auditlog.*", Verdict::Ignored, "audit.file sets the file of the audit log"),
+    ("auditlog.*", Verdict::Ignored, "to write the audit log to a file, set audit.file"),
     ("serverCnxnFactory", Verdict::Irrelevant, "Zebu has one network implementation, with and without TLS"),
     (
         "log.* root.logger console.threshold tracelog.*",

@@ -122,7 +122,11 @@ impl JavaSettings {
         let (setting, verdict, reason) = if text.is_empty() {
             ("a variable", Verdict::Ignored, doubt.unwrap_or_default())
         } else if option.contains(Word::COMPUTED) && (option.starts_with("-D") || !option.starts_with('-')) {
-            (option, Verdict::Refused, "only a shell can compute these options; use literal values".into())
+            (
+                option,
+                Verdict::Refused,
+                "only a shell can compute these options, and Zebu runs no shell; use literal values".into(),
+            )
         } else if option.starts_with('@') || option == "-XX:VMOptionsFile" {
             (option, Verdict::Refused, "files with Java options are not read; copy the options into JVMFLAGS".into())
         } else if let Some(name) = option.strip_prefix("-D") {

@@ -51,7 +51,7 @@ pub fn read(file: &Path, keys: &mut Keys<'_>) -> Result<Option<KerberosCfg>, Con
         return Err(refused("the section must name one principal; set principal=\"zookeeper/HOST@REALM\""));
     };
     if let Some(entry) = keys.find("security.auth_to_local").filter(|entry| entry.value.trim() != "DEFAULT") {
-        let what = "Zebu supports only the rule DEFAULT; update the ACLs with the user names that this rule produces, \
+        let what = "Zebu supports only the rule DEFAULT; change your ACLs to the user names that DEFAULT produces, \
                     then remove the setting";
         return Err(unsupported(file, entry, what.into()));
     }
@@ -69,7 +69,10 @@ pub fn read(file: &Path, keys: &mut Keys<'_>) -> Result<Option<KerberosCfg>, Con
 fn is_true(keys: &mut Keys<'_>, key: &str) -> bool {
     let Some(entry) = keys.find(key) else { return false };
     if entry.value != "true" && !entry.value.eq_ignore_ascii_case("false") {
-        keys.note(entry, "read as false, as in Apache's server; to turn it on, write true in lower case");
+        keys.note(
+            entry,
+            "this value counts as false, as in Apache ZooKeeper; only `true` in lower case turns the setting on",
+        );
     }
     entry.value == "true"
 }

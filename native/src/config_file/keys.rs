@@ -66,7 +66,7 @@ impl<'a> Keys<'a> {
             let entry = self.entries.iter().filter(|e| e.is_in_file() && !needs_exact_case(key)).rfind(fits)?;
             self.note(
                 entry,
-                format_args!("read as {key}; correct the letter case, since Apache's server ignores the line"),
+                format_args!("Zebu treats this key as {key}, but Apache ZooKeeper ignores it; correct the letter case"),
             );
             Some(entry)
         })

@@ -34,7 +34,9 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     let Some(entry) = keys.find("dynamicConfigFile").cloned() else { return Ok(None) };
     for prefix in ["server.", "group.", "weight."] {
         if let Some(both) = keys.with_prefix(prefix).first() {
-            return Err(keys.wrong(both, "in the file given by dynamicConfigFile; remove this line"));
+            return Err(
+                keys.wrong(both, "set only in the file that dynamicConfigFile names; remove this line from zoo.cfg")
+            );
         }
     }
     // A path relative to zoo.cfg is found from every working directory. Apache's server starts at the working directory.

@@ -59,9 +59,7 @@ pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
         Some(entry) if entry.value.eq_ignore_ascii_case("false") => {
             keys.note(
                 entry,
-                format_args!(
-                    "the value false does not turn this off (same as in Apache's server); use {key}=no to turn it off"
-                ),
+                format_args!("this setting stays on, as in Apache ZooKeeper; use {key}=no to turn it off"),
             );
             Ok(true)
         }

@@ -157,7 +157,8 @@ impl Run<'_> {
             for setting in self.settings.iter().filter(|setting| mistakes::resembles(setting.key(), key)) {
                 is_consequence |= matches!(setting.state, State::Decided(Verdict::Refused, _));
                 let Finding { origin, setting: written, .. } = setting.finding(None, Verdict::Ignored, String::new());
-                let doubt = if let State::Uncertain(doubt) = &setting.state { doubt } else { "Zebu can't use that" };
+                let doubt =
+                    if let State::Uncertain(doubt) = &setting.state { doubt } else { "Zebu can't use that setting" };
                 what.push_str(&format!(" ({origin} has {written}, but {doubt})"));
             }
             if let Some((key, value)) = PLACEHOLDERS.into_iter().find(|(name, _)| name == key && !has_placeholder(name))
@@ -180,7 +181,7 @@ impl Run<'_> {
             (State::Decided(verdict, reason), _) => (*verdict, reason.clone()),
             (State::Foreign, Some(known)) => {
                 let prefix = if apache_keys::has_no_prefix(known) { "" } else { "zookeeper." };
-                (Verdict::Ignored, format!("the name of the property is {prefix}{known}, as in Apache's server"))
+                (Verdict::Ignored, format!("the property must be named {prefix}{known}, as in Apache ZooKeeper"))
             }
             (State::Foreign, None) => (Verdict::Irrelevant, "it is not a property of ZooKeeper".into()),
             (State::Uncertain(doubt), Some(known)) => {
@@ -188,9 +189,10 @@ impl Run<'_> {
             }
             (State::Active, Some(known)) => match usage.note(key) {
                 Some(note) => (Verdict::Adjusted, note),
-                None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => {
-                    (Verdict::Supported, format!("Apache's server ignores this line; for Apache servers, use -D{key}"))
-                }
+                None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => (
+                    Verdict::Supported,
+                    format!("Zebu applies this line, but Apache ZooKeeper ignores it and needs -D{key}"),
+                ),
                 None if known == key => (Verdict::Supported, String::new()),
                 None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => {
                     (Verdict::Ignored, format!("keys are case-sensitive, and {known} is set too"))

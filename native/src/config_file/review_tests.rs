@@ -212,7 +212,7 @@ fn a_misspelt_key_is_named_with_the_right_one() {
     }
     let cfg = read("ticktime=7\nsnapCuont=7").expect("valid");
     assert_eq!((cfg.tick_ms, cfg.snap_count), (7, 100_000));
-    assert!(cfg.remarks[0].contains("read as tickTime") && cfg.remarks[1].contains("did you mean snapCount?"));
+    assert!(cfg.remarks[0].contains("key as tickTime") && cfg.remarks[1].contains("did you mean snapCount?"));
 }
 
 #[test]

@@ -196,7 +196,10 @@ fn enforced(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigEr
             "digest" => "remove DigestAuthenticationProvider.enabled=false".into(),
             _ => "use ip, digest, x509 or sasl".into(),
         };
-        let allowed = format!("used with enabled authentication schemes, but {unknown} has no provider; {remedy}");
+        let allowed = format!(
+            "used only with schemes that have an authentication provider, and the scheme {unknown} \
+             has no provider; {remedy}"
+        );
         return Err(match by {
             Some(entry) => keys.wrong(entry, allowed),
             None => keys.missing("enforce.auth.schemes", allowed),

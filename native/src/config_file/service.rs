@@ -64,7 +64,9 @@ fn owner_kinds(keys: &mut Keys<'_>, id: ServerId) -> Result<OwnerKinds, ConfigEr
     if id.0 > most {
         let key = if emulate { "emulate353TTLNodes" } else { "extendedTypesEnabled" };
         if let Some(entry) = keys.find(key) {
-            let why = format_args!("false on server {id}, since TTL znodes require a server id of at most {most}");
+            let why = format_args!(
+                "false, since TTL znodes require a server id of at most {most} and this server's id is {id}"
+            );
             return Err(keys.wrong(entry, why));
         }
     }

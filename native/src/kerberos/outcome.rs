@@ -20,7 +20,7 @@ pub enum KerberosError {
     Disabled,
     #[error("Kerberos: can't read {file} ({setting}): {error}", file = file.display())]
     Unreadable { setting: &'static str, file: PathBuf, error: io::Error },
-    #[error("Kerberos: can't restart with KRB5_KTNAME and KRB5_CONFIG set: {0}")]
+    #[error("Kerberos: can't restart this process to set the variables KRB5_KTNAME and KRB5_CONFIG: {0}")]
     Restart(io::Error),
     #[error("Kerberos: can't find the default realm: {0}; check krb5.conf and its default_realm")]
     Realm(String),
@@ -37,13 +37,13 @@ pub enum LoginError {
     #[cfg(feature = "kerberos")]
     #[error("Kerberos rejected the client's token: {}", .0.to_string().replace(char::is_control, " "))]
     Rejected(#[from] libgssapi::error::Error),
-    #[error("the client sent no Kerberos ticket; it may use DIGEST-MD5, but this server only accepts GSSAPI")]
+    #[error("the client sent no Kerberos ticket; it might be using DIGEST-MD5, but this server only accepts GSSAPI")]
     NoTicket,
     #[error("the client's Kerberos token is too large ({0} bytes)")]
     TooLarge(usize),
     #[error("the client sent an unexpected Kerberos token")]
     Unexpected,
-    #[error("the client did not choose the quality of protection \"auth\"; use TLS for encryption")]
+    #[error("the client's SASL quality of protection must be \"auth\" (authentication only); use TLS for encryption")]
     SecurityLayer,
     #[error("the client's Kerberos ticket is anonymous")]
     Anonymous,

@@ -20,8 +20,12 @@ fn reason(error: &Error) -> Option<String> {
     match error {
         Error::InvalidCertificate(error) => refused_here(error),
         Error::AlertReceived(alert) => refused_there(*alert).map(|why| format!("{why} (alert {alert:?})")),
-        Error::NoCertificatesPresented => Some("it sent no certificate; it needs one from a trusted authority".into()),
-        Error::InvalidMessage(InvalidMessage::InvalidContentType) => Some("it sent plain text instead of TLS".into()),
+        Error::NoCertificatesPresented => {
+            Some("the peer sent no certificate; it needs one from a trusted authority".into())
+        }
+        Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
+            Some("the peer sent plain text instead of TLS".into())
+        }
         Error::PeerIncompatible(why) => Some(format!("{NOTHING_IN_COMMON}: {why:?}")),
         _ => None,
     }
@@ -30,28 +34,32 @@ fn reason(error: &Error) -> Option<String> {
 fn refused_here(error: &CertificateError) -> Option<String> {
     Some(match error {
         CertificateError::ExpiredContext { not_after, .. } => {
-            format!("its certificate expired at {}; renew it", time(*not_after)?)
+            format!("the peer's certificate expired at {}; renew it", time(*not_after)?)
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
-            format!("its certificate is not valid before {}; check the clocks", time(*not_before)?)
+            format!("the peer's certificate is not valid before {}; check the clocks", time(*not_before)?)
         }
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            format!("its certificate is not signed by an authority in the trust store ({error:?})")
+            format!("the peer's certificate is not signed by an authority in the trust store ({error:?})")
         }
-        CertificateError::Revoked => "its certificate is revoked".into(),
+        CertificateError::Revoked => "the peer's certificate is revoked".into(),
         CertificateError::UnknownRevocationStatus => {
-            "an authority in its certificate chain has no revocation list; add one to the file in crl.location".into()
+            "an authority in the peer's certificate chain has no revocation list; add its list to the crl.location file"
+                .into()
         }
         CertificateError::ExpiredRevocationListContext { next_update, .. } => {
-            format!("the revocation list expired at {}; renew the file in crl.location", time(*next_update)?)
+            format!(
+                "the revocation list expired at {}; put a current list in the crl.location file",
+                time(*next_update)?
+            )
         }
         CertificateError::InvalidPurposeContext { .. } => {
-            format!("its {error}; between servers, a certificate needs both serverAuth and clientAuth")
+            format!("the peer's {error}; between servers, a certificate needs both serverAuth and clientAuth")
         }
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "its certificate has an unsupported signature, such as SHA-1, DSA or P-521; issue it again with SHA-256 \
-             or SHA-384, and RSA, P-256 or P-384"
+            "the peer's certificate has an unsupported signature, such as SHA-1, DSA or P-521; issue it again with \
+             SHA-256 or SHA-384, signed by an RSA, P-256 or P-384 key"
                 .into()
         }
         CertificateError::Other(why) => why.to_string(),
@@ -61,18 +69,19 @@ fn refused_here(error: &CertificateError) -> Option<String> {
 
 fn refused_there(alert: AlertDescription) -> Option<&'static str> {
     Some(match alert {
-        AlertDescription::CertificateExpired => "it refused our certificate as expired or not yet valid",
-        AlertDescription::CertificateRevoked => "it refused our certificate as revoked",
+        AlertDescription::CertificateExpired => "the peer refused our certificate as expired or not yet valid",
+        AlertDescription::CertificateRevoked => "the peer refused our certificate as revoked",
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "it refused our certificate; check that its trust store has our CA, and that its revocation lists are current"
+            "the peer refused our certificate; check that its trust store has our CA, and that its revocation lists \
+             are current"
         }
         AlertDescription::BadCertificate
         | AlertDescription::CertificateUnknown
         | AlertDescription::UnsupportedCertificate => {
-            "it refused our certificate; check that it trusts the certificate, and that the certificate is valid and \
-             names this host"
+            "the peer refused our certificate; check that the certificate is valid, names this host and is trusted by \
+             the peer"
         }
-        AlertDescription::CertificateRequired => "it requires a certificate",
+        AlertDescription::CertificateRequired => "the peer requires a certificate",
         AlertDescription::HandshakeFailure | AlertDescription::ProtocolVersion => NOTHING_IN_COMMON,
         _ => return None,
     })

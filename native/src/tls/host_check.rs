@@ -18,7 +18,8 @@ pub struct HostCheck {
 /// The certificate is issued for another host.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "its certificate is issued for [{issued}], not for [{tried}]; add the host to the certificate, or use {switch}"
+    "the peer's certificate is issued for [{issued}], not for [{tried}]; add the host to the certificate, or turn \
+     this check off with {switch}"
 )]
 pub struct WrongHost {
     issued: String,

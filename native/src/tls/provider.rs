@@ -27,7 +27,7 @@ pub fn provider(cfg: &TlsCfg) -> Result<CryptoProvider, TlsError> {
     let (key, left_out) = (format!("{}.ciphersuites", cfg.prefix), left_out.join(", "));
     let names = |suites: &[SupportedCipherSuite]| suites.iter().map(java).collect::<Vec<_>>().join(", ");
     if provider.cipher_suites.is_empty() {
-        let what = format!("not supported: {left_out}; supported values: {}", names(&all));
+        let what = format!("none of these cipher suites is supported: {left_out}; supported values: {}", names(&all));
         return Err(TlsError::Setting { key, what });
     }
     if !left_out.is_empty() {

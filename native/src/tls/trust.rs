@@ -33,9 +33,9 @@ pub struct Trust {
 /// Reasons for which the library's own error would not help an operator.
 #[derive(Debug, thiserror::Error)]
 enum Untrusted {
-    #[error("its certificate is not X.509 version 3; issue it again with a subject alternative name")]
+    #[error("the peer's certificate is not X.509 version 3; issue it again with a subject alternative name")]
     OldVersion,
-    #[error("its certificate is self-signed and not in the trust store")]
+    #[error("the peer's certificate is self-signed and not in the trust store")]
     SelfSigned,
 }
 

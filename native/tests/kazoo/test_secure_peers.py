@@ -156,11 +156,11 @@ class Refused(Secured):
             logged(bad, bad_says)
             self.assertEqual((good.mode(), bad.mode()), ("", ""))
 
-    def with_store(self, store, good_says, bad_says="it refused our certificate", settings=TLS):
+    def with_store(self, store, good_says, bad_says="peer refused our certificate", settings=TLS):
         self.both_log(settings, lambda bad: replace(bad.folder / "key.pem", store), good_says, bad_says)
 
     def test_an_expired_certificate(self):
-        self.with_store(self.authority.store("x", days=-1), "its certificate expired at", "our certificate as expired")
+        self.with_store(self.authority.store("x", days=-1), "certificate expired at", "our certificate as expired")
 
     def test_a_foreign_certificate(self):
         self.with_store(self.foreign.store("x"), "not signed by an authority in the trust store")
@@ -178,7 +178,7 @@ class Refused(Secured):
     def test_a_revoked_certificate(self):
         store, crl = self.authority.store("x"), self.folder / "crl.pem"
         crl.write_bytes(self.authority.revocation_list(store))
-        self.with_store(store, "its certificate is revoked", "as revoked", TLS | {"ssl.quorum.crl.location": crl})
+        self.with_store(store, "peer's certificate is revoked", "as revoked", TLS | {"ssl.quorum.crl.location": crl})
 
     def test_tls_on_one_server_only(self):
         says = "it sent plain text, but this server requires TLS", "it uses TLS, but this server does not"
@@ -372,7 +372,7 @@ class OtherPorts(Secured, BackupTest):
             server = self.alone("metricsProvider.ssl", {f"metricsProvider.{key}": keys[key] for key in keys})
             self.assertEqual(self.statuses(secure), expected, more)
         self.assertEqual(self.statuses(plain), [200, None, None])
-        logged(server, "it sent plain text instead of TLS")
+        logged(server, "the peer sent plain text instead of TLS")
         logged(server, "it uses TLS, but this port does not")
 
     def test_renewal_and_revocation_on_the_client_port(self):
@@ -386,7 +386,7 @@ class OtherPorts(Secured, BackupTest):
         replace(server.folder / "key.pem", self.authority.store("renewed"))
         wait_for("the new certificate", lambda: shown_name(port, self.authority) == "renewed")
         self.assertEqual(response(port, tls, b"ruok"), b"")
-        logged(server, "its certificate is revoked")
+        logged(server, "peer's certificate is revoked")
         tls = context(self.authority, self.authority)
         self.assertEqual(response(port, tls, b"ruok"), b"imok")
         replace(crl, self.authority.revocation_list(days=-1))

@@ -144,7 +144,9 @@ impl<'a> Lexer<'a> {
                     self.parts(End::Parenthesis, depth + 1)?;
                     parts.push((line, Part::Computed));
                 }
-                ('<', End::Word) if self.takes("<") => return Err("here documents (<<) need a shell; remove this one"),
+                ('<', End::Word) if self.takes("<") => {
+                    return Err("Zebu can't read a here-document (<<); remove it from the script");
+                }
                 ('“' | '”' | '‘' | '’', End::Word) => {
                     return Err("typographic quotes are not valid here; use \" instead");
                 }

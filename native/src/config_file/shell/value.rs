@@ -71,11 +71,11 @@ impl Word {
             }
         }
         if cells.iter().any(|cell| cell.content == Content::Computed) {
-            word.doubt = Some("only a shell can compute it".into());
+            word.doubt = Some("only a shell can compute the value".into());
         } else if word.text.contains(char::REPLACEMENT_CHARACTER) {
-            word.doubt = Some("it is not valid UTF-8".into());
+            word.doubt = Some("the value is not valid UTF-8".into());
         } else if word.doubt.is_none() && cells.iter().any(|cell| cell.is_conditional) {
-            word.doubt = Some("it depends on a condition that only a shell can evaluate".into());
+            word.doubt = Some("the value depends on a condition that only a shell can evaluate".into());
         }
         Some(word)
     }
