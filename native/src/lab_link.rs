@@ -51,7 +51,7 @@ fn link_or_file(run: &FailedRun) -> Result<String, LinkError> {
     } else {
         format!("run:\n  zebu lab {}", save(&json!({ "format": "zebu-run", "run": json }))?.display())
     };
-    Ok(format!("to see it in the lab, {steps} before the failure, {how}"))
+    Ok(format!("to view this run in the lab (paused {steps} before the failure), {how}"))
 }
 
 fn save(json: &Value) -> Result<PathBuf, FileError> {

@@ -55,8 +55,8 @@ impl Leaderless {
 }
 
 fn without_vote() -> &'static str {
-    "this server's disk is empty or has lost data, but other servers have data. It has no vote until it has copied the \
-     data from a leader. Start the other servers"
+    "this server's disk is empty or has lost data, but other servers have data. This server has no vote until it has \
+     copied the data from a leader. Start the other servers"
 }
 
 fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {
@@ -71,8 +71,8 @@ fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {
         }
     };
     format!(
-        "{heard} part in the election. At least {needed} of {voters} voters must run, have their data and reach each \
-         other's ports"
+        "{heard} part in the election. At least {needed} of {voters} voters must be running, have intact data and be \
+         able to reach each other's ports"
     )
 }
 
@@ -85,7 +85,8 @@ mod tests {
     fn the_warning_names_the_voters_that_answer() {
         let member = |id| (ServerId(id), Member::new(MemberKind::Participant, format!("s{id}:2888:3888")));
         let five = Ensemble::new((1..=5).map(member).collect());
-        let end = "part in the election. At least 3 of 5 voters must run, have their data and reach each other's ports";
+        let end = "part in the election. At least 3 of 5 voters must be running, have intact data and be able to \
+                   reach each other's ports";
         assert_eq!(too_few(&[], &five), format!("no other voter is taking {end}"));
         assert_eq!(too_few(&[ServerId(4)], &five), format!("besides this server, only server 4 is taking {end}"));
         let two = [ServerId(2), ServerId(4)];

@@ -61,13 +61,13 @@ enum RestoreError {
     TooEarly(u128),
     #[error("the backup did not arrive completely: {0}")]
     Upload(String),
-    #[error("the backup is larger than a third of the free space in dataDir ({0} bytes); free some space")]
+    #[error("the backup is larger than {0} bytes, which is a third of the free space in dataDir; free some space")]
     TooLarge(u64),
     #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
     UnpacksTooLarge(u64),
     #[error("the request body is not a usable snapshot: {0}")]
     Invalid(#[from] Unusable),
-    #[error("the backup's epoch {0} is too far ahead for running servers; stop them and use zebu restore")]
+    #[error("the backup's epoch {0} is too far ahead of the ensemble's epoch; stop all servers and use zebu restore")]
     FarAhead(Epoch),
     #[error("this server has no leader; try again when it has one")]
     NoLeader,
@@ -165,7 +165,7 @@ impl Restores {
         let path = self.dir.join(UPLOAD);
         let mut file = File::create(&path).map_err(FileError::new("can't create", &path))?;
         let disk = nix::sys::statvfs::fstatvfs(&file)
-            .map_err(|errno| FileError::new("can't find the free space for", &path)(errno.into()))?;
+            .map_err(|errno| FileError::new("can't determine the free disk space for", &path)(errno.into()))?;
         // The backup is written twice, and a full disk would stop the server.
         let most = (disk.blocks_available() as u64).saturating_mul(disk.fragment_size() as u64) / 3;
         let (mut pieces, mut size) = (body.into_data_stream(), 0_u64);

@@ -67,7 +67,7 @@ impl AuditLog {
                     "can't write the audit log {path}: {e}; writing audit lines to standard error until this is fixed"
                 )
             }
-            (Ok(()), true) => info!("writing the audit log {path} again"),
+            (Ok(()), true) => info!("the audit log {path} is writable again"),
             (Err(_), true) | (Ok(()), false) => {}
         }
         file.is_failing = written.is_err();

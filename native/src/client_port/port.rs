@@ -67,7 +67,8 @@ impl ClientPort {
                 continue;
             }
             if !self.context.limits.connection_opened() {
-                let why = format_args!("{} connections are open (maxCnxns)", self.context.conns.len());
+                let why =
+                    format_args!("{} connections are open, which is the limit (maxCnxns)", self.context.conns.len());
                 self.refuse(remote, &self.refused.all, why);
                 continue;
             }
@@ -76,7 +77,10 @@ impl ClientPort {
                 let count = by_ip.entry(ip).or_insert(0);
                 let most = self.context.cfg.max_client_cnxns;
                 if most > 0 && *count >= most {
-                    let why = format_args!("{} connections from this address are open (maxClientCnxns)", *count);
+                    let why = format_args!(
+                        "{} connections from this address are open, which is the limit (maxClientCnxns)",
+                        *count
+                    );
                     self.refuse(remote, &self.refused.by_ip, why);
                     self.context.limits.connection_closed();
                     continue;

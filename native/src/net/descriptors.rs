@@ -37,11 +37,12 @@ impl Descriptors {
         let for_clients = limit - reserved;
         if reserved < FILES + PEERS + OPERATORS {
             warn!(
-                "the file descriptor limit is low ({limit}): {reserved} are reserved for this server, {for_clients} \
-                 are left for clients. Raise the limit with ulimit -Hn or LimitNOFILE= in systemd"
+                "the file descriptor limit is low ({limit}): {reserved} descriptors are reserved for the server's own \
+                 use, and {for_clients} are left for clients. Raise the limit with ulimit -Hn or LimitNOFILE= in \
+                 systemd"
             );
         } else {
-            info!("file descriptors: {limit}, of which {reserved} are reserved for this server's files and peers");
+            info!("the file descriptor limit is {limit}; {reserved} descriptors are reserved for the server's own use");
         }
         Descriptors { reserved_from: RawFd::try_from(for_clients).unwrap_or(RawFd::MAX) }
     }

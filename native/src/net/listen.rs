@@ -145,11 +145,15 @@ fn advice(error: &io::Error, key: &str) -> String {
     match error.kind() {
         io::ErrorKind::AddrInUse => {
             format!(
-                "another process uses this port (is this server already running?); stop it, or change {key} in zoo.cfg"
+                "another process uses this port (is this server already running?); stop that process, or change {key} \
+                 in zoo.cfg"
             )
         }
         io::ErrorKind::AddrNotAvailable => {
-            format!("this machine does not have this address; correct {key} in zoo.cfg, or check the file myid")
+            format!(
+                "this machine does not have this address; correct {key} in zoo.cfg, or check that the file myid \
+                 has this server's id"
+            )
         }
         io::ErrorKind::PermissionDenied => {
             format!("permission denied; choose a port above 1023 for {key} in zoo.cfg")

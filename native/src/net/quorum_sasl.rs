@@ -36,7 +36,7 @@ pub enum SaslError {
     Mechanism,
     #[error("SASL: it refused the user {0:?}; check that both JAAS files use DIGEST-MD5 and have the same password")]
     Refused(String),
-    #[error("SASL: it did not continue the exchange; check that it has quorum.auth.enableSasl=true")]
+    #[error("SASL: it did not complete the authentication; check that it has quorum.auth.enableSasl=true")]
     Abandoned,
     #[error("SASL: it did not authenticate; set quorum.auth.learnerRequireSasl=true on that server")]
     Missing,

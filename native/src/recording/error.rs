@@ -21,7 +21,7 @@ pub enum RecordError {
          recording.maxSizeInMb; raise that limit, or lower commitLogCount"
     )]
     StateTooLarge,
-    #[error("one file needs more than half of recording.maxSizeInMb; raise that limit")]
+    #[error("a single recording file needs more than half of recording.maxSizeInMb; raise that limit")]
     FileTooLarge,
     #[error("inputs arrived faster than they could be written")]
     Overflow,

@@ -163,7 +163,9 @@ impl Player<'_> {
         let mut reader = Reader::new(file)?;
         if self.builds.insert(reader.build.clone()) {
             let (other, own) = (&reader.build, this_build());
-            self.warn(format_args!("recorded by another build ({other}); this is {own}, which may behave differently"));
+            self.warn(format_args!(
+                "the file was recorded by another build ({other}); this build ({own}) may replay it differently"
+            ));
         }
         let head = reader.head()?;
         let start = head.position;
@@ -190,7 +192,7 @@ impl Player<'_> {
                 Err(error @ ReadError::Undecodable(_)) => {
                     let build = &reader.build;
                     self.problem(format_args!(
-                        "{error}; replay it with {build}, or list it with `zebu replay --inputs`"
+                        "{error}; replay the file with {build}, or list its inputs with `zebu replay --inputs`"
                     ));
                     return self.list_inputs(file);
                 }
@@ -201,7 +203,7 @@ impl Player<'_> {
             // A kill or a full disk can interrupt a write, so a truncated end is to be expected.
             self.report.has_problem |= !matches!(error, ReadError::Truncated);
             let number = self.report.inputs;
-            self.warn(format_args!("{error}; it was replayed up to input {number}"));
+            self.warn(format_args!("{error}; the file was replayed up to input {number}"));
         }
         Ok(())
     }
@@ -301,7 +303,7 @@ impl Player<'_> {
         let (number, time) = (self.report.inputs, time(now));
         self.report.differs_at.get_or_insert(number);
         self.warn(format_args!(
-            "after input {number} ({time}) the digest is {digest}, but the server had {recorded}; \
+            "after input {number} ({time}) the replay's digest is {digest}, but the server recorded {recorded}; \
              the rest of this file may not show what the server did"
         ));
     }

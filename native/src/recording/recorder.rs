@@ -103,7 +103,7 @@ impl Drop for Recorder {
         // After a panic of the core, the batch ends with the input that caused it.
         let mode = self.push();
         if !self.queue.close(CLOSE_TIMEOUT) {
-            warn!("the recording's disk is too slow; stopping without recording the last inputs");
+            warn!("the disk of recording.dir is too slow; the server is stopping before its last inputs are recorded");
         } else if mode == Mode::Open {
             info!("recording ends with digest {}", self.position.digest);
         }

@@ -90,7 +90,7 @@ impl Backup {
                 }
                 SnapshotPart::Node(node) if !acl_keys.contains(&node.acl_key) => {
                     return Err(Unusable::Wrong(format!(
-                        "the ACL of {:?} is missing, since it was set while the snapshot was written",
+                        "the ACL of {:?} is missing because that ACL was set while the snapshot was being written",
                         node.path
                     )));
                 }
@@ -113,7 +113,9 @@ impl Backup {
             return Err(SnapshotError::NoRoot.into());
         }
         if zxid.epoch().0 > Epoch::LAST.0 - 2 * SKIPPED_EPOCHS {
-            return Err(Unusable::Wrong(format!("the epoch of its zxid {zxid} is too close to the maximum")));
+            return Err(Unusable::Wrong(format!(
+                "the epoch of the snapshot's zxid {zxid} is too close to the maximum"
+            )));
         }
         let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
             Some(stored) if stored.tree == sum => Consistency::Exact,

@@ -36,5 +36,5 @@ pub fn set_aside(path: &Path) -> Result<(), FileError> {
     let Some(name) = path.file_name() else { return Ok(()) };
     let mut other = std::ffi::OsString::from(PREFIX);
     other.push(name);
-    fs::rename(path, path.with_file_name(other)).map_err(FileError::new("can't set aside the damaged file", path))
+    fs::rename(path, path.with_file_name(other)).map_err(FileError::new("can't rename the damaged file", path))
 }

@@ -39,7 +39,8 @@ pub fn recover_in_ensemble(
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
             warn!(
                 "{}: this server's data was damaged or truncated earlier; all data will be copied from the leader. \
-                 Delete this file only if the server was standalone at that time and has the only copy of the data",
+                 To keep the local data instead, delete this marker file, but only if the server was standalone at \
+                 that time and has the only copy of the data",
                 marked.join(damage_marker::MARKER).display()
             );
             let (accepted, current) = (found.accepted, found.current);
@@ -102,8 +103,8 @@ fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryErr
         files::sync_dir(&dirs.snapshots)?;
     }
     warn!(
-        "starting anyway; all data will be copied from the leader, and the damaged files will be kept as {}*. Until \
-         then: {integrity}",
+        "starting anyway; all data will be copied from the leader, and the damaged files will be kept as {}*. State \
+         until the copy is complete: {integrity}",
         damage_marker::PREFIX
     );
     let (accepted, current) = epochs.unwrap_or((Epoch(0), Epoch(0)));

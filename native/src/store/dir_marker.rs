@@ -133,7 +133,11 @@ pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<M
             }
         }
         (Some(Mark { pair: Some(_) }), Some(_)) => {
-            return mismatch(logs, snapshots, "this log directory does not belong to the snapshot directory");
+            return mismatch(
+                logs,
+                snapshots,
+                "this log directory does not belong to the same data set as the snapshot directory",
+            );
         }
         (Some(Mark { pair: Some(_) }), None) if files::logs(logs)?.is_empty() => {
             return mismatch(

@@ -203,7 +203,8 @@ pub struct StartFacts {
 /// The installation of a leader's state was interrupted. The next start finishes it.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{dir}: copying the leader's state at {zxid} was interrupted. Start the server to finish it, then check again",
+    "{dir}: the server stopped while copying the leader's data (zxid {zxid}). Start the server so that it finishes the \
+     copy, then run this command again",
     dir = dir.display()
 )]
 pub struct Interrupted {

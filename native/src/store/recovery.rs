@@ -48,8 +48,8 @@ pub enum RecoveryError {
     NoSnapshot { log: PathBuf },
     /// A synced record is damaged.
     #[error(
-        "{path}: {end}; the last good transaction is {last}. {ADVICE}. Without a backup, the command zebu log cut {path} \
-         --after {last} shows which transactions would be lost",
+        "{path}: {end}; the last good transaction is {last}. {ADVICE}. If you have no backup, you can truncate the \
+         log; `zebu log cut {path} --after {last}` shows which transactions would be lost",
         path = path.display()
     )]
     Damaged { path: PathBuf, end: LogEnd, last: Zxid },
@@ -58,8 +58,8 @@ pub enum RecoveryError {
     Record { path: PathBuf, at: usize, zxid: Zxid, why: String },
     /// The log is ahead of the accepted epoch.
     #[error(
-        "{dir}: the log ends with {last}, but acceptedEpoch is {accepted}: the epoch files are old copies or belong to \
-         another server. {ADVICE}",
+        "{dir}: the log ends with transaction {last}, but acceptedEpoch is {accepted}: the epoch files are old copies \
+         or belong to another server. {ADVICE}",
         dir = dir.display()
     )]
     EpochBehindLog { dir: PathBuf, last: Zxid, accepted: Epoch },
@@ -138,7 +138,7 @@ pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recov
     }
     make_durable(dirs)?;
     if let Some(zxid) = install::resume(&dirs.snapshots, &dirs.logs)? {
-        info!("finished copying the leader's state at {zxid}, which a crash had interrupted");
+        info!("finished an interrupted copy of the leader's data (zxid {zxid})");
     }
     let (from, tree) = snapshots::newest(&dirs.snapshots, ReadAhead::On)?.unzip();
     let with_snapshot = begun.elapsed();
@@ -181,8 +181,8 @@ pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
     let has_state = !files::snapshots(&dirs.snapshots)?.is_empty() || install::pending(&dirs.snapshots)?.is_some();
     if is_whole && !has_state && dirs.mismatch.is_none() {
         warn!(
-            "{}: there is no snapshot, so the log is applied to an empty tree. Remove snapshot.trust.empty=true now: \
-             it can hide the loss of a snapshot",
+            "{}: there is no snapshot, so the log is applied to an empty tree. Remove snapshot.trust.empty=true now, \
+             because this setting can hide the loss of a snapshot",
             dirs.snapshots.display()
         );
         snapshots::write(&dirs.snapshots, &Tree::new(), Compression::None, &AtomicBool::new(false))?;

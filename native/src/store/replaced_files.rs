@@ -38,8 +38,8 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
     }
     make_folders(snapshot_dir, log_dir, zxid)?;
     warn!(
-        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The replaced files are \
-         kept in {} until the next such replacement; remove them if you don't need them",
+        "this server had transactions up to {last}, but the leader's state ends at {zxid}. This server's old files are \
+         kept in {} until its data is replaced like this again; remove them if you don't need them",
         folder(snapshot_dir, zxid).display()
     );
     Ok(true)
@@ -63,7 +63,7 @@ pub fn make_folders(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<(
 /// Moves a file to the folder.
 pub fn keep(old: &Path, zxid: Zxid) -> Result<(), FileError> {
     let (Some(dir), Some(name)) = (old.parent(), old.file_name()) else { return Ok(()) };
-    fs::rename(old, folder(dir, zxid).join(name)).map_err(FileError::new("can't keep a copy of", old))
+    fs::rename(old, folder(dir, zxid).join(name)).map_err(FileError::new("can't move the replaced file", old))
 }
 
 /// Makes the moved files of `dir` durable.

@@ -31,11 +31,12 @@ pub struct StagedBackup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreRefusal {
     /// The backup was staged for another leader or configuration.
-    #[error("the leader or the members have changed meanwhile, so nothing was restored; try again")]
+    #[error("the leader or the ensemble's members changed during the request, so nothing was restored; try again")]
     EnsembleChanged,
     /// A member would not get the new state at once.
     #[error(
-        "server {0} is not in sync with the leader; start it and try again, or stop all servers and use zebu restore"
+        "server {0} is not in sync with the leader; make sure that it is running and try again, or stop all servers \
+         and use zebu restore"
     )]
     MemberMissing(ServerId),
     /// There are znodes, and the request doesn't allow their loss.

@@ -26,7 +26,7 @@ pub struct Filter {
     /// Show only this many bytes of each znode's data.
     #[arg(long, value_name = "N", default_value_t = Filter::default().data_bytes, value_parser = number::<MAX_DATA_BYTES>)]
     pub data_bytes: u32,
-    /// Above this many events per second, show a server's write rate instead of individual writes.
+    /// If a server has more than N events per second, show its write rate instead of individual writes.
     #[arg(long, value_name = "N", default_value_t = Filter::default().rate, value_parser = number::<MAX_RATE>)]
     pub rate: u32,
 }

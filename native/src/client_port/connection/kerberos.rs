@@ -28,7 +28,7 @@ pub fn on_sasl(
     let Some((xid, token)) = token_in(frame.clone()) else { return link.on_frame(frame, out) };
     let close = |why: &str| ClientConnEffect::Close(CloseReason::BadRequest(format!("SASL: {why}")));
     if link.session().is_none() {
-        return out.push(close("the client sent a token before its session was open"));
+        return out.push(close("the client sent a SASL token before its session was open"));
     }
     // The library uses files. A slow disk must not delay other connections.
     match block_in_place(|| exchange.respond(&token)) {

@@ -234,8 +234,8 @@ impl Peer {
                     slot.calls += 1;
                     if slot.calls >= MAX_UNANSWERED_CALLS && slot.connection.is_none() {
                         self.reach.failed(format!(
-                            "it accepts connections but does not connect back. Check that its zoo.cfg lists server {} and \
-                             that no firewall blocks it",
+                            "it accepts connections but does not connect back. Check that its zoo.cfg lists server {} \
+                             and that no firewall blocks connections to this server's election port",
                             rules.me
                         ));
                     }

@@ -151,7 +151,10 @@ impl HistoryFiles {
         }
         let wanted = snapshot.ok_or(Stop::NotThere)?;
         let Some((zxid, compression, path)) = newest.filter(|(zxid, ..)| *zxid >= wanted) else {
-            return Err(Stop::Fault(format!("{}: there is no snapshot of {wanted}", self.snapshots.display())));
+            return Err(Stop::Fault(format!(
+                "{}: there is no snapshot at zxid {wanted} or later",
+                self.snapshots.display()
+            )));
         };
         let size = path.metadata().map_err(FileError::new("can't get the size of", &path))?.len();
         let log = LogStream::open(&self.logs, zxid)?;
