@@ -41,7 +41,7 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.press('Start new run');
   await lab.hurry();
   await lab.leader();
-  await lab.page.getByTestId('members').filter({ hasText: /^1, 2, 3, 4, 5 vote: 3 of 5/ }).waitFor({ state: 'attached' });
+  await lab.page.getByTestId('members').filter({ hasText: /^Voters: 1, 2, 3, 4, 5\. A quorum is 3 of 5/ }).waitFor({ state: 'attached' });
   await lab.press('Start a new server');
   await lab.until('the new one follows', (all) => all[5]?.state === 'following');
   await lab.pause();
@@ -52,10 +52,10 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.page.locator('[data-member="1"]').selectOption('none');
   await lab.press('Request the change');
   for (let step = 0; step < 400 && !(await lab.page.getByTestId('members-proposed').count()); step += 1) await lab.press('Step');
-  assert.match(await lab.text('members-proposed'), /2, 3, 4, 5, 6 vote/);
+  assert.match(await lab.text('members-proposed'), /Voters: 2, 3, 4, 5, 6\./);
   assert.equal(await lab.page.locator('.ledger .meter').count(), 2, 'a meter for each configuration');
   await lab.play();
-  await lab.page.getByTestId('members').filter({ hasText: /^2, 3, 4, 5, 6 vote/ }).waitFor();
+  await lab.page.getByTestId('members').filter({ hasText: /^Voters: 2, 3, 4, 5, 6\./ }).waitFor();
 });
 
 test('kill, restart and freeze from the menu and by key', async () => {
