@@ -133,7 +133,7 @@ test('an exercise refuses other faults, notices that it is solved, and the list 
   const lab = await fresh(on, { hash: '#/s/exercise-leader-steps-down?run=end' });
   await lab.leader();
   await lab.press('Kill server 5');
-  await lab.page.getByTestId('notice').filter({ hasText: 'cut links' }).waitFor();
+  await lab.page.getByTestId('notice').filter({ hasText: 'cutting links' }).waitFor();
   await lab.cut([1, 2, 3], [5]);
   await lab.play();
   await lab.hurry();

@@ -152,7 +152,7 @@ test('a rule for the next message acts once and disappears', async () => {
   await form.getByLabel('Action', { exact: true }).selectOption('hold');
   await form.getByLabel('Type', { exact: true }).selectOption('COMMIT');
   await lab.press('Add rule');
-  assert.match(await state(lab), /Hold the next COMMIT/);
+  assert.match(await state(lab), /Rule for the next COMMIT, .*: Hold/);
   await lab.send('create /a 1', leader.id);
   for (let turn = 0; turn < 40 && /the next COMMIT/.test(await state(lab)); turn += 1) {
     await lab.press('Next important event');
@@ -167,8 +167,8 @@ test('timers, disks and clocks of a server are touched, and it shows', async () 
   await open(lab, 'Server 2');
   await lab.press('Timer 500 ms late');
   assert.match(await state(lab), /2: timer 500 ms late/);
-  await lab.press('Timer now');
-  await lab.press('Timer with 3');
+  await lab.press('Fire timer now');
+  await lab.press('Fire with server 3');
   await lab.press('Slow disk');
   await lab.press('Lose unsynced data');
   await lab.press('Disk full');

@@ -120,7 +120,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await bar(other, 'No real servers are connected');
   const open = (buffer) => other.page.locator('.live-bar input').setInputFiles({ name: 'a.zebu', mimeType: 'application/octet-stream', buffer });
   await open(Buffer.from('something else'));
-  await bar(other, 'was not saved in Live');
+  await bar(other, 'was not saved in the Live view');
   await open(saved.subarray(0, saved.length - 3));
   await bar(other, 'incomplete or damaged');
   await open(saved);

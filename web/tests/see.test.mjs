@@ -103,7 +103,7 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
   assert.equal(await lab.page.locator('.ledger tr.down td.cell.applied').count(), 2, 'its transactions are still shown as committed');
   for (let i = 0; i < 60 && !(await lab.page.getByTestId('void').count()); i += 1) await lab.press('Step');
-  assert.match(await lab.text('void'), new RegExp(`the election of server ${leader.id}`));
+  assert.match(await lab.text('void'), new RegExp(`name server ${leader.id} as leader`));
   const board = lab.page.locator('.ballot-pane');
   assert.equal(await board.locator('tr.void.best').count(), 0);
   assert.ok(await board.locator('tr.void').count(), 'they are crossed out');
@@ -145,7 +145,7 @@ test('a znode that differs from the leader\'s is marked', async () => {
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press(String(other));
   await lab.page.locator('.znode.missing[data-path="/b"]').waitFor({ state: 'attached' });
-  assert.match(await lab.page.locator('.tree-pane').textContent(), /differ from the leader/);
+  assert.match(await lab.page.locator('.tree-pane').textContent(), /Differs from the leader/);
 });
 
 test('what happens is said in words, with the reason', async () => {

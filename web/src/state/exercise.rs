@@ -119,7 +119,7 @@ mod tests {
         let moment = state.timeline().moment();
         state.reduce(Action::Command(kill(5)));
         let told = state.notice.as_ref().unwrap().text(&state.texts);
-        assert!(told.contains("cut links"), "{told}");
+        assert!(told.contains("cutting links"), "{told}");
         assert_eq!(state.timeline().commands().len(), 0);
         give(&mut state, vec![Command::HealAll]);
         assert_eq!(state.timeline().moment(), moment);
