@@ -85,13 +85,15 @@ pub struct Texts {
     pub field: Field,
     /// Whether they are about real servers.
     pub is_real: bool,
+    /// Raft shares most terms with Zab, but it has no broadcast phase.
+    is_raft: bool,
     table: BTreeMap<&'static str, &'static str>,
 }
 
 impl PartialEq for Texts {
     /// A language's texts never change, so there is no need to compare them.
     fn eq(&self, other: &Texts) -> bool {
-        (self.lang, self.field, self.is_real) == (other.lang, other.field, other.is_real)
+        (self.lang, self.field, self.is_real, self.is_raft) == (other.lang, other.field, other.is_real, other.is_raft)
     }
 }
 
@@ -110,7 +112,11 @@ impl Texts {
                 table.insert(key, text);
             }
         }
-        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, table })
+        let is_raft = matches!(protocol, Protocol::Raft { .. });
+        if let Some(replicating) = table.get("cmp.stage.replicating").copied().filter(|_| is_raft) {
+            table.insert("cmp.stage.broadcast", replicating);
+        }
+        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, is_raft, table })
     }
 
     /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
@@ -225,6 +231,13 @@ mod tests {
             }
         }
         assert!(seen > 100, "the search found only {seen} keys");
+    }
+
+    #[test]
+    fn raft_replicates_where_zab_broadcasts() {
+        let [zab, raft] = [Protocol::PaperZab, Protocol::RAFT].map(|protocol| Texts::about(Lang::En, protocol));
+        assert_eq!([&zab, &raft].map(|texts| texts.t("cmp.stage.broadcast")), ["broadcast", "replication"]);
+        assert_ne!(zab, raft, "components are drawn again when the protocol changes");
     }
 
     #[test]
