@@ -251,6 +251,9 @@ impl State {
             Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
             Action::View(choice) => {
                 let answers = matches!(choice, ViewAction::Answer(..));
+                if matches!(choice, ViewAction::Centre(_)) {
+                    self.menu = None;
+                }
                 self.view_options.choose(choice);
                 if answers && self.asks() {
                     self.play();

@@ -67,6 +67,8 @@ pub fn Menu(props: &Props) -> Html {
     let below = at.y < size.1 * 0.55;
     // A long menu stays on the stage, and scrolls where that is lower than the menu.
     let height = match target {
+        // A server that is down offers ways to damage its disk.
+        Target::Server(id) if view.servers.iter().any(|s| s.id == *id && s.state == DisplayState::Down) => 250.0,
         Target::Server(_) => 0.0,
         Target::Link(..) => 400.0,
         Target::Message(_) => 320.0,
