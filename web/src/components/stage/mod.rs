@@ -80,7 +80,8 @@ pub fn Stage(props: &Props) -> Html {
             </g>
             <g>
                 { for stage.servers.iter().map(|s| html! {
-                    <ServerDisc key={s.id.0} texts={t.clone()} server={s.clone()} radius={layout.radius} badge_text={layout.badge_text()} smallest={layout.smallest()} selected={s.id == *selected} send={send.clone()}/>
+                    <ServerDisc key={s.id.0} texts={t.clone()} server={s.clone()} radius={layout.radius} badge_text={layout.badge_text()} smallest={layout.smallest()}
+                        is_bare={layout.label_width == 0.0} selected={s.id == *selected} send={send.clone()}/>
                 }) }
             </g>
         </svg>

@@ -15,7 +15,7 @@ use yew::prelude::*;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::view::DisplayState;
-use zebu_core::sim::view::protocol::Stage;
+use zebu_core::sim::view::protocol::{Fact, Stage};
 use zebu_core::status::TimerKind;
 
 /// A server and what is needed to draw it.
@@ -31,6 +31,8 @@ pub struct Props {
     pub badge_text: f64,
     /// No letters are smaller.
     pub smallest: f64,
+    /// Nothing is written beside the disc.
+    pub is_bare: bool,
     /// It is the selected one.
     pub selected: bool,
     /// Where actions go.
@@ -184,7 +186,7 @@ fn snapshot(t: &Texts, covered: usize) -> String {
 /// The disc with everything on it.
 #[component]
 pub fn ServerDisc(props: &Props) -> Html {
-    let Props { texts: t, server: s, radius: r, badge_text, smallest, selected, send } = props;
+    let Props { texts: t, server: s, radius: r, badge_text, smallest, is_bare, selected, send } = props;
     let (r, text) = (*r, *badge_text);
     let id = s.id;
     let word = match (s.state, s.follows) {
@@ -230,11 +232,15 @@ pub fn ServerDisc(props: &Props) -> Html {
     } else {
         "voter"
     };
-    let badge = match s.protocol.as_ref().and_then(|m| m.badge.as_ref()) {
+    let room = 13.0 * text * 0.6;
+    let badge = match s.protocol.as_ref().and_then(|model| Some((model, model.badge.as_ref()?))) {
+        // With room for only one of them, that a participant is blocked matters more than its transaction's number.
+        Some((model, (Fact::Transaction, _))) if *is_bare && !down => {
+            shortened(&protocols::stage(t, model), text, room)
+        }
         // What would reach the neighbours is said in short.
-        Some(badge) => {
+        Some((_, badge)) => {
             let whole = protocols::fact(t, badge);
-            let room = 13.0 * text * 0.6;
             let whole =
                 if mono_width(&whole, text) <= room.min(r * 2.4) { whole } else { protocols::short_fact(t, badge) };
             shortened(&whole, text, room)
