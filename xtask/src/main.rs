@@ -69,7 +69,7 @@ enum Command {
     /// Benchmark three Zebu servers against three Apache ZooKeeper servers.
     ///
     /// To measure a binary other than the release build, set ZEBU to its path.
-    Bench(stage::Args),
+    Bench(bench::Args),
 }
 
 fn main() -> ExitCode {
@@ -91,7 +91,7 @@ fn main() -> ExitCode {
             ExitCode::SUCCESS
         }),
         Command::Demo { options } => demo::run(&options),
-        Command::Bench(args) => stage::run("bench", bench::STAGES, &args),
+        Command::Bench(args) => bench::run(&args),
         Command::Compat(args) => stage::run("compat", compat::STAGES, &args),
         Command::Test(args) => test::run(&args),
     };

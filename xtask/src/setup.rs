@@ -314,6 +314,14 @@ pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
     Ok(())
 }
 
+/// Installs Debian's `package` unless its program `name` is on the PATH.
+///
+/// # Errors
+/// It is missing and can't be installed.
+pub fn program(name: &str, package: &str, progress: &ProgressLine) -> Result<()> {
+    if on_path(name).is_some() { Ok(()) } else { apt_install(&[package], progress) }
+}
+
 /// Runs `install` unless the folder `home` already contains the packages of these lists.
 fn install_if_changed(lists: &[&Path], home: &Path, install: impl FnOnce() -> Result<()>) -> Result<()> {
     let list = lists.iter().map(|list| read_text(list)).collect::<Result<Vec<_>>>()?.join("\n");

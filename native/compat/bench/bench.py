@@ -19,8 +19,8 @@ from systems import ApacheServer  # noqa: E402
 from ensemble import Ensemble, wait_for  # noqa: E402
 
 QUICK = bool(os.environ.get("QUICK"))
-ROUNDS = 2 if QUICK else 7
-SECONDS = 2 if QUICK else 10
+ROUNDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_ROUNDS", "9"))
+SECONDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_SECONDS", "10"))
 ZNODES = 20_000 if QUICK else 1_000_000
 KILLS = 2 if QUICK else 7
 # For the benchmark of snapshots: pairs of measurements, operations per second, and writes between two snapshots.
@@ -138,7 +138,8 @@ def load(pair):
         report = pair.compare("mix", "--reads", reads, *common)
         yield Requirement(f"throughput at 100 % {what}", ratio(report, "throughput"), 3.0, True)
         yield Requirement(f"server CPU of one of 100 % {what}", ratio(report, "server CPU"), 1 / 3, False)
-    pair.compare("mix", "--reads", 50, *common)
+    for reads in (50, 90):
+        pair.compare("mix", "--reads", reads, *common)
     pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
     pair.compare("watch", "--watchers", 1000, "--changes", 10, "--rounds", ROUNDS)
     pair.compare("sessions", "--duration", SECONDS, "--rounds", ROUNDS)

@@ -1,19 +1,43 @@
 //! `cargo xtask bench`: measures Zebu and Apache ZooKeeper under the same load. The scripts are in
 //! `native/compat/bench/`.
 
-use std::process::Command;
+mod instructions;
+
+use std::process::{Command, ExitCode};
 
 use anyhow::Result;
 
 use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::{Outcome, Stage};
+use crate::stage::{self, Outcome, Stage};
 use crate::workspace::root;
 use crate::{count, run, setup};
 
+/// Selects what to measure.
+#[derive(Debug, clap::Args)]
+#[group(id = "bench")]
+pub struct Args {
+    #[command(flatten)]
+    stages: stage::Args,
+    /// Show where Zebu's servers spend their CPU time, by thread and by function, instead of comparing them.
+    #[arg(long, conflicts_with = "only")]
+    profile: bool,
+}
+
+/// Runs the selected benchmarks.
+///
+/// # Errors
+/// `--only` names an unknown stage.
+pub fn run(args: &Args) -> Result<ExitCode> {
+    stage::run("bench", if args.profile { PROFILE } else { STAGES }, &args.stages)
+}
+
+const PROFILE: &[Stage] = &[Stage { name: "profile", about: "CPU time by thread and function", run: profile }];
+
 /// All stages in the order in which they run.
-pub const STAGES: &[Stage] = &[
+const STAGES: &[Stage] = &[
+    Stage { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
     Stage { name: "load", about: "throughput, CPU time, creates, watches and sessions", run: load },
     Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
     Stage { name: "memory", about: "memory per znode", run: memory },
@@ -36,14 +60,22 @@ fn snapshot(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("snapshot", progress)
 }
 
+fn profile(progress: &ProgressLine) -> Result<Outcome> {
+    setup::program("perf", "linux-perf", progress)?;
+    script(&["cpu_profile.py"], &[], progress)
+}
+
 /// Runs one benchmark and prints its tables. Each figure with a required value counts as a test.
 fn benchmark(name: &str, progress: &ProgressLine) -> Result<Outcome> {
     let apache = setup::apache(progress)?;
+    script(&["bench.py", name], &[("APACHE_CLASS_PATH", &apache.class_path)], progress)
+}
+
+fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLine) -> Result<Outcome> {
     let dir = test_dir("bench")?;
     let mut command = Command::new(setup::python(progress)?);
-    command.current_dir(root().join("native/compat/bench"));
-    command.args(["-B", "bench.py", name]);
-    command.env("APACHE_CLASS_PATH", apache.class_path).env("ZEBU", zebu(progress)?);
+    command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
+    command.envs(variables.iter().copied()).env("ZEBU", zebu(progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());

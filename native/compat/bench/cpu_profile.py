@@ -1,0 +1,53 @@
+"""Shows where three servers spend their CPU time, by thread and by function, for `cargo xtask bench --profile`."""
+
+import os
+import pathlib
+import subprocess
+import sys
+
+from bench import SECONDS, SETTINGS, hosts, pids  # first, because it adds the folder of `ensemble` to the path
+
+# isort: split
+from ensemble import Ensemble
+
+FUNCTIONS = 20
+MIX = ("--connections", "32", "--in-flight", "16", "--duration", str(SECONDS))
+WORKLOADS = [
+    *(("mix", "--reads", str(reads), *MIX) for reads in (0, 10, 50, 90, 100)),
+    ("create", "--connections", "1", "--duration", str(SECONDS)),
+    ("watch", "--watchers", "1000", "--changes", "100"),
+    ("sessions", "--duration", str(SECONDS)),
+]
+
+
+def shares(samples: pathlib.Path, keys: str) -> list[str]:
+    """The lines of perf's report, the largest share first."""
+    command = ["perf", "report", "--input", str(samples), "--stdio", "--quiet", "--sort", keys]
+    report = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+    return [line[:150].rstrip() for line in report.splitlines() if line.strip()]
+
+
+def profile(ensemble: Ensemble, workload: tuple[str, ...]) -> None:
+    """Runs a workload while perf samples the servers, and prints its figures and the shares of the CPU time."""
+    samples = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / "perf.data"
+    record = ["perf", "record", "--quiet", "--no-buildid-cache", "--freq", "2000", "--output", str(samples)]
+    load = [os.environ["ZEBU"], "bench", *workload, "-s", hosts(ensemble), "--name", "zebu", "--pids", pids(ensemble)]
+    if subprocess.run([*record, "--pid", pids(ensemble), "--", *load], check=False).returncode != 0:
+        sys.exit("perf or the load failed. Without root, perf needs `sysctl kernel.perf_event_paranoid=1`.")
+    print("\nBy thread:", *shares(samples, "comm"), sep="\n")
+    print("\nBy function ([k] is the kernel):", *shares(samples, "comm,symbol")[:FUNCTIONS], "", sep="\n")
+
+
+def main() -> None:
+    ensemble = Ensemble("profile", **SETTINGS)
+    try:
+        ensemble.start()
+        for workload in WORKLOADS:
+            profile(ensemble, workload)
+    finally:
+        ensemble.close()
+    print(f"{len(WORKLOADS)} passed, 0 failed")
+
+
+if __name__ == "__main__":
+    main()
