@@ -215,9 +215,9 @@ pub fn ServerDisc(props: &Props) -> Html {
         None => word.clone(),
     };
     // The name contains what can be read on the disc, in the same order.
-    let is_bare = written.role.is_none() && written.phase.is_none();
+    let has_only_number = written.role.is_none() && written.phase.is_none();
     let name = t.fill(
-        if is_bare { "stage.server.label.bare" } else { "stage.server.label" },
+        if has_only_number { "stage.server.label.bare" } else { "stage.server.label" },
         &[("id", &id), ("state", &state), ("epoch", &s.epoch), ("logged", &s.logged), ("committed", &s.committed)],
     );
     let name = match &s.protocol {
