@@ -122,7 +122,7 @@ test('ten seconds of film are exported', { timeout: 300_000 }, async (context) =
   await lab.press('Share');
   await lab.page.getByLabel('Seconds').fill('10');
   const begun = Date.now();
-  const [download] = await Promise.all([lab.page.waitForEvent('download', { timeout: 280_000 }), lab.press('Film (WebM)')]);
+  const [download] = await Promise.all([lab.page.waitForEvent('download', { timeout: 280_000 }), lab.press('Make a film (WebM)')]);
   const took = (Date.now() - begun) / 1000;
   assert.ok(readFileSync(await download.path()).length > 100_000);
   // Only reported, since it depends on the machine.

@@ -316,7 +316,7 @@ test('a film is WebM, as long as what it shows, and there is something on its pi
   const film = async (seconds) => {
     await lab.press('Share');
     await lab.page.getByLabel('Seconds').fill(String(seconds));
-    await lab.press('Film (WebM)');
+    await lab.press('Make a film (WebM)');
   };
   const saved = async (act) => {
     const [download] = await Promise.all([lab.page.waitForEvent('download', { timeout: 120_000 }), act()]);
@@ -377,7 +377,7 @@ test('a film is WebM, as long as what it shows, and there is something on its pi
   assert.ok((await saved(() => film(1))).length > 10_000);
   await lab.page.evaluate(() => { HTMLCanvasElement.prototype.toBlob = function toBlob(then) { then(new Blob(['none'])); }; });
   await lab.press('Share');
-  await lab.press('Film (WebM)');
+  await lab.press('Make a film (WebM)');
   await lab.page.getByTestId('notice').filter({ hasText: 'image/webp' }).waitFor();
 });
 

@@ -131,7 +131,9 @@ fn members(words: &[String]) -> Result<Vec<ServerLine>, String> {
 
 /// The text of `zoo.cfg`.
 fn config(data: &Path, args: &Args, servers: &[ServerLine]) -> Result<String, String> {
-    let data = data.to_str().ok_or_else(|| format!("{} is not valid UTF-8", data.display()))?;
+    let data = data
+        .to_str()
+        .ok_or_else(|| format!("the path {} is not valid UTF-8; choose another directory", data.display()))?;
     let mut text = format!(
         "\
 # Configuration of a ZooKeeper server. After a change, restart the server.

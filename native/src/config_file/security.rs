@@ -307,7 +307,7 @@ mod tests {
             ("allowSaslFailedClients=1", "false or true"),
             ("enableEagerACLCheck=1", "false or true"),
             ("authProvider.1=com.example.Mine", "use digest, sasl or x509 ACLs"),
-            ("sessionRequireClientSASLAuth=true", "sasl has none"),
+            ("sessionRequireClientSASLAuth=true", "sasl has no provider"),
         ] {
             let error = read(&format!("{line}\n")).expect_err(line).to_string();
             let (key, value) = line.split_once('=').expect("key=value");

@@ -295,7 +295,16 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
             };
             (
                 t.fill("ev.sync", &[("s", &s), ("learner", learner), ("kind", &sync_name(*kind))]),
-                t.fill(key, &[("last", learner_last), ("oldest", oldest), ("committed", committed), ("sent", sent)]),
+                t.fill(
+                    key,
+                    &[
+                        ("learner", learner),
+                        ("last", learner_last),
+                        ("oldest", oldest),
+                        ("committed", committed),
+                        ("sent", sent),
+                    ],
+                ),
             )
         }
         ProtocolEvent::SyncsFromDisk { learner, kind, learner_last, oldest } => (
