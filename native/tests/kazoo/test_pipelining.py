@@ -61,7 +61,8 @@ class Pipelining(SharedEnsembleTest):
         client = self.connect(self.ensemble.followers()[0])
         self.assertEqual(client.request(1, raw.ADD_WATCH, raw.string(self.top) + struct.pack(">i", raw.PERSISTENT)), 0)
         writes = 1000
-        self.send(client, [one for n in range(1, writes + 1) for one in (set_data(self.top, str(n)), get_data(self.top))])
+        pairs = [(set_data(self.top, str(number)), get_data(self.top)) for number in range(1, writes + 1)]
+        self.send(client, [request for pair in pairs for request in pair])
         events = 0
         for _ in range(3 * writes):
             frame = client.read_frame()
