@@ -318,7 +318,10 @@ mod tests {
         let error = read("enforce.auth.enabled=true\n").expect_err("no schemes").to_string();
         assert!(error.contains("enforce.auth.schemes is missing"), "{error}");
         let error = read("enforce.auth.enabled=true\nenforce.auth.schemes=x509\n").expect_err("no x509").to_string();
-        assert!(error.contains("line 4: enforce.auth.schemes=x509") && error.contains("x509 has none"), "{error}");
+        assert!(
+            error.contains("line 4: enforce.auth.schemes=x509") && error.contains("x509 has no provider"),
+            "{error}"
+        );
     }
 
     #[test]

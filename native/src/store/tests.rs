@@ -451,7 +451,7 @@ fn a_log_ahead_of_the_accepted_epoch_is_refused() {
     disk.last().expect("fresh");
     disk.run([Record::AcceptedEpoch(Epoch(0)), Record::CurrentEpoch(Epoch(0))].into_iter().chain(records(1..=1)));
     let why = disk.last().expect_err("epoch 1 was never accepted");
-    assert!(why.contains("ends with 1:1, but acceptedEpoch is 0"), "{why}");
+    assert!(why.contains("ends with transaction 1:1, but acceptedEpoch is 0"), "{why}");
 }
 
 #[test]
