@@ -113,7 +113,7 @@ test('in classroom mode every word of the comparison has 24 pixels', async () =>
       .filter(([size]) => size < 23.5),
   );
   assert.deepEqual(small, []);
-  assert.ok((await side.page.locator('.badge:visible').allTextContents()).includes('BLOCKED'), 'two-phase commit blocks');
+  assert.ok((await side.page.locator('.badge:visible').allTextContents()).includes('prepared'), 'the participants wait for a decision');
   await side.close();
 });
 
