@@ -36,7 +36,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   const before = await allAt(lab, `${first.epoch}:1002`);
   for (const id of [1, 2, 3]) {
     await lab.page.locator(`.server[data-id="${id}"]`).dispatchEvent('click');
-    await lab.page.locator(`[data-testid="inspector"][aria-label$="${id}"]`, { hasText: /\(1002\)/ }).waitFor();
+    await lab.page.locator(`[data-testid="inspector"][aria-label$="${id}"]`, { hasText: /\(1002 in all\)/ }).waitFor();
   }
   // Like Apache's server, mntr counts the root twice.
   const znodes = (await demo.mntr(first.id)).zk_znode_count - 1;
