@@ -239,7 +239,7 @@ impl Commands {
             Command::SetTraceMask => self.set_trace_mask(&call),
             Command::ShedConnections => match to_bytes(call.body, BODY_MAX).await {
                 Ok(body) => clients::shed(context, name, &body),
-                Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request is too long"),
+                Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request body is too large"),
             },
             Command::Snapshot => self.snapshots.take(context, name, &call.query).await,
             Command::StatReset => {

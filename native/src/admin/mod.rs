@@ -38,7 +38,7 @@ pub async fn run(cfg: Admin, scheme: http::Scheme, context: Arc<ServerContext>, 
     let listener = match listen(cfg.host.as_deref(), cfg.port, None, "AdminServer", key).await {
         Ok(listener) => listener,
         Err(e) => {
-            warn!("{e}. Continuing without AdminServer (to disable it, set admin.enableServer=false)");
+            warn!("{e}. Continuing without AdminServer. If you don't need AdminServer, set admin.enableServer=false");
             return;
         }
     };

@@ -57,11 +57,11 @@ enum RestoreError {
     Disabled,
     #[error("another restore is running on this server")]
     Running,
-    #[error("the next restore is allowed in {0} s (admin.rateLimiterIntervalInMS)")]
+    #[error("the next restore is allowed in {0} s; to change the interval, set admin.rateLimiterIntervalInMS")]
     TooEarly(u128),
     #[error("the backup did not arrive completely: {0}")]
     Upload(String),
-    #[error("the backup is larger than {0} bytes, which is a third of the free space in dataDir; free some space")]
+    #[error("the backup exceeds the limit of {0} bytes (a third of the free space in dataDir); free some space")]
     TooLarge(u64),
     #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
     UnpacksTooLarge(u64),
@@ -75,7 +75,7 @@ enum RestoreError {
     NotLeader(ServerId),
     #[error(transparent)]
     Refused(#[from] RestoreRefusal),
-    #[error("another server was elected meanwhile, and its data replaced the backup; try again")]
+    #[error("another server became the leader, and its data replaced the restored data; try again on the new leader")]
     Discarded,
     #[error("the restore may or may not have succeeded; check this server's log and the data")]
     Unconfirmed,
@@ -150,7 +150,7 @@ impl Restores {
         let result = self.receive(body).and_then(|backup| self.restore(&backup, overwrite).map(|()| backup.zxid));
         for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
             if let Err(error) = files::remove(&path) {
-                warn!("AdminServer: {error}; the file is removed when the server restarts");
+                warn!("AdminServer: {error}; this temporary file will be removed when the server restarts");
             }
         }
         // A failed try doesn't count, so that an operator can correct a mistake at once.

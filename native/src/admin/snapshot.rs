@@ -59,12 +59,12 @@ impl Snapshots {
             return failure(command, StatusCode::SERVICE_UNAVAILABLE, what);
         }
         let Ok(streaming) = query.get("streaming").map_or(Ok(true), |text| text.to_ascii_lowercase().parse()) else {
-            return failure(command, StatusCode::BAD_REQUEST, "streaming must be true or false");
+            return failure(command, StatusCode::BAD_REQUEST, "the streaming parameter must be true or false");
         };
         if let Err(seconds) = self.admit() {
             context.metrics.counters.snapshot_rate_limited_count.fetch_add(1, Relaxed);
             let what = format!(
-                "the next snapshot is allowed in {seconds} s (admin.rateLimiterIntervalInMS or admin.snapshot.intervalInMS)"
+                "the next snapshot is allowed in {seconds} s; to change the interval, set admin.snapshot.intervalInMS"
             );
             return failure(command, StatusCode::TOO_MANY_REQUESTS, &what);
         }

@@ -26,7 +26,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stream>, ConnectError> {
     let unknown = |error: io::Error| ConnectError::Unreachable(format!("unknown host ({error})"));
     let addresses = tokio::net::lookup_host((host.host.as_str(), host.port)).await.map_err(unknown)?;
-    let mut last = ConnectError::Unreachable("the host has no address".into());
+    let mut last = ConnectError::Unreachable("the host name does not resolve to an IP address".into());
     for address in addresses {
         match TcpStream::connect(address).await {
             Ok(stream) => {

@@ -38,7 +38,7 @@ pub struct Args {
     /// Directory for the servers' data and logs. The next start uses the same data.
     #[arg(long, value_name = "DIR", default_value = "demo-data")]
     data: PathBuf,
-    /// Address of the web lab.
+    /// Address on which to serve the lab, the web interface of the demo.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     http: SocketAddr,
     /// Range of 3 to 9 client ports. One server is started for each port.
@@ -120,7 +120,7 @@ async fn start(args: Args) -> Result<Demo, String> {
     let children = Children::spawn(&plan)?;
 
     print(&format!("lab      http://{}/", plan.http));
-    print(&format!("live     http://{}/#/live shows these servers; you can kill and restart them there", plan.http));
+    print(&format!("live     http://{}/#/live (watch, kill and restart the servers of this demo)", plan.http));
     print(&format!("servers  {}", plan.connect_string()));
     print(&format!("admin    {}", plan.admin_pages()));
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
@@ -147,7 +147,10 @@ fn collect_events(plan: &Plan) -> Collector {
                 tokio::spawn(source.follow(collector.clone()));
             }
             Err(why) => {
-                collector.set_warning(&format!("Server {} can't be shown", server.id), Some(&why));
+                collector.set_warning(
+                    &format!("Server {} can't be shown because its AdminServer port is unavailable", server.id),
+                    Some(&why),
+                );
             }
         }
     }
@@ -221,7 +224,7 @@ impl Demo {
         for server in &killed {
             say_error!("server {server} did not stop within {} s and was killed", SHUTDOWN_GRACE.as_secs());
         }
-        print(&format!("stopped; the data is in {}", self.plan.data.display()));
+        print(&format!("all servers have stopped; the data is in {}", self.plan.data.display()));
         if killed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 }

@@ -64,31 +64,32 @@ impl fmt::Display for AdminUrl {
 /// Why a download failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DownloadError {
-    #[error("the URL and the options don't match; https:// requires --ca, and http:// can't be used with --ca")]
+    #[error("an https:// URL requires --ca, and an http:// URL can't be used with --ca")]
     Scheme,
     #[error("can't connect: {0}; check admin.serverAddress and admin.serverPort of the server")]
     Connect(io::Error),
-    #[error("TLS handshake failed: {0} (--ca is only for servers with admin.forceHttps or admin.portUnification)")]
+    #[error("TLS handshake failed: {0}. Use --ca only if the server enables admin.forceHttps or admin.portUnification")]
     Handshake(io::Error),
     #[error(
-        "no valid HTTP response ({0}); check that this is the port of the AdminServer. If the server has \
-         admin.forceHttps, use --ca. If it has admin.needClientAuth, also use --cert with a certificate that it trusts"
+        "no valid HTTP response ({0}); check that this is the port of the AdminServer. If the server enables \
+         admin.forceHttps, use --ca. If it also enables admin.needClientAuth, use --cert with a certificate that the \
+         server trusts"
     )]
     Http(axum::Error),
     #[error("the server did not respond in time")]
     Timeout(#[from] Elapsed),
     #[error("access denied ({0}); use --auth-file with an identity that has all permissions on the znode /")]
     Denied(StatusCode),
-    #[error("the server refused: {0}")]
+    #[error("the server sent no snapshot: {0}")]
     Refused(String),
-    #[error("the server has no leader, so its data may be out of date")]
+    #[error("skipping this server: it has no leader, so its data may be out of date")]
     ReadOnly,
     #[error("the download ended after {received} of {expected} bytes")]
     Incomplete { received: u64, expected: u64 },
-    #[error("can't write the file: {0}")]
+    #[error("can't write the backup file: {0}")]
     Write(io::Error),
     #[cfg(not(feature = "http-client"))]
-    #[error("this program was built without the feature http-client; use a build with the default features")]
+    #[error("this program was built without the Cargo feature http-client; use a build with the default features")]
     Disabled,
 }
 
@@ -115,7 +116,7 @@ impl AdminClient {
         let size = response.headers().get("snapshot_size").and_then(|size| size.to_str().ok()?.parse().ok());
         let Some(expected) = size.filter(|_| response.status().is_success()) else {
             self.json(response).await?;
-            return Err(DownloadError::Refused("its response is not a snapshot".into()));
+            return Err(DownloadError::Refused("the response has no valid snapshot_size header".into()));
         };
         let (mut pieces, mut received) = (response.into_body().into_data_stream(), 0);
         // A broken connection shows in the size.

@@ -46,8 +46,8 @@ enum RestoreError {
     #[error("{} is not empty; stop the server and move this directory away first", .0.display())]
     NotEmpty(PathBuf),
     #[error(
-        "server {0} is running; stop all servers first. To replace the data of only one server, start it with an empty \
-         data directory: it copies the data from the leader"
+        "server {0} is running; stop all servers first. To repair only one server, start that server with an empty \
+         data directory instead. The server then copies the data from the leader"
     )]
     Running(ServerId),
 }

@@ -20,7 +20,7 @@ use std::time::Duration;
 pub struct Args {
     /// The file to write. It is created only when the backup is complete and verified.
     file: PathBuf,
-    /// Comma-separated AdminServers, as host:port or URL. They are tried in this order.
+    /// Comma-separated AdminServer addresses (host:port or URL). They are tried in order until a backup succeeds.
     #[arg(short, long, value_name = "HOST:PORT,…", value_delimiter = ',', default_value = "127.0.0.1:8080")]
     server: Vec<AdminUrl>,
     /// File with an identity that has all permissions on the root znode, for example digest:user:password
@@ -64,7 +64,7 @@ enum SaveError {
     Invalid(#[from] Unusable),
     #[error(
         "the snapshot doesn't match its digest. Apache ZooKeeper sends such snapshots while clients are \
-         writing; try again when no client writes, or use --allow-fuzzy"
+         writing; try again when no client is writing, or use --allow-fuzzy to accept the snapshot"
     )]
     Fuzzy,
     #[error("no server sent a usable snapshot, so no backup was written")]

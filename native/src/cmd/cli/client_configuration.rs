@@ -14,7 +14,7 @@ pub enum ClientConfigError {
     File(#[from] ConfigError),
     #[error("zookeeper.{0} must be true or false")]
     NotAFlag(&'static str),
-    #[error("zookeeper.client.secure=true needs zookeeper.ssl.trustStore.location")]
+    #[error("zookeeper.ssl.trustStore.location must be set when zookeeper.client.secure=true")]
     NoTrustStore,
     #[error("{0} is not supported by zebu cli; remove the line")]
     Unsupported(String),

@@ -344,7 +344,7 @@ impl Session {
         let file = value("-file");
         let (whole, parts) = (members.is_some() || file.is_some(), joining.is_some() || leaving.is_some());
         if whole && parts {
-            return Err(wrong("-file and -members list all servers, so they can't be combined with -add or -remove"));
+            return Err(wrong("-file and -members can't be combined with -add or -remove"));
         }
         if members.is_some() && file.is_some() {
             return Err(wrong("-file and -members can't be combined"));

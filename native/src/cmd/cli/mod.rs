@@ -38,7 +38,7 @@ pub struct Args {
     /// Wait for a session before the first command. Exit with an error if no session can be opened.
     #[arg(long, alias = "waitforconnection")]
     wait_for_connection: bool,
-    /// Authenticate first, for example with digest:user:password. Can be repeated.
+    /// Authenticate before the first command, for example with digest:user:password. Can be repeated.
     #[arg(long, value_name = "SCHEME:AUTH", value_parser = credential)]
     auth: Vec<Credential>,
     #[command(flatten)]
@@ -46,7 +46,7 @@ pub struct Args {
     /// Print each result, event and error as one JSON object per line.
     #[arg(long)]
     json: bool,
-    /// A single command with its arguments. Without it, commands are read from the terminal or from standard input.
+    /// A single command with its arguments. If omitted, commands are read from the terminal or from standard input.
     #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     command: Vec<String>,
 }

@@ -98,7 +98,9 @@ impl Session {
     pub async fn set_quota(&self, path: &str, limits: Limits) -> Result<Vec<String>, Failure> {
         let whole = self.whole(path);
         if whole == path::ROOT || whole.starts_with(path::QUOTA) {
-            return Err(Failure::Rule(format!("can't set a quota on {path}")));
+            return Err(Failure::Rule(format!(
+                "can't set a quota on {path}: quotas are not allowed on the root znode or in /zookeeper/quota"
+            )));
         }
         match self.ask_outside_chroot(path, Request::Exists { path: whole.clone(), watch: false }).await {
             Ok(_) => {}

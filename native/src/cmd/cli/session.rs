@@ -133,7 +133,7 @@ pub fn check_path(path: &str, sequential: bool) -> Result<(), Failure> {
     let whole = if sequential { format!("{path}1") } else { path.into() };
     path::validate(&whole).map_err(|_| {
         let rule = if path.starts_with('/') {
-            "it can't end with / or contain an empty, \".\" or \"..\" component"
+            "it must not end with /, contain //, or use \".\" or \"..\" as a znode name"
         } else {
             "it must start with /"
         };

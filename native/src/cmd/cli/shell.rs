@@ -192,7 +192,8 @@ impl Shell {
 
     fn to_redo(&self, parsed: &Parsed, depth: usize) -> Result<String, Failure> {
         let wrong = |text: &str| Failure::Usage(UsageError::Value(text.into()));
-        let number: usize = parsed.first().parse().map_err(|_| wrong("redo: expected the number of a command"))?;
+        let number: usize =
+            parsed.first().parse().map_err(|_| wrong("redo: expected a command number, as listed by \"history\""))?;
         // The last entry is this redo itself.
         let past = self.history.len().saturating_sub(1);
         let line =

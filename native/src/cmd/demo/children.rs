@@ -119,9 +119,9 @@ impl Children {
                 };
             }
             Some(server) => format!(
-                "server {id} (pid {}) {how}{}; restart it in the lab, or with: {} serve {}",
+                "server {id} (pid {}) {how}{}; restart it in the lab, or run: {} serve {}",
                 server.pid,
-                last_line(&server.log).map(|line| format!(", last line of its log: {line}")).unwrap_or_default(),
+                last_line(&server.log).map(|line| format!(" (last line of its log: {line})")).unwrap_or_default(),
                 program(),
                 shell_word(&server.config.display().to_string()),
             ),

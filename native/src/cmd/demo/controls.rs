@@ -16,7 +16,7 @@ use zebu_core::stream::Item;
 pub enum ControlError {
     #[error(transparent)]
     Command(#[from] CommandError),
-    #[error("server {0} is down, or was not started by the demo")]
+    #[error("can't control server {0}: it is down, or was started outside the demo")]
     NoProcess(ServerId),
     #[error("this action only works in a simulation")]
     OnlySimulated,
