@@ -193,8 +193,12 @@ pub struct ZooCfg {
 /// values are refused, since ignoring them would be misleading.
 const ONLY: &[(&str, &[&str], &str)] = &[
     ("ssl.authProvider", &["x509"], "Zebu can't load Java classes, so x509 is the only provider"),
-    ("ssl.quorum.context.supplier.class", &[], "Zebu can't load Java classes, so set ssl.quorum.keyStore.location"),
-    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes, so set ssl.keyStore.location"),
+    (
+        "ssl.quorum.context.supplier.class",
+        &[],
+        "Zebu can't load Java classes and uses ssl.quorum.keyStore.location instead",
+    ),
+    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes and uses ssl.keyStore.location instead"),
     (
         "X509AuthenticationProvider.clientCertIdType",
         &["SUBJECT"],
@@ -202,7 +206,7 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ),
     ("multiAddress.enabled", &["false"], "Zebu supports only one address in each server.N line"),
     ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to tolerate one server failure"),
-    ("request_throttle_drop_stale", &["true"], "requests of closed connections are always dropped"),
+    ("request_throttle_drop_stale", &["true"], "Zebu always drops requests from closed connections"),
 ];
 
 impl ZooCfg {
@@ -395,10 +399,14 @@ impl ZooCfg {
             remarks.push("forceSync=no: a power failure can lose acknowledged writes".to_string());
         }
         if cfg.servers.values().filter(|s| s.kind == MemberKind::Participant).count() == 2 {
-            remarks.push("two voting servers: the ensemble stops if either of them fails, so use three".to_string());
+            remarks.push(
+                "the ensemble has only two voting servers and stops if either one fails; add a third".to_string(),
+            );
         }
         if !cfg.leader_serves && !cfg.standalone && cfg.servers.len() == 1 {
-            remarks.push("leaderServes=no: the only server is the leader, so no client can connect".to_string());
+            remarks.push(
+                "no client can connect, because leaderServes=no is set and the only server is the leader".to_string(),
+            );
         }
         // Java properties have no line.
         let remarks = remarks.iter().map(|remark| remark.trim_start_matches("line 0: ").to_string()).collect();
@@ -458,7 +466,7 @@ fn refuse_unsupported(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigErro
     for &(key, allowed, why) in ONLY {
         if let Some(entry) = keys.find(key).filter(|e| !allowed.iter().any(|a| e.value.eq_ignore_ascii_case(a))) {
             let what_to_do = match allowed {
-                [""] | [] => "remove the line".to_string(),
+                [""] | [] => "remove this setting".to_string(),
                 _ => format!("use {key}={}", allowed.join(" or ")),
             };
             return unsupported(entry, format!("{why}; {what_to_do}"));
@@ -473,8 +481,8 @@ fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigEr
     let verifies_hosts = security.connects_with_tls && security.tls.as_ref().is_some_and(|tls| tls.hosts.servers);
     let forwards = cfg.observer_master_port.is_some() && !cfg.standalone && cfg.ensemble.is_voter(cfg.id);
     let Some(entry) = keys.find("observerMasterPort").filter(|_| forwards && verifies_hosts) else { return Ok(()) };
-    let what = "Zebu forwards connections on this port to the leader, which breaks the host name verification of \
-                sslQuorum; remove the line on all servers, beginning with the observers";
+    let what = "Zebu forwards connections on this port to the leader, so host name verification for sslQuorum would \
+                fail. Remove this setting on all servers, starting with the observers";
     Err(tls::unsupported(&cfg.file, entry, what.into()))
 }
 
@@ -483,7 +491,7 @@ fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, C
     for entry in keys.with_prefix("server.") {
         let number = entry.key.rsplit_once("server.").map_or("", |(_, number)| number);
         let id = number.parse::<i64>().ok().filter(|id| (0..=members::LARGEST_ID).contains(id)).ok_or_else(|| {
-            keys.wrong(entry, format_args!("server.N with a number N from 0 to {}", members::LARGEST_ID))
+            keys.wrong(entry, format_args!("named server.N with a number N from 0 to {}", members::LARGEST_ID))
         })?;
         let line = ServerLine::parse(entry.line, &entry.value).ok_or_else(|| keys.wrong(entry, members::SPEC))?;
         servers.insert(ServerId(id), line);
@@ -511,10 +519,8 @@ fn stands_alone(keys: &mut Keys<'_>, servers: &BTreeMap<ServerId, ServerLine>) -
         (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server.N lines")),
         (0, _) => Err(keys.missing("a voting server", "all servers are observers, so there can't be a leader")),
         (1, 1) => Ok(allowed),
-        (1, _) if allowed => Err(keys.missing(
-            "standaloneEnabled=false",
-            "this setting is required for an ensemble with one voter and observers",
-        )),
+        (1, _) if allowed => Err(keys
+            .missing("standaloneEnabled=false", "add this line, since the ensemble has observers but only one voter")),
         _ => Ok(false),
     }
 }
@@ -548,7 +554,7 @@ fn client_address(
     let host = given.flatten();
     let one = |host: Option<String>| host.as_deref().and_then(one_host);
     match (port, in_line) {
-        (None, None) if has_host => Err(keys.missing("clientPort", "clientPortAddress requires it")),
+        (None, None) if has_host => Err(keys.missing("clientPort", "it is required when clientPortAddress is set")),
         (port, None) => Ok((host, port)),
         (None, Some((line_host, port))) => Ok((one(line_host).or(host), Some(port))),
         (Some(port), Some((line_host, line_port))) if port == line_port => Ok((one(line_host).or(host), Some(port))),
@@ -557,7 +563,10 @@ fn client_address(
             let entry = entry.unwrap_or(properties::Entry { line: 0, key: "clientPort".into(), value: String::new() });
             Err(keys.wrong(
                 &entry,
-                format_args!("{line_port}, the port in this server's server.N line; also check that myid is correct"),
+                format_args!(
+                    "{line_port}, the client port in this server's server.N line. If that port is unexpected, \
+                     check the id in the myid file"
+                ),
             ))
         }
     }

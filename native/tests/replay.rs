@@ -223,14 +223,14 @@ fn bad_files_are_explained_and_replayed_as_far_as_possible() {
     check(b"tickTime=2000\n", 2, "is not a recording");
     check(&[b"zebu-recording 2 zebu 9.0", &good[line_end..]].concat(), 2, "reads format 1; replay it with zebu 9.0");
     let other = [b"zebu-recording 1 zebu 9.0", &good[line_end..]].concat();
-    assert!(check(&other, 0, "another build (zebu 9.0)").contains("match the server's"));
+    assert!(check(&other, 0, "another build (zebu 9.0)").contains("match the recorded digests"));
     let changed = |text| {
         rewritten(&other, |content| {
             let at = find(content, text);
             content[at] = b'X';
         })
     };
-    check(&changed("some data"), 1, "DIFFER from the server's");
+    check(&changed("some data"), 1, "DIFFER from the recorded digests");
     assert!(check(&changed("last_step"), 2, "can't decode").contains("(not replayed) Submit"));
     replay(&ensemble.servers[0].dir, &[], 2, "contains no recording");
     replay(&file.with_extension("missing"), &[], 2, "can't be read");

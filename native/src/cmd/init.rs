@@ -13,7 +13,7 @@ use zebu_core::config::MemberKind;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
-    /// Directory for zoo.cfg, with a subdirectory for the data. It is created if it doesn't exist.
+    /// Directory in which to create zoo.cfg and the data directory. Missing directories are created.
     #[arg(value_name = "DIR")]
     dir: PathBuf,
     /// All servers of the ensemble. Give the same list, in the same order, on every server. Without this option, the
@@ -69,7 +69,10 @@ fn execute(args: &Args) -> Result<String, String> {
     if let Some(id) = args.id
         && !(1..=servers.len()).contains(&id)
     {
-        return Err(format!("--id {id} is not in the list of servers; use a number from 1 to {}", servers.len()));
+        return Err(format!(
+            "--id {id} is not a position in the --servers list; use a number from 1 to {}",
+            servers.len()
+        ));
     }
     let dir = std::path::absolute(&args.dir).map_err(|error| format!("{}: {error}", args.dir.display()))?;
     let data = dir.join("data");
@@ -111,8 +114,8 @@ fn members(words: &[String]) -> Result<Vec<ServerLine>, String> {
         // The client port of the other servers is not needed, and that of this server has its own option.
         let server = server.filter(|server| server.client.is_none()).ok_or_else(|| {
             format!(
-                "invalid server {word:?}: expected HOST or HOST:QUORUMPORT:ELECTIONPORT, optionally with :observer \
-                 (an IPv6 host in brackets)"
+                "invalid server {word:?}: expected HOST or HOST:QUORUMPORT:ELECTIONPORT, optionally followed by \
+                 :observer; put IPv6 addresses in brackets"
             )
         })?;
         for port in [server.quorum_port, server.election_port] {
@@ -145,27 +148,27 @@ dataDir={}
 
 # Port for clients, on all addresses of this host.
 clientPort={}
-# Listen on one address only.
+# To accept clients on one address only, uncomment this line.
 #clientPortAddress=127.0.0.1
-# Maximum connections per IP address. 0 for no limit.
+# Maximum number of connections from one client IP address. Set it to 0 for no limit.
 maxClientCnxns=60
 
 # Basic time unit in milliseconds. Session timeouts are between 2 and 20 ticks.
 tickTime=2000
-# Ticks that a server may take to connect to the leader and to copy its data. Increase this for large data sets.
+# Time limit, in ticks, for a server to connect to the leader and synchronise. Increase it for large data sets.
 initLimit=10
-# Ticks without a message after which leader and follower close their connection.
+# A leader and a follower close their connection after this many ticks without a message.
 syncLimit=5
 
 # Hours between purges of old snapshots and logs, and how many snapshots to keep.
 autopurge.purgeInterval=1
 autopurge.snapRetainCount=3
 
-# Commands for monitoring on the client port.
+# Four-letter commands that are allowed on the client port, for monitoring.
 4lw.commands.whitelist=srvr,mntr,ruok
 # Port of the AdminServer (monitoring over HTTP). Only programs on this host can connect.
 admin.serverPort={}
-# Metrics for Prometheus on http://HOST:7000/metrics.
+# To serve Prometheus metrics at http://HOST:7000/metrics, uncomment this line.
 #metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 ",
         escape(data),
@@ -173,7 +176,7 @@ admin.serverPort={}
         args.admin_port
     );
     if !servers.is_empty() {
-        text.push_str("\n# The members: host:quorumPort:electionPort. These lines must be the same on all servers.\n");
+        text.push_str("\n# Ensemble members, as host:quorumPort:electionPort. Use the same lines on all servers.\n");
     }
     for (id, server) in (1..).zip(servers) {
         let role = if server.kind == MemberKind::Observer { ":observer" } else { "" };
@@ -220,7 +223,7 @@ fn next_steps(file: &Path, client_port: u16, servers: &[ServerLine]) -> String {
             servers.iter().map(address).collect::<Vec<_>>().join(",")
         }
     };
-    text + &format!("Start the server:  zebu serve {file}\nShow its state:    zebu status {status}\n")
+    text + &format!("Start the server:  zebu serve {file}\nCheck the status:  zebu status {status}\n")
 }
 
 /// Quotes a word for a shell if necessary.

@@ -26,31 +26,32 @@ pub struct Args {
     /// Open a file that was saved in the lab or written by `zebu sim`.
     #[arg(group = "source")]
     file: Option<PathBuf>,
-    /// Watch running servers, given by the addresses of their AdminServers (default port 8080).
+    /// Watch running servers. Give the AdminServer address of each one; the port defaults to 8080.
     #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
     servers: Vec<HostPort>,
-    /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat this for each
-    /// server.
+    /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat the option for
+    /// each server.
     #[arg(long, group = "source", value_name = "PATH")]
     recording: Vec<PathBuf>,
-    /// Open the recordings at this time, for example 2026-03-01T14:03:59Z.
+    /// Position the recordings at this point in time, for example 2026-03-01T14:03:59Z.
     #[arg(long, requires = "recording", value_name = "TIME")]
     at: Option<jiff::Timestamp>,
-    /// Start a simulation from a server's data, given as its data directory or its zoo.cfg. No file is changed. Can be
-    /// repeated for other servers.
+    /// Start a simulation from a server's data. Give the server's data directory or its zoo.cfg; no file is changed.
+    /// Repeat the option to add other servers.
     #[arg(long, group = "source", value_name = "PATH")]
     data: Vec<PathBuf>,
     /// Show znodes without their data.
     #[arg(long, conflicts_with_all = ["file", "data_bytes"])]
     no_contents: bool,
-    /// Address of the web lab. Everybody who can reach it sees the znodes and session ids [default: 127.0.0.1:8080; port
-    /// 8000 with --servers or --data]
+    /// Address on which to serve the web lab. Anyone who can connect to it can see the znodes and session ids [default:
+    /// 127.0.0.1:8080, or 127.0.0.1:8000 with --servers or --data]
     #[arg(long, value_name = "ADDRESS")]
     http: Option<SocketAddr>,
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// Authenticate as this user, for example digest:user:password. The user needs all permissions on the root znode.
+    /// Credentials for the AdminServers, for example digest:user:password. The user needs all permissions on the root
+    /// znode.
     #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
     auth: String,
     /// URL path of the AdminServer's commands, as set by admin.commandURL on the servers.
@@ -73,7 +74,11 @@ fn admin_address(text: &str) -> Result<HostPort, String> {
 }
 
 fn one_line(text: &str) -> Result<String, &'static str> {
-    if text.contains(char::is_control) { Err("it must not contain line breaks") } else { Ok(text.into()) }
+    if text.contains(char::is_control) {
+        Err("line breaks and other control characters are not allowed")
+    } else {
+        Ok(text.into())
+    }
 }
 
 /// Serves the lab until Ctrl-C.
@@ -162,7 +167,8 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
     if bytes.len() > Decoder::MAX_RECORD {
         let (size, limit) = (bytes.len() >> 20, Decoder::MAX_RECORD >> 20);
         return Err(format!(
-            "all servers together have {size} MiB of data, and the lab's limit is {limit} MiB; try --no-contents"
+            "the data of all given servers totals {size} MiB, but the lab can load at most {limit} MiB; add \
+             --no-contents to load the znodes without their data"
         )
         .into());
     }
@@ -181,7 +187,7 @@ fn read_recordings(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 
 #[cfg(not(feature = "recording"))]
 fn read_recordings(_: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
-    Err("this zebu was built without recordings; use `cargo build --release`".into())
+    Err("this program was built without the feature `recording`; use a default build".into())
 }
 
 #[cfg(test)]

@@ -10,7 +10,8 @@ use std::process::ExitCode;
 /// Write the manual pages into a directory.
 #[derive(Debug, clap::Args)]
 pub struct ManArgs {
-    /// Directory for zebu.1 and one page for each command, for example /usr/local/share/man/man1.
+    /// Directory to write the pages to, for example /usr/local/share/man/man1. The pages are zebu.1 and one for each
+    /// command.
     #[arg(value_name = "DIR")]
     dir: PathBuf,
 }

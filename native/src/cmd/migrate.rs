@@ -24,7 +24,7 @@ enum Command {
     /// Changes nothing and opens no port. The exit code is 0 if Zebu accepts the configuration, 1 if it doesn't, and 2
     /// if the files can't be read.
     Check {
-        /// The directory with zoo.cfg, or the file itself.
+        /// The path of zoo.cfg, or of the directory that contains it.
         #[arg(value_name = "CONF_DIR")]
         config: PathBuf,
         #[command(flatten)]
@@ -103,9 +103,9 @@ impl Report {
         lines.extend(self.warnings.iter().map(|warning| format!("warning: {warning}")));
         lines.extend(self.errors.iter().map(|error| format!("error: {error}")));
         let counts: Vec<String> = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.name())).collect();
-        let counts = if counts.is_empty() { "no settings".into() } else { counts.join(", ") };
+        let counts = if counts.is_empty() { "none found".into() } else { counts.join(", ") };
         let outcome = if self.is_accepted { "accepts" } else { "would not start with" };
-        lines.push(format!("Zebu {outcome} this configuration: {counts}."));
+        lines.push(format!("Zebu {outcome} this configuration. Settings: {counts}."));
         lines.join("\n")
     }
 

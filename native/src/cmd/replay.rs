@@ -18,7 +18,7 @@ pub struct Args {
     /// Stop after the recorded input with this number. The output of --events and --inputs shows the numbers.
     #[arg(long, value_name = "NUMBER", group = "until")]
     until_input: Option<u64>,
-    /// Stop when this transaction is applied, for example 0x100000001 or 1:1.
+    /// Stop once this transaction has been applied. Give its zxid in hex (0x100000001) or as EPOCH:COUNTER (1:1).
     #[arg(long, value_name = "ZXID", group = "until", value_parser = zxid)]
     until_zxid: Option<Zxid>,
     /// Stop at this time on the server's clock, for example 2026-03-01T12:00:00.250Z.
@@ -27,7 +27,8 @@ pub struct Args {
     /// Print the protocol's events: elections, proposals, commits and sessions.
     #[arg(long)]
     events: bool,
-    /// Print every input and all its effects.
+    /// Print every input that the server processed (such as a message or a finished disk write) and what the server did
+    /// in response.
     #[arg(long)]
     inputs: bool,
     /// Print the sessions and znodes as they are when the replay stops.
@@ -46,7 +47,7 @@ fn zxid(text: &str) -> Result<Zxid, &'static str> {
         }
         (None, None) => text.parse().ok().map(Zxid),
     };
-    parse().filter(|zxid| *zxid >= Zxid::ZERO).ok_or("expected for example 0x100000001, 1:1 or 4294967297")
+    parse().filter(|zxid| *zxid >= Zxid::ZERO).ok_or("expected hex (0x100000001), EPOCH:COUNTER (1:1) or decimal")
 }
 
 /// Runs the command. The exit code is 1 if the replay found a problem, and 2 if nothing could be replayed.

@@ -32,7 +32,7 @@ enum Action {
         /// Print all events, one per line.
         #[arg(long)]
         trace: bool,
-        /// Use this seed instead of the scenario's own.
+        /// Use this random seed instead of the one in the scenario.
         #[arg(long, value_name = "SEED")]
         seed: Option<u64>,
     },

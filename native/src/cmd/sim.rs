@@ -22,7 +22,7 @@ pub struct Args {
     /// Number of simulations to run, each with its own seed.
     #[arg(long, value_name = "N", default_value_t = 1000)]
     seeds: u64,
-    /// Seed of the first simulation. Each further one uses the next number.
+    /// Seed of the first simulation. The seed increases by 1 for each further simulation.
     #[arg(long, value_name = "SEED", default_value_t = 1)]
     from: u64,
     /// Number of voting servers [default: 3 to 5, chosen by the seed]
@@ -31,7 +31,8 @@ pub struct Args {
     /// Break a rule of the protocol on purpose, to test that the checks detect it.
     #[arg(long = "break", value_name = "RULE")]
     broken: Option<Broken>,
-    /// Send valid and invalid requests of all kinds, and compare each response and event with a simple model of the service.
+    /// Send valid and invalid requests of all kinds, and compare each response and watch event with what a simple model
+    /// of ZooKeeper predicts.
     #[arg(long)]
     model: bool,
     /// Use local sessions (ZooKeeper's localSessionsEnabled). Can't be combined with --model.
@@ -46,10 +47,10 @@ pub struct Args {
     /// Print the digest of each seed's event log, one per line, for comparison with another build.
     #[arg(long, conflicts_with_all = ["model", "broken", "local_sessions", "reconfig", "servers", "seed", "failures"])]
     log_digests: bool,
-    /// Run only this seed.
+    /// Run a single simulation with this seed.
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "from"])]
     seed: Option<u64>,
-    /// Print all events of --seed, one per line.
+    /// Print all events of the simulation, one per line. Requires --seed.
     #[arg(long, requires = "seed")]
     trace: bool,
 }
@@ -57,11 +58,11 @@ pub struct Args {
 /// The rules that can be broken on purpose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Broken {
-    /// The leader commits a transaction after the first acknowledgement.
+    /// The leader commits a transaction after the first acknowledgement, without waiting for a quorum.
     CommitWithoutQuorum,
-    /// Servers acknowledge transactions before the log is synced.
+    /// Servers acknowledge transactions before the log is synced to disk.
     AckBeforeSync,
-    /// Elections and learners ignore the epoch.
+    /// Servers ignore the epoch when they vote and when they join a leader.
     IgnoreEpoch,
     /// A reconfiguration is committed without a quorum of the new members (needs --reconfig).
     OldQuorumOnly,
@@ -225,7 +226,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
             ExitCode::SUCCESS
         }
         Some((seed, outcome)) => {
-            say!("first failure found in seed {seed}, the {} seed tried", nth(seed - args.from + 1));
+            say!("first failure: seed {seed} (the {} seed of this run)", nth(seed - args.from + 1));
             report(*seed, outcome, sweep, args);
             ExitCode::FAILURE
         }
@@ -271,7 +272,7 @@ fn show(bar: &ProgressBar, totals: &Totals, began: Instant) {
     let left = bar.length().unwrap_or(done).saturating_sub(done) as f64 / rate.max(0.001);
     bar.set_position(done);
     bar.set_message(format!(
-        "{rate:.0} seeds/s  {ratio:.0} times real time  {} left",
+        "{rate:.0} seeds/s, {ratio:.0} times real time, {} left",
         HumanDuration(Duration::from_secs_f64(left.min(1e9)))
     ));
 }
@@ -286,7 +287,8 @@ fn summary(totals: &Totals, took: Duration, threads: usize) {
         events as f64 / seconds / 1e6
     );
     say!(
-        "{simulated:.0} simulated seconds, {:.0} times real time; {} transactions committed, {} writes answered",
+        "simulated {simulated:.0} seconds at {:.0} times real time; {} transactions committed, {} write requests \
+         answered",
         simulated / seconds,
         totals.committed.load(Ordering::Relaxed),
         totals.answered.load(Ordering::Relaxed)
@@ -294,8 +296,9 @@ fn summary(totals: &Totals, took: Duration, threads: usize) {
     let seen = *totals.model.lock().unwrap_or_else(PoisonError::into_inner);
     if seen != Counts::default() {
         say!(
-            "compared with the model: {} responses to writes, {} to reads ({} of them errors), {} watch events; watches \
-             restored {} times, session timeouts changed {} times",
+            "compared with the model: {} write responses and {} read responses (including {} errors in total), \
+             {} watch events\n\
+             after reconnecting, clients restored their watches {} times and got a new session timeout {} times",
             seen.writes,
             seen.reads,
             seen.errors,

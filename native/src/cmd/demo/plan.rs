@@ -25,7 +25,8 @@ impl FromStr for PortRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is not a range of 3 to 9 ports such as 2181-2183");
+        let wrong =
+            || format!("{text:?} is not a valid port range; give 3 to 9 ports as FIRST-LAST, for example 2181-2183");
         let (first, last) = text.split_once('-').ok_or_else(wrong)?;
         let port = |part: &str| part.trim().parse::<u16>().ok().filter(|port| *port > 0).ok_or_else(wrong);
         let range = Self { first: port(first)?, last: port(last)? };
@@ -96,10 +97,12 @@ impl Plan {
     pub fn new(data: &Path, http: SocketAddr, clients: PortRange, firsts: FirstPorts) -> Result<Self, String> {
         let data = std::path::absolute(data).map_err(|error| format!("{}: {error}", data.display()))?;
         let nth = |first: u16, option: &str, index: u16| {
-            first
-                .checked_add(index)
-                .filter(|_| first > 0)
-                .ok_or_else(|| format!("{option} {first}: each server needs its own port from 1 to 65535"))
+            first.checked_add(index).filter(|_| first > 0).ok_or_else(|| {
+                format!(
+                    "{option} {first} is out of range: the servers use consecutive ports starting at this \
+                     number, and all must be between 1 and 65535"
+                )
+            })
         };
         let mut servers = Vec::new();
         for (index, client) in (0..).zip(clients.first..=clients.last) {
@@ -183,8 +186,8 @@ impl Plan {
         let needed = MIB_FOR_EACH_SERVER * self.servers.len() as u64;
         if free < needed {
             return Err(format!(
-                "not enough space in {}: {free} MiB are free, the servers need {needed} MiB. Free some space, or choose \
-                another directory with --data DIR",
+                "not enough space in {}: {free} MiB are free, but the servers need {needed} MiB. Free some space, or \
+                 choose another directory with --data DIR",
                 self.data.display()
             ));
         }
@@ -193,7 +196,7 @@ impl Plan {
 
     fn zoo_cfg(&self, server: &ServerPlan) -> String {
         let mut text = format!(
-            "# Written by `zebu demo` at every start.\n\
+            "# `zebu demo` overwrites this file every time it starts.\n\
              tickTime=2000\ninitLimit=10\nsyncLimit=5\n\
              dataDir={}\nclientPort={}\nclientPortAddress={}\n\
              4lw.commands.whitelist=*\nadmin.serverPort={}\n",
@@ -236,7 +239,7 @@ pub fn explain_file(path: &Path, error: &io::Error) -> String {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
             "free some space, or choose another directory with --data DIR"
         }
-        _ => "make it writable, or choose another directory with --data DIR",
+        _ => "make this path writable, or choose another directory with --data DIR",
     };
     format!("can't write {}: {error}; {what_to_do}", path.display())
 }

@@ -36,13 +36,13 @@ struct Plan {
 pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json: bool) -> Result<CheckStatus, Failed> {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let Some(DataFile::Log(first)) = names::parse(name) else {
-        return Err(format!("{}: not a log file, since its name isn't log.ZXID", path.display()));
+        return Err(format!("{}: not a transaction log file; expected a name such as log.100000001", path.display()));
     };
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let _lock = lock(folder)?;
     if let Some((_, later)) = files::logs(folder).map_err(text)?.into_iter().find(|(other, _)| *other > first) {
         let (path, later) = (path.display(), later.display());
-        return Err(format!("{path}: only the last log file can be cut, but {later} follows it"));
+        return Err(format!("{path}: only the newest log file can be cut, and {later} is newer"));
     }
     let plan = plan(path, after)?;
     let copy = path.with_file_name(format!("{COPY}{name}"));
@@ -69,10 +69,13 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
         if yes {
             line(out, format!("the original file is kept as {}", copy.display()))?;
             if damage_marker::is_marked(folder) {
-                line(out, "in an ensemble, this server copies all data from the leader before it votes again")?;
+                line(
+                    out,
+                    "if this server is part of an ensemble, it will copy all data from the leader before voting again",
+                )?;
             }
         } else {
-            line(out, "nothing was changed; add --yes to cut the file and discard these transactions")?;
+            line(out, "nothing was changed; add --yes to cut the file as described above")?;
         }
     }
     Ok(if yes { CheckStatus::Ok } else { CheckStatus::Problem })
@@ -122,7 +125,9 @@ fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
     let fault = fault.unwrap_or(LogEnd::Clean { at: content });
     let Some(end) = found else {
         let (path, after) = (path.display(), show::hex(after));
-        return Err(format!("{path}: there is no transaction {after} in the undamaged part of the log; {fault}"));
+        return Err(format!(
+            "{path}: there is no transaction {after} in the undamaged part of the log (state of the file: {fault})"
+        ));
     };
     let bytes = if fault == (LogEnd::Clean { at: end }) { 0 } else { content.saturating_sub(end) };
     Ok(Plan { end, kept, bytes, whole, span, fault })
@@ -150,7 +155,8 @@ fn describe(path: &Path, after: Zxid, plan: &Plan, done: bool) -> String {
     };
     let (removed, kept) = if done { ("removed", "kept") } else { ("would remove", "would keep") };
     format!(
-        "{path}: {}\n{kept} the log up to {after} (transactions: {})\n{removed} {} bytes after that, containing {goes}",
+        "{path}: {}\n{kept} the log up to {after} (number of transactions: {})\n{removed} {} bytes after that, \
+         containing {goes}",
         plan.fault, plan.kept, plan.bytes
     )
 }
@@ -209,7 +215,8 @@ mod tests {
         let (result, said) = run(&[file, "--after", "1"]);
         assert_eq!(result, Ok(CheckStatus::Problem));
         assert!(said.contains("would remove") && said.contains("27 complete transactions, 0x3 to 0x1d"), "{said}");
-        assert!(said.contains("would keep the log up to 0x1 (transactions: 1)\n") && said.contains("--yes"), "{said}");
+        assert!(said.contains("would keep the log up to 0x1 (number of transactions: 1)\n"), "{said}");
+        assert!(said.contains("--yes"), "{said}");
         assert_eq!(fs::read(&path).expect("read"), before, "untouched");
         assert!(!damage_marker::is_marked(dir.path()));
 
@@ -237,7 +244,7 @@ mod tests {
             let (result, said) = run(&[path.to_str().expect("text"), "--after", "1", "--yes"]);
             assert_eq!(result, Ok(CheckStatus::Ok));
             assert_eq!(
-                (damage_marker::is_marked(dir.path()), said.contains("before it votes")),
+                (damage_marker::is_marked(dir.path()), said.contains("before voting again")),
                 (marked, marked),
                 "{said}"
             );
@@ -254,7 +261,7 @@ mod tests {
         }
         fs::write(dir.path().join("log.1e"), "").expect("written");
         let (result, _) = run(&[file, "--after", "1", "--yes"]);
-        assert!(result.as_ref().is_err_and(|said| said.contains("log.1e follows it")), "{result:?}");
+        assert!(result.as_ref().is_err_and(|said| said.contains("log.1e is newer")), "{result:?}");
         fs::remove_file(dir.path().join("log.1e")).expect("removed");
         fs::write(dir.path().join("uncut.log.1"), "an older copy").expect("written");
         let (result, _) = run(&[file, "--after", "1", "--yes"]);

@@ -20,10 +20,10 @@ enum Action {
     /// Check all files and report what a server would recover from them. Changes nothing. The exit code is 1 if a server
     /// would not start, or if any file is damaged.
     Verify {
-        /// The dataDir of zoo.cfg, or its subdirectory version-2.
+        /// The data directory (dataDir in zoo.cfg) or its version-2 subdirectory.
         #[arg(value_name = "DATADIR")]
         dir: PathBuf,
-        /// The dataLogDir of zoo.cfg, if it is set.
+        /// The transaction log directory. Needed only if zoo.cfg sets dataLogDir.
         #[arg(long, value_name = "DATALOGDIR")]
         log_dir: Option<PathBuf>,
         /// Print the result as a JSON object.
@@ -77,7 +77,7 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
         )?;
     } else {
         if in_use {
-            lines.push("a server is using these files, so they may change while they are read".into());
+            lines.push("a server is using these files, so they may change during this check".into());
         }
         lines.push(start_text(&start));
         for text in lines {
@@ -97,8 +97,9 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
     };
     let base = start.snapshot.map_or("an empty tree".into(), |zxid| format!("snapshot {}", show::hex(zxid)));
     let mut text = format!(
-        "a server would start with {base} and {} transactions, up to {}; acceptedEpoch {}, currentEpoch {}; {} znodes, {} \
-         sessions; {} digests match",
+        "a server would start with {base} and replay the log (transactions: {}, last zxid: {})\n\
+         recovered epochs: acceptedEpoch {}, currentEpoch {}\n\
+         znodes: {}, sessions: {}, digests in the log that match the data: {}",
         start.replayed,
         show::hex(start.last),
         start.epochs.0,
@@ -113,12 +114,13 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
     if let Some(fact) = &start.possible_damage {
         text += &format!(
             "\ntransactions may be missing: {fact}. In an ensemble, the server would copy all data from the leader; a \
-             standalone server would continue without them"
+             standalone server would start without the missing transactions"
         );
     }
     if let Some(zxid) = start.diverged {
         text += &format!(
-            "\ndigest mismatch starting at transaction {}: the data differs from the leader's",
+            "\ndigest mismatch starting at transaction {}: this server's data differs from what the leader had at \
+             that point",
             show::hex(zxid)
         );
     }

@@ -25,13 +25,13 @@ enum Action {
         /// Log files, or directories with log files.
         #[arg(required = true, value_name = "FILE|DIR")]
         paths: Vec<PathBuf>,
-        /// First zxid to print, for example 0x100000001, 1:1 or 4294967297.
+        /// First transaction to print. Give its zxid in hex (0x100000001), as EPOCH:COUNTER (1:1) or in decimal.
         #[arg(long, value_name = "ZXID", value_parser = zxid)]
         from: Option<Zxid>,
-        /// Last zxid to print.
+        /// Last transaction to print, in the same format as --from.
         #[arg(long, value_name = "ZXID", value_parser = zxid)]
         to: Option<Zxid>,
-        /// Print one JSON object per transaction, with all data.
+        /// Print one JSON object per transaction, without shortening znode data.
         #[arg(long)]
         json: bool,
     },
@@ -47,19 +47,21 @@ enum Action {
     },
     /// Truncate a damaged log so that a standalone server can start.
     ///
-    /// Transactions after ZXID are lost, even if clients were told that they succeeded. Cutting a damaged log usually
-    /// loses such acknowledged writes. There is one exception: after a power failure, a write that was never
-    /// acknowledged can look like damage if the log has no sync marks (records of how much of the log had reached the
-    /// disk). Logs have no sync marks if they were written by Apache ZooKeeper, by an older version of Zebu or with
-    /// forceSync=no.
+    /// All transactions after ZXID are lost. They usually include writes that were already acknowledged to clients.
     ///
-    /// The command keeps a copy of the original file in the same directory. Don't use it in an ensemble, where a server
-    /// with a damaged log copies all data from the leader automatically.
+    /// There is one exception. After a power failure, a write that was never acknowledged can look like damage, and
+    /// removing that write is harmless. This happens only in logs without sync marks, which record how much of the log
+    /// has reached the disk. Sync marks are missing from logs written by Apache ZooKeeper, by an older version of Zebu,
+    /// or with forceSync=no.
+    ///
+    /// The command keeps a copy of the original file in the same directory. Don't use this command in an ensemble:
+    /// there, a server with a damaged log copies all data from the leader automatically.
     Cut {
         /// The newest log file of a data directory. The server must be stopped.
         #[arg(value_name = "FILE")]
         path: PathBuf,
-        /// Keep transactions up to and including this one, for example 0x100000001, 1:1 or 4294967297.
+        /// Keep transactions up to and including this zxid. Give it in hex (0x100000001), as EPOCH:COUNTER (1:1) or in
+        /// decimal.
         #[arg(long, alias = "behind", value_name = "ZXID", value_parser = zxid)]
         after: Zxid,
         /// Cut the file. Without this flag, the command only reports what would be removed.

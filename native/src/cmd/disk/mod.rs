@@ -56,7 +56,7 @@ fn zxid(text: &str) -> Result<Zxid, String> {
     let number = number.filter(|number| *number >= 0);
     number
         .map(Zxid)
-        .ok_or_else(|| format!("invalid zxid {text:?}: expected for example 0x100000001, 1:1 or 4294967297"))
+        .ok_or_else(|| format!("invalid zxid {text:?}: expected hex (0x100000001), EPOCH:COUNTER (1:1) or decimal"))
 }
 
 /// The files in `paths`, and those that `list` finds in the directories in `paths` or in their `version-2`.

@@ -15,10 +15,10 @@ const KEEP_MIN: u64 = 3;
 /// Delete old snapshots, and logs that are no longer needed.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The dataDir of zoo.cfg, or its subdirectory version-2.
+    /// The data directory (dataDir in zoo.cfg) or its version-2 subdirectory.
     #[arg(value_name = "DATADIR")]
     dir: PathBuf,
-    /// The dataLogDir of zoo.cfg, if it is set.
+    /// The transaction log directory. Needed only if zoo.cfg sets dataLogDir.
     #[arg(long, value_name = "DATALOGDIR")]
     log_dir: Option<PathBuf>,
     /// Number of undamaged snapshots to keep. The logs needed to recover from these snapshots are kept too.
@@ -57,7 +57,10 @@ pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, F
     if old.is_empty() && !args.json {
         line(
             out,
-            format!("nothing to remove: no files are older than the newest {} snapshots, which are kept", args.keep),
+            format!(
+                "nothing to remove: the newest {} snapshots and their logs are kept, and there are no older files",
+                args.keep
+            ),
         )?;
     }
     Ok(CheckStatus::Ok)

@@ -29,7 +29,7 @@ enum Action {
         /// A snapshot file.
         #[arg(value_name = "FILE")]
         path: PathBuf,
-        /// Print one JSON object per session or znode, with all data.
+        /// Print one JSON object per session or znode, without shortening znode data.
         #[arg(long)]
         json: bool,
     },
@@ -42,7 +42,7 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Print the sessions and znodes that differ between two snapshots. The exit code is 1 if there are any.
+    /// Print the sessions and znodes that differ between two snapshots. The exit code is 1 if the snapshots differ.
     Diff {
         /// The first snapshot.
         #[arg(value_name = "FILE")]
@@ -54,8 +54,8 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Build a snapshot from the last snapshot and the log, and write it to standard output. Servers start this command to
-    /// create their snapshots.
+    /// Build a snapshot from the last snapshot and the log, and write it to standard output. A server runs this command
+    /// itself whenever it needs a new snapshot.
     #[command(hide = true, alias = "fold")]
     Build {
         /// The name of the new snapshot's file.
@@ -74,7 +74,7 @@ fn snapshot_name(name: &str) -> Result<(Zxid, Compression), String> {
     match names::parse(name) {
         Some(DataFile::Snapshot(zxid, compression)) => Ok((zxid, compression)),
         _ => Err(format!(
-            "invalid snapshot name {name:?}: expected for example snapshot.100000001 or snapshot.100000001.gz"
+            "invalid snapshot name {name:?}: expected a name such as snapshot.100000001 or snapshot.100000001.gz"
         )),
     }
 }
@@ -163,10 +163,10 @@ pub fn text(path: &Path, facts: &Result<SnapshotFacts, String>) -> String {
             let (znodes, sessions) = (facts.tree.len(), facts.tree.sessions().len());
             let digest = match facts.digest_agrees() {
                 Some(true) => "digest matches",
-                Some(false) => "digest differs (normal if the snapshot was taken during writes)",
+                Some(false) => "stored digest differs from the data (normal if the snapshot was taken during writes)",
                 None => "no digest to compare",
             };
-            format!("{path}: complete, {znodes} znodes, {sessions} sessions, {digest}")
+            format!("{path}: complete, znodes: {znodes}, sessions: {sessions}, {digest}")
         }
     }
 }

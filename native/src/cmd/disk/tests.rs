@@ -123,7 +123,8 @@ fn data_verify_reports_what_a_server_would_recover() {
     let before: Vec<_> = fs::read_dir(format!("{dir}/version-2")).expect("listed").collect();
     let (result, text) = run(&["data", "verify", &dir]);
     assert_eq!(result, Ok(CheckStatus::Ok), "{text}");
-    assert!(text.contains("would start with snapshot 0x1d and 2 transactions, up to 0x1f"), "{text}");
+    let start = "would start with snapshot 0x1d and replay the log (transactions: 2, last zxid: 0x1f)";
+    assert!(text.contains(start), "{text}");
     let log = Path::new(&dir).join("version-2/log.1e");
     let whole = fs::read(&log).expect("read");
     let used = whole.iter().rposition(|byte| *byte != 0).expect("records") + 1;

@@ -19,11 +19,12 @@ use zebu_core::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
     /// The recipe: lock, queue-lock, shared-lock, election, member, members, config, naming, queue, barrier,
-    /// double-barrier, collector or assigner. Also accepted: membership, producer and consumer.
+    /// double-barrier, collector or assigner. You can also write membership for member, and producer or consumer for
+    /// the two sides of a queue.
     #[arg(value_name = "RECIPE")]
     kind: String,
-    /// The path of the recipe's znode, followed by the recipe's arguments: the name of a member, the elements to add to
-    /// a queue, the log sources for an assigner, or the number of clients of a double barrier.
+    /// The path of the recipe's znode, followed by the recipe's arguments, if any. These are a name (member), the
+    /// elements to add (queue), the log sources (assigner), or the number of clients (double-barrier).
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
     /// Comma-separated servers, with an optional chroot path.
@@ -32,16 +33,16 @@ pub struct Args {
     /// Session timeout in milliseconds. It also limits the wait for the first connection.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
-    /// For shared-lock: lock for reading, together with other readers.
+    /// For shared-lock: take a read lock, which other readers can hold at the same time.
     #[arg(long, conflicts_with = "write")]
     read: bool,
-    /// For shared-lock: lock for writing. This is the default.
+    /// For shared-lock: take the exclusive write lock. This is the default.
     #[arg(long)]
     write: bool,
-    /// Name of this client, visible to others [default: host name and process id]
+    /// Name of this client, visible to other clients [default: host name and process id]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Authenticate first, for example with digest:user:password. Can be repeated.
+    /// Authenticate with these credentials, for example digest:user:password. The option can be repeated.
     #[arg(long, value_name = "SCHEME:AUTH", value_parser = crate::cmd::cli::credential)]
     auth: Vec<Credential>,
     #[command(flatten)]
@@ -59,13 +60,18 @@ When the command runs:
   barrier, double-barrier        when the barrier opens
   queue, consumer                for each element, with its data on standard input; exit code 0 removes the element
   config                         for each new value, with the value on standard input
-  Zebu exits with the command's exit code. For a lock or an election, the command's environment has ZEBU_NODE (this
-  client's znode) and ZEBU_TOKEN (the fencing token, a number that increases with each new holder). For a queue, it has
-  ZEBU_ITEM (the element's name).
-  If the lock or the leadership is lost, the command gets SIGTERM and is killed after 5 seconds. After losing a lock,
-  Zebu exits with code 75; after losing the leadership, it becomes a candidate again.
-  Ctrl-C ends the command and releases the lock.
-  Without a command, all events are printed until Ctrl-C.";
+
+Environment variables of the command:
+  ZEBU_NODE   for a lock or an election: this client's znode
+  ZEBU_TOKEN  for a lock or an election: the fencing token, a number that increases with each new holder
+  ZEBU_ITEM   for a queue: the element's name
+
+Zebu exits with the command's exit code. Ctrl-C ends the command and releases the lock.
+
+If the lock or the leadership is lost, the command gets SIGTERM. If it is still running 5 seconds later, it is killed.
+After losing a lock, Zebu exits with code 75. After losing the leadership, Zebu becomes a candidate again.
+
+Without a command, Zebu prints the recipe's events until you press Ctrl-C.";
 
 /// The exit code when a lock was lost (EX_TEMPFAIL: try again later).
 const LOST: u8 = 75;

@@ -63,8 +63,10 @@ pub fn summary(state: &State, report: &Report) {
     row("Inputs", report.inputs.to_string());
     row("Process starts", report.starts.to_string());
     let digests = match (report.differs_at, report.digest) {
-        (Some(number), _) => format!("DIFFER from the server's; the first difference is after input {number}"),
-        (None, Some(digest)) => format!("match the server's ({} compared, the last is {digest})", report.matched),
+        (Some(number), _) => format!("DIFFER from the recorded digests, starting after input number {number}"),
+        (None, Some(digest)) => {
+            format!("match the recorded digests ({} compared, last digest {digest})", report.matched)
+        }
         (None, None) => "not compared: this part of the recording has no digest".into(),
     };
     row("Digests", digests);
@@ -86,7 +88,7 @@ pub fn summary(state: &State, report: &Report) {
     row("Committed", zxid(status.committed));
     if let Some((oldest, acks)) = status.outstanding.first() {
         let (count, acks) = (status.outstanding.len(), servers(acks));
-        row("Proposals", format!("{count} uncommitted; the oldest is {oldest}, acknowledged by {acks}"));
+        row("Proposals", format!("{count} uncommitted; the oldest is {oldest} (acknowledged by server ids: {acks})"));
     }
     row("Sessions", status.sessions.to_string());
     row("Znodes", format!("{}, tree digest 0x{:x}", tree.len(), tree.digest()));

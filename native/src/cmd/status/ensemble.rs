@@ -105,11 +105,11 @@ impl EnsembleStatus {
 
     fn summary(&self) -> String {
         let serving = self.servers.iter().filter(|(_, status)| status.is_ok()).count();
-        let mut text = format!("{serving} of {} servers serve clients", self.servers.len());
+        let mut text = format!("servers serving clients: {serving} of {}", self.servers.len());
         // Writing to a string can't fail.
         let _ = match *self.leaders() {
             [] => Ok(()),
-            [(host, _)] => write!(text, ", {host} leads"),
+            [(host, _)] => write!(text, "; the leader is {host}"),
             [(host, _), ..] => {
                 write!(text, ". Several servers claim to be the leader; {host} has the latest epoch")
             }
@@ -150,7 +150,7 @@ zk:2    leader    2      0x200000005  0    2         1            0.4/12      5 
 zk:3    running, but without a quorum
 zk:4    observer  1      0x100000009  -    2         1            0.4/12      5       3.8.0
 
-3 of 4 servers serve clients, zk:2 leads
+servers serving clients: 3 of 4; the leader is zk:2
 ";
         assert_eq!(status.text(), expected);
         assert!(!status.is_healthy());

@@ -17,14 +17,14 @@ use zebu_core::client::{ConnectString, HostPort};
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
-    /// Comma-separated servers.
+    /// Client addresses of the servers, separated by commas.
     #[arg(value_name = "HOST:PORT,…", default_value = "localhost:2181")]
     servers: ConnectString,
-    /// Repeat until Ctrl-C, at this interval in seconds (2 if no value is given).
+    /// Refresh the status every SECONDS seconds (default: 2) until you press Ctrl-C.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "2",
           value_parser = clap::value_parser!(u64).range(1..))]
     watch: Option<u64>,
-    /// Print one JSON object. With --watch, one per line.
+    /// Print the status as a JSON object. With --watch, print each update on its own line.
     #[arg(long)]
     json: bool,
     /// How long to wait for a server, in milliseconds.
@@ -40,7 +40,7 @@ Columns:
   LAG           how many transactions the server is behind the leader
   SESSIONS      open sessions in the ensemble (a dash if mntr is not in the server's 4lw.commands.whitelist)
   CONNECTIONS   client connections of this server
-  AVG/MAX MS    response times since the start of the server
+  AVG/MAX MS    average and maximum response time since the server started, in milliseconds
 
 The exit code is 0 if all servers serve clients and agree on the leader, otherwise 1.";
 

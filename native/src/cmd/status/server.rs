@@ -151,12 +151,12 @@ impl fmt::Display for StatusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StatusError::Connect(error) => write!(f, "down: {error}"),
-            StatusError::Timeout => f.write_str("down: no answer in time; if this port uses TLS, add --ca"),
+            StatusError::Timeout => f.write_str("down: the request timed out; if this port uses TLS, add --ca"),
             StatusError::NotServing => f.write_str("running, but without a quorum"),
-            StatusError::NotAllowed => f.write_str("unknown: srvr is not in the server's 4lw.commands.whitelist"),
-            StatusError::NoAnswer => {
-                f.write_str("down: closed the connection without an answer; if this port uses TLS, add --ca")
-            }
+            StatusError::NotAllowed => f.write_str("status unknown: add srvr to the server's 4lw.commands.whitelist"),
+            StatusError::NoAnswer => f.write_str(
+                "down: the server closed the connection without a response; if this port uses TLS, add --ca",
+            ),
             StatusError::Unexpected => f.write_str("the response is not from a ZooKeeper server"),
         }
     }
