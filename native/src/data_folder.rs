@@ -67,8 +67,8 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
         Some(_) | None => {
             let count = sources.len().max(SMALLEST_ENSEMBLE);
             say_error!(
-                "the data lists no other servers, so {count} servers are simulated; to simulate your \
-                 ensemble, pass its zoo.cfg to --data"
+                "found no other ensemble members in the data, so the simulation uses {count} servers. To simulate \
+                 your own ensemble, pass its zoo.cfg to --data"
             );
             let mut ids = sources.iter().filter_map(|(_, settings, _)| settings.id).chain((1..).map(ServerId));
             let mut members = BTreeMap::new();
@@ -117,8 +117,8 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
     let mut tree: Tree = tree.unwrap_or_default();
     if files::logs(&folders.logs)?.is_empty() {
         say_error!(
-            "{}: no transaction log; using only the snapshot (if the server has a dataLogDir, pass its \
-             zoo.cfg to --data)",
+            "{} has no transaction log, so only the snapshot is used. If the server has a separate dataLogDir, pass \
+             the server's zoo.cfg to --data",
             folders.logs.display()
         );
     }

@@ -29,7 +29,7 @@ impl FileError {
     pub fn advice(&self) -> &'static str {
         match self.is_full() {
             true => "free some space, then start this server again",
-            false => "check the disk, then start this server again; it continues from the data that was synced",
+            false => "check the disk, then start this server again; it continues from the data that was synced to disk",
         }
     }
 

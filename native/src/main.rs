@@ -74,10 +74,10 @@ enum Command {
     /// Simulate ensembles under random faults and check the protocol's invariants after every event.
     #[cfg(feature = "tools")]
     Sim(cmd::sim::Args),
-    /// Run a scenario and check its expected outcome.
+    /// Run a scenario in the simulator and check that it has the expected outcome.
     #[cfg(feature = "tools")]
     Scenario(cmd::scenario::Args),
-    /// Replay the recording of a server, and show its state at any point.
+    /// Replay a server's recorded inputs and show the server's state at any point.
     Replay(cmd::replay::Args),
     /// Show the role and state of each server of an ensemble.
     Status(cmd::status::Args),
@@ -96,7 +96,7 @@ enum Command {
     Snapshot(cmd::disk::snapshot::Args),
     /// Check a data directory and report what a server would recover from it.
     Data(cmd::disk::data::Args),
-    /// Delete old snapshots, and logs that are no longer needed.
+    /// Delete old snapshots and the transaction logs that are no longer needed.
     Purge(cmd::disk::purge::Args),
     /// Benchmark Zebu or any other ZooKeeper server.
     #[cfg(feature = "tools")]

@@ -36,16 +36,17 @@ pub fn is_file_only_protection(key: &str) -> bool {
 }
 
 const UNREAD: &[(&str, Verdict, &str)] = &[
-    ("audit.*", Verdict::Refused, "the keys for the audit log are audit.enable and audit.file"),
+    ("audit.*", Verdict::Refused, "unknown key; the keys for the audit log are audit.enable and audit.file"),
     (
         "com.sun.net.ssl.checkRevocation",
         Verdict::Refused,
-        "Zebu doesn't download revocation lists; remove the setting, and set ssl.crl.location or ssl.quorum.crl.location",
+        "Zebu doesn't download revocation lists; remove the setting, and set ssl.crl.location or \
+         ssl.quorum.crl.location to a file with the lists",
     ),
     (
         "requireClientAuthScheme",
         Verdict::Ignored,
-        "Apache's server has no such key either; to require SASL, set sessionRequireClientSASLAuth=true",
+        "this key exists in neither Zebu nor Apache ZooKeeper; to require SASL, set sessionRequireClientSASLAuth=true",
     ),
     (
         "syncEnabled observer.syncEnabled",
@@ -60,36 +61,44 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
     (
         "leader.maxTimeToWaitForEpoch",
         Verdict::Ignored,
-        "a new leader waits up to initLimit ticks for its followers; remove this setting from Apache's servers before a \
-         Zebu server joins them",
+        "in Zebu, a new leader waits up to initLimit ticks for its followers. Remove this setting from your Apache \
+         servers before a Zebu server joins their ensemble",
     ),
     (
         "leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs",
         Verdict::Ignored,
-        "the leader synchronises any number of servers at once; to limit its load, start the servers one at a time",
+        "a Zebu leader synchronises any number of servers at once; to limit its load, start the servers one at a time",
     ),
     (
         "forceSnapshotSync",
         Verdict::Ignored,
-        "commitLogCount and snapshotSizeFactor decide when a follower or observer gets a snapshot",
+        "Zebu uses commitLogCount and snapshotSizeFactor to decide when a follower or observer gets a snapshot",
     ),
-    ("closeSessionTxn.enabled", Verdict::Ignored, "a leader always writes the format of ZooKeeper 3.6 and later"),
+    (
+        "closeSessionTxn.enabled",
+        Verdict::Ignored,
+        "a Zebu leader always writes closeSession transactions in the format of ZooKeeper 3.6 and later",
+    ),
     ("auditlog.*", Verdict::Ignored, "to write the audit log to a file, set audit.file"),
-    ("serverCnxnFactory", Verdict::Irrelevant, "Zebu has one network implementation, with and without TLS"),
+    ("serverCnxnFactory", Verdict::Irrelevant, "Zebu always uses its own network code, which also supports TLS"),
     (
         "log.* root.logger console.threshold tracelog.*",
         Verdict::Irrelevant,
-        "Zebu logs to standard error; --log sets the level",
+        "Zebu logs to standard error; set the log level with --log",
     ),
-    ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "there is no Java virtual machine"),
+    ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "Zebu doesn't use a Java virtual machine"),
     ("kerberos.*", Verdict::Ignored, "Zebu has no such setting for Kerberos; remove it"),
     ("quorum.auth.kerberos.*", Verdict::Ignored, "Zebu doesn't support Kerberos between servers; remove the setting"),
-    ("kinit", Verdict::Irrelevant, "Zebu requests no Kerberos tickets"),
-    ("requireKerberosConfig", Verdict::Irrelevant, "with a Kerberos login, Zebu always requires a default realm"),
+    ("kinit", Verdict::Irrelevant, "Zebu never runs kinit, since it requests no Kerberos tickets"),
+    (
+        "requireKerberosConfig",
+        Verdict::Irrelevant,
+        "if the JAAS file uses Kerberos, Zebu always requires a default realm",
+    ),
     (
         "security.auth_to_local java.security.krb5.conf java.security.krb5.realm",
         Verdict::Irrelevant,
-        "it only matters with a Kerberos login in the JAAS file",
+        "this setting applies only if the JAAS file uses Kerberos",
     ),
     (
         "client.secure clientCnxnSocket sasl.client* request.timeout disableAutoWatchReset",
@@ -101,7 +110,11 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         Verdict::Irrelevant,
         "connections between servers always use TCP keepalive and TCP_NODELAY",
     ),
-    ("clientTcpKeepAlive", Verdict::Irrelevant, "silent clients are disconnected after their session timeout"),
+    (
+        "clientTcpKeepAlive",
+        Verdict::Irrelevant,
+        "Zebu detects dead clients without TCP keepalive, by their session timeout",
+    ),
     (
         "commitProcessor.* nio.num* nio.directBufferBytes nio.shutdownTimeout netty.advancedFlowControl.enabled \
          netty.server.earlyDropSecureConnectionHandshakes flushDelay maxBatchSize maxWriteQueuePollTime \
@@ -121,7 +134,7 @@ pub fn unread(key: &str, value: &str) -> Option<(Verdict, &'static str)> {
     let &(_, verdict, reason) = UNREAD.iter().find(|(list, ..)| listed(list, key))?;
     let is_off = value.is_empty() || value.eq_ignore_ascii_case("false");
     Some(if verdict == Verdict::Refused && is_off {
-        (Verdict::Irrelevant, "it is turned off")
+        (Verdict::Irrelevant, "the setting is empty or false, so it has no effect")
     } else {
         (verdict, reason)
     })

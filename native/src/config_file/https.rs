@@ -29,7 +29,7 @@ pub fn admin(file: &Path, keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Res
         return Err(keys.missing("admin.forceHttps=true", "admin.needClientAuth requires it"));
     }
     if needs_certificate && !required {
-        remarks.push("clients can avoid admin.needClientAuth by using plain HTTP; set admin.forceHttps=true".into());
+        remarks.push("clients can bypass admin.needClientAuth by using plain HTTP; set admin.forceHttps=true".into());
     }
     let tls = TlsKeys::read(file, keys, Scope::Admin)?.complete(keys)?;
     Ok(Some(AdminHttps { required, tls }))

@@ -167,15 +167,16 @@ impl Parser<'_> {
         }
         let mut options = Vec::new();
         while !self.takes(';')? {
-            let key = self.text("an option or ;")?;
+            let key = self.text("an option or a semicolon")?;
             self.sign('=')?;
             let value = self.text("the value of an option")?;
             if key.contains(char::REPLACEMENT_CHARACTER) || value.contains(char::REPLACEMENT_CHARACTER) {
-                return Err(self.wrong(format_args!("{key} has invalid UTF-8; save the file as UTF-8")));
+                return Err(self.wrong(format_args!("the option {key} has invalid UTF-8; save the file as UTF-8")));
             }
             if value.contains("${") {
                 return Err(self.wrong(format_args!(
-                    "{key} uses a Java property with ${{...}}, which is not supported; write the value itself"
+                    "the option {key} uses a Java property (${{...}}), which is not supported; write the value itself \
+                     instead"
                 )));
             }
             options.push((key, value));
@@ -231,7 +232,7 @@ impl Parser<'_> {
                     }
                     return Ok(Token::Word(word));
                 }
-                c => return Err(self.wrong(format_args!("the character {c:?} must be quoted"))),
+                c => return Err(self.wrong(format_args!("the character {c:?} is allowed only inside quotes"))),
             }
         }
     }
@@ -355,8 +356,8 @@ mod tests {
             ("Server { x required user_a=; };", 1, "expected the value of an option, found ;"),
             ("Server { x required user_a=\"b\n\"; };", 1, "missing closing quote"),
             ("Server { x required user_a=\"${pw}\"; };", 1, "write the value itself"),
-            ("Server { x required };", 1, "expected an option or ;, found }"),
-            ("\n# no comment\n", 2, "the character '#' must be quoted"),
+            ("Server { x required };", 1, "expected an option or a semicolon, found }"),
+            ("\n# no comment\n", 2, "the character '#' is allowed only inside quotes"),
             ("/* no end", 1, "missing */"),
             ("A { };\nA { };", 2, "duplicate section A"),
         ] {

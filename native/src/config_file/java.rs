@@ -17,10 +17,10 @@ pub const IGNORE_HINT: &str = "to read only zoo.cfg and -D options, use --ignore
 /// The options for settings outside of `zoo.cfg`.
 #[derive(clap::Args, Debug, Default)]
 pub struct JavaArgs {
-    /// Set a Java system property of Apache's server, for example -Dzookeeper.snapCount=1000.
+    /// Set a system property as you would for Apache ZooKeeper, for example -Dzookeeper.snapCount=1000.
     #[arg(short = 'D', value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
-    /// Don't read java.env, zookeeper-env.sh and variables such as JVMFLAGS.
+    /// Don't read java.env, zookeeper-env.sh or environment variables such as JVMFLAGS.
     #[arg(long)]
     pub ignore_java_env: bool,
 }
@@ -99,7 +99,7 @@ impl JavaSettings {
             let is_list = lists.contains(&name.as_str());
             let is_setting = |word: &Word| word.text.starts_with("-Dzookeeper.") || word.text.starts_with("-Djute.");
             let (verdict, reason) = if is_list {
-                (Verdict::Irrelevant, "this line adds no option, or a later line replaces it")
+                (Verdict::Irrelevant, "this line adds no Java option, or a later line overwrites the variable")
             } else if name != "CLIENT_JVMFLAGS" && shell.words(name).iter().any(is_setting) {
                 (Verdict::Ignored, "Zebu doesn't read this variable; add its options to SERVER_JVMFLAGS or JVMFLAGS")
             } else {
@@ -128,18 +128,26 @@ impl JavaSettings {
                 "only a shell can compute these options, and Zebu runs no shell; use literal values".into(),
             )
         } else if option.starts_with('@') || option == "-XX:VMOptionsFile" {
-            (option, Verdict::Refused, "files with Java options are not read; copy the options into JVMFLAGS".into())
+            (
+                option,
+                Verdict::Refused,
+                "Java argument files are not read; copy the options from the file into JVMFLAGS".into(),
+            )
         } else if let Some(name) = option.strip_prefix("-D") {
             self.properties.push(Property { origin, name: name.into(), value: value.into(), doubt });
             return;
         } else if !option.starts_with('-')
             && ["Dzookeeper.", "Djute.", "Djava.security."].iter().any(|d| option.contains(d))
         {
-            (option, Verdict::Refused, "the option must begin with -D; remove quotes inside the variable".into())
+            (
+                option,
+                Verdict::Refused,
+                "the option must begin with -D; remove quotes from within the variable's value".into(),
+            )
         } else {
             // A word without a dash may be the rest of a password.
             let shown = if option.starts_with('-') { option } else { "an argument" };
-            (shown, Verdict::Irrelevant, "there is no Java virtual machine".into())
+            (shown, Verdict::Irrelevant, "Zebu doesn't use a Java virtual machine".into())
         };
         self.findings.push(Finding::new(origin, setting, verdict, reason));
     }

@@ -6,9 +6,10 @@ use super::tls::unsupported;
 use super::{jaas, security};
 use std::path::{Path, PathBuf};
 
-const NOT_BUILT: &str = "Kerberos (GSSAPI) is not available in this build; build Zebu with `cargo install --locked \
-    --path native --features kerberos` (Debian packages: libkrb5-dev libclang-dev pkg-config), or use TLS \
-    certificates, or passwords with org.apache.zookeeper.server.auth.DigestLoginModule";
+const NOT_BUILT: &str = "Kerberos (GSSAPI) is not available in this build. To add it, run \
+    `cargo install --locked --path native --features kerberos` in Zebu's source directory (on Debian, first install \
+    libkrb5-dev libclang-dev pkg-config). Alternatively, use TLS certificates, or passwords with \
+    org.apache.zookeeper.server.auth.DigestLoginModule";
 
 /// The Kerberos settings of a server.
 #[derive(Clone, Debug)]
@@ -51,8 +52,8 @@ pub fn read(file: &Path, keys: &mut Keys<'_>) -> Result<Option<KerberosCfg>, Con
         return Err(refused("the section must name one principal; set principal=\"zookeeper/HOST@REALM\""));
     };
     if let Some(entry) = keys.find("security.auth_to_local").filter(|entry| entry.value.trim() != "DEFAULT") {
-        let what = "Zebu supports only the rule DEFAULT; change your ACLs to the user names that DEFAULT produces, \
-                    then remove the setting";
+        let what = "Zebu supports only the rule DEFAULT; change your ACLs to use the user names that this rule \
+                    produces, then remove the setting";
         return Err(unsupported(file, entry, what.into()));
     }
     Ok(Some(KerberosCfg {

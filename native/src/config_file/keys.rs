@@ -93,7 +93,7 @@ impl<'a> Keys<'a> {
     /// A count. As in Apache's server, a value below `least` is replaced by `instead`, with a warning.
     pub fn count(&mut self, key: &str, least: u32, instead: u32) -> Result<Option<u32>, ConfigError> {
         if let Some(entry) = self.find(key).filter(|e| e.value.parse().is_ok_and(|n: i64| n < least.into())) {
-            self.note(entry, format_args!("using {instead}, since the minimum is {least}"));
+            self.note(entry, format_args!("the value is below the minimum of {least}; using {instead} instead"));
             return Ok(Some(instead));
         }
         Ok(self.number(key, least.into()..=i32::MAX.into())?.and_then(|n| u32::try_from(n).ok()))

@@ -178,7 +178,7 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
     let text = text::read(&file).map_err(|e| {
         wrong(match e.kind() {
             std::io::ErrorKind::NotFound => {
-                format!("the file does not exist: create it with this server's id, one of {ids}")
+                format!("the file does not exist; create it and write this server's id into it (one of {ids})")
             }
             _ => format!("can't read the file: {e}"),
         })
@@ -189,7 +189,9 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
         wrong(format!("the first line is {shown:?}, but must be this server's id, one of {ids}"))
     })?;
     if !servers.contains_key(&ServerId(id)) {
-        return Err(wrong(format!("the id is {id}, but there is no server.{id} line; the server list has {ids}")));
+        return Err(wrong(format!(
+            "the id is {id}, but there is no server.{id} line; the configured server ids are {ids}"
+        )));
     }
     Ok(ServerId(id))
 }

@@ -34,9 +34,11 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     let Some(entry) = keys.find("dynamicConfigFile").cloned() else { return Ok(None) };
     for prefix in ["server.", "group.", "weight."] {
         if let Some(both) = keys.with_prefix(prefix).first() {
-            return Err(
-                keys.wrong(both, "set only in the file that dynamicConfigFile names; remove this line from zoo.cfg")
-            );
+            return Err(keys.wrong(
+                both,
+                "set only in the dynamic configuration file, since you use dynamicConfigFile; remove this line \
+                 from zoo.cfg",
+            ));
         }
     }
     // A path relative to zoo.cfg is found from every working directory. Apache's server starts at the working directory.
@@ -45,7 +47,9 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     let text = text::read(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
     check_sum(&path, &text)?;
     if let Some(index) = text.lines().position(|line| line.trim_start().starts_with("version")) {
-        let what = "the file can't contain a version line: the version belongs in the file name".into();
+        let what =
+            "the file can't contain a version line, since the version belongs in the file name; remove this line"
+                .into();
         return Err(ConfigError::Syntax { file: path, line: index + 1, what });
     }
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
@@ -169,7 +173,11 @@ impl MembershipFiles {
             }
             // A crash may have happened between writing the two files.
             if self.update_zoo_cfg(&dynamic, committed)? {
-                info!("wrote the members of configuration {:x} to {}", committed.version(), dynamic.display());
+                info!(
+                    "wrote the server list (configuration version {:x}) to {}",
+                    committed.version(),
+                    dynamic.display()
+                );
             }
         }
         if members.proposed.is_none() && next.exists() {

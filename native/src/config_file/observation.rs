@@ -57,7 +57,11 @@ pub fn admin(keys: &mut Keys<'_>) -> Result<Option<Admin>, ConfigError> {
             let plain = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);
             let base = entry.value.trim_end_matches('/');
             if !base.starts_with('/') || base.contains("//") || !base.chars().all(plain) {
-                return Err(keys.wrong(entry, "a path such as /commands: a slash, then letters, digits, - _ . and /"));
+                return Err(keys.wrong(
+                    entry,
+                    "a path such as /commands, which starts with a slash and contains only letters, digits and the \
+                     characters - _ . /",
+                ));
             }
             base.to_string()
         }
@@ -113,7 +117,8 @@ pub fn whitelist(keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Result<BTree
             None => {
                 let (line, key, known) = (entry.line, &entry.key, WORDS.join(", "));
                 remarks.push(format!(
-                    "line {line}: {key}: unknown word {word:?} is ignored; valid words are * and {known}"
+                    "line {line}: {key}: unknown word {word:?} is ignored; the valid words are {known}, or * for all \
+                     of them"
                 ));
             }
         }

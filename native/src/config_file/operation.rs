@@ -59,7 +59,9 @@ pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
         Some(entry) if entry.value.eq_ignore_ascii_case("false") => {
             keys.note(
                 entry,
-                format_args!("this setting stays on, as in Apache ZooKeeper; use {key}=no to turn it off"),
+                format_args!(
+                    "this setting stays on despite the value false, as in Apache ZooKeeper; use {key}=no to turn it off"
+                ),
             );
             Ok(true)
         }
@@ -72,8 +74,8 @@ pub fn observer_master_port(keys: &mut Keys<'_>) -> Result<Option<u16>, ConfigEr
     let port = keys.number("observerMasterPort", -1..=i64::from(u16::MAX))?;
     let port = port.and_then(|port| u16::try_from(port).ok()).filter(|port| *port > 0);
     if let (Some(_), Some(entry)) = (port, keys.find("observerMasterPort")) {
-        let note = "this does not reduce the leader's load: Zebu's followers forward these connections to the leader, \
-                    and Zebu's observers connect to the leader directly";
+        let note = "this setting does not reduce the leader's load. Zebu's followers only forward connections \
+                    on this port to the leader, and Zebu's observers connect to the leader directly";
         keys.note(entry, note);
     }
     Ok(port)

@@ -21,7 +21,8 @@ pub fn settings(file: &Path, keys: &mut Keys<'_>) -> Result<Option<RecordingCfg>
             line: entry.line,
             key: entry.key.clone(),
             value: entry.value.clone(),
-            what: "this program was built without the feature `recording`; use a default build, or remove the line"
+            what: "this program was built without the feature `recording`; use a build with the default features, \
+                   or remove the line"
                 .into(),
         });
     }

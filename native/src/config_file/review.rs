@@ -191,11 +191,14 @@ impl Run<'_> {
                 Some(note) => (Verdict::Adjusted, note),
                 None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => (
                     Verdict::Supported,
-                    format!("Zebu applies this line, but Apache ZooKeeper ignores it and needs -D{key}"),
+                    format!(
+                        "Zebu applies this line, but Apache ZooKeeper ignores it and needs the Java option -D{key} \
+                         instead"
+                    ),
                 ),
                 None if known == key => (Verdict::Supported, String::new()),
                 None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => {
-                    (Verdict::Ignored, format!("keys are case-sensitive, and {known} is set too"))
+                    (Verdict::Ignored, format!("keys are case-sensitive, and the correctly spelled {known} is set too"))
                 }
                 None if needs_exact_case(known) => {
                     (Verdict::Ignored, format!("keys are case-sensitive; write {known}"))
@@ -204,7 +207,9 @@ impl Run<'_> {
                 None => (Verdict::Refused, format!("keys are case-sensitive; write {known}, or remove the setting")),
             },
             (State::Active | State::Uncertain(_), None) if is_complete => unread(setting, usage),
-            (State::Active | State::Uncertain(_), None) => (Verdict::Unchecked, "correct the errors first".into()),
+            (State::Active | State::Uncertain(_), None) => {
+                (Verdict::Unchecked, "this setting can't be checked yet; correct the errors first".into())
+            }
         };
         setting.finding(known.as_deref(), verdict, reason)
     }

@@ -74,7 +74,10 @@ fn sasl_users(
             return Err(ConfigError::Missing { file: jaas, key: format!("the section {name}"), what });
         }
         None => {
-            remarks.push(format!("{} has no section Server, so clients can't authenticate with SASL", jaas.display()));
+            remarks.push(format!(
+                "{} has no section named Server, so clients can't authenticate with SASL",
+                jaas.display()
+            ));
             return Ok(None);
         }
     };
@@ -134,7 +137,7 @@ fn digest(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigErro
     }
     if let Some(entry) = keys.find("DigestAuthenticationProvider.superDigest") {
         if !zebu_core::auth::digest::is_valid(&entry.value) {
-            return Err(keys.wrong(entry, "user:hash, as in the ids of digest ACLs"));
+            return Err(keys.wrong(entry, "in the form user:hash, as in the ids of digest ACLs"));
         }
         rules.super_digest = Some(entry.value.clone());
     }
@@ -159,7 +162,7 @@ fn providers(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigE
             }
         }
     }
-    if let Some(names) = text(keys, "ensembleAuthName", "a list of names")? {
+    if let Some(names) = text(keys, "ensembleAuthName", "a comma-separated list of ensemble names")? {
         rules.ensemble_names = Some(names.split(',').map(|name| name.trim().to_string()).collect());
     }
     Ok(())
@@ -196,10 +199,8 @@ fn enforced(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigEr
             "digest" => "remove DigestAuthenticationProvider.enabled=false".into(),
             _ => "use ip, digest, x509 or sasl".into(),
         };
-        let allowed = format!(
-            "used only with schemes that have an authentication provider, and the scheme {unknown} \
-             has no provider; {remedy}"
-        );
+        let allowed =
+            format!("used with an authentication provider, but the scheme {unknown} has no provider; {remedy}");
         return Err(match by {
             Some(entry) => keys.wrong(entry, allowed),
             None => keys.missing("enforce.auth.schemes", allowed),
@@ -366,7 +367,7 @@ mod tests {
         fs::write(&path, digest("user_eve=\"e\"").replace("Server", "Mine")).expect("written");
         assert_eq!(users(&format!("{key}zookeeper.sasl.serverconfig=Mine\n")), ["eve:e"]);
         let cfg = read(&key).expect("no users is not wrong");
-        assert!(cfg.access.sasl_users.is_none() && cfg.remarks.join("").contains("has no section Server"));
+        assert!(cfg.access.sasl_users.is_none() && cfg.remarks.join("").contains("no section named Server"));
         let error = read("sasl.serverconfig=Mine\n").expect_err("no file").to_string();
         assert!(error.contains("java.security.auth.login.config is missing"), "{error}");
     }

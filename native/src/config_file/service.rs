@@ -36,7 +36,7 @@ pub fn size_remark(keys: &mut Keys<'_>, max_buffer: usize) -> Option<String> {
     (line > 0 && max_buffer > MAX_FRAME).then(|| {
         format!(
             "line {line}: Apache's server ignores jute.maxbuffer in zoo.cfg. If this ensemble includes Apache servers, \
-             start them with -Djute.maxbuffer={max_buffer}, or they can't read large transactions"
+             start them with -Djute.maxbuffer={max_buffer}; otherwise they can't read large transactions"
         )
     })
 }

@@ -33,7 +33,10 @@ pub enum DataFolderError {
     #[error("{}. Check the directory with `zebu data verify`, or use another server's directory", .0.fact())]
     Data(Box<RecoveryError>),
     /// A directory belongs to no member.
-    #[error("{}: this server is not a member of the ensemble; check its myid, or omit this directory", .0.display())]
+    #[error(
+        "{} belongs to a server that is not a member of the ensemble; check its myid file, or omit this path",
+        .0.display()
+    )]
     NoMember(PathBuf),
     /// Two directories belong to the same member.
     #[error("{first} and {second} both belong to server {id}; specify each server once", first = first.display(), second = second.display())]

@@ -68,7 +68,7 @@ fn default_realm() -> Result<String, KerberosError> {
     let name = String::from_utf8_lossy(&name);
     name.strip_prefix("zebu@")
         .map(String::from)
-        .ok_or_else(|| KerberosError::Realm(format!("the name {name} has no realm")))
+        .ok_or_else(|| KerberosError::Realm(format!("the Kerberos library added no realm to the test name {name}")))
 }
 
 /// The next token of a client.

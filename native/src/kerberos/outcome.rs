@@ -16,16 +16,17 @@ pub enum Progress {
 #[derive(Debug, thiserror::Error)]
 pub enum KerberosError {
     #[cfg(not(feature = "kerberos"))]
-    #[error("this build has no Kerberos; build Zebu with --features kerberos")]
+    #[error("this build has no Kerberos support; build Zebu with --features kerberos")]
     Disabled,
     #[error("Kerberos: can't read {file} ({setting}): {error}", file = file.display())]
     Unreadable { setting: &'static str, file: PathBuf, error: io::Error },
     #[error("Kerberos: can't restart this process to set the variables KRB5_KTNAME and KRB5_CONFIG: {0}")]
     Restart(io::Error),
-    #[error("Kerberos: can't find the default realm: {0}; check krb5.conf and its default_realm")]
+    #[error("Kerberos: can't find the default realm: {0}; check default_realm in krb5.conf")]
     Realm(String),
     #[error(
-        "Kerberos: can't use the key of {principal} in {keytab}: {why}; compare the JAAS file with `klist -k {keytab}`",
+        "Kerberos: can't use the key of {principal} in {keytab}: {why}; check that `klist -k {keytab}` lists this \
+         principal",
         keytab = keytab.display()
     )]
     Key { principal: String, keytab: PathBuf, why: String },
@@ -45,7 +46,7 @@ pub enum LoginError {
     Unexpected,
     #[error("the client's SASL quality of protection must be \"auth\" (authentication only); use TLS for encryption")]
     SecurityLayer,
-    #[error("the client's Kerberos ticket is anonymous")]
+    #[error("the client's Kerberos ticket is anonymous, which is not allowed")]
     Anonymous,
     #[error("the principal {0:?} must be NAME@REALM or NAME/HOST@REALM, in UTF-8 and without escaped characters")]
     Principal(String),

@@ -37,7 +37,7 @@ impl LabFiles {
             None => Ok(LabFiles::Embedded),
             Some(folder) if folder.join(PAGE).is_file() => Ok(LabFiles::Folder(folder)),
             Some(folder) => Err(format!(
-                "--lab {}: there is no index.html; `cargo xtask lab` builds the lab into dist/",
+                "--lab {}: the directory has no index.html; build the lab with `cargo xtask lab`, then pass --lab dist",
                 folder.display()
             )),
         }
@@ -59,8 +59,8 @@ const PAGE: &str = "index.html";
 
 /// The page that is shown if the binary was compiled without the lab.
 const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
-    <p>This <code>zebu</code> was compiled without the lab. Build both with <code>cargo xtask demo</code>, \
-    or run <code>cargo xtask lab</code> and compile again.</p></html>";
+    <p>This <code>zebu</code> was compiled without the lab. To include the lab, run <code>cargo xtask demo</code>, or \
+    run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
 
 /// The routes of the lab. Every path without a file extension shows the main page, so that links into the lab work.
 pub fn router(files: LabFiles) -> Router {

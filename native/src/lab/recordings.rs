@@ -164,8 +164,8 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
         lane.end_with(Item::Stopped);
         if lanes.iter().any(|other| other.server == lane.server) {
             problems.push(format!(
-                "ignored, because server {} is given twice; pass the directory with all its recordings to a \
-                 single --recording",
+                "ignored, because another --recording is also from server {}. To open all recordings of a server, \
+                 pass their directory to a single --recording",
                 lane.server
             ));
         } else {
@@ -201,8 +201,10 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
         }
     }
     if capture.is_shortened() || share_after >= SHARE_AFTER {
-        warnings
-            .insert("The recording is long".into(), "only a part is shown; choose another part with --at TIME".into());
+        warnings.insert(
+            "The recording is long".into(),
+            "only a part is shown; to see another part, restart `zebu lab` with --at TIME".into(),
+        );
     }
     capture.warnings = warnings;
     Ok(capture)

@@ -78,7 +78,7 @@ async fn answer(live: Live, is_local: bool, request: Request) -> Result<Bytes, (
         }
         (&Method::POST, "/live/command", _) => Err((
             StatusCode::FORBIDDEN,
-            "only the servers of `zebu demo` can be controlled, and only from the same machine".into(),
+            "the lab can control only the servers of `zebu demo`, and only from the machine that runs them".into(),
         )),
         _ => Err((StatusCode::NOT_FOUND, "not found".into())),
     }
@@ -91,7 +91,7 @@ fn check_page(headers: &HeaderMap) -> Result<(), &'static str> {
     let name = host.parse::<axum::http::uri::Authority>().map(|host| host.host().trim_matches(['[', ']']).to_owned());
     // The owner of any other name could point it at this machine (DNS rebinding).
     if !name.is_ok_and(|name| name == "localhost" || name.parse::<IpAddr>().is_ok()) {
-        return Err("open the lab by its IP address or as localhost");
+        return Err("this host name is not allowed; open the lab with an IP address or localhost in the URL");
     }
     // A browser lets other pages send this header only after asking for permission, which is never given.
     if text("zebu-lab").is_none() || text("origin").is_some_and(|origin| origin.strip_prefix("http://") != Some(host)) {

@@ -28,26 +28,29 @@ const MAX_HEAD: u64 = 8192;
 /// Why there is no stream.
 #[derive(Debug, thiserror::Error)]
 enum SourceError {
-    #[error("{0}; check that the server runs and that this is its AdminServer port")]
+    #[error("{0}; check that the server is running and that this is its AdminServer port")]
     Connect(ConnectError),
     #[error("no response; the server may be paused or unreachable")]
     Silent,
     #[error("the connection was lost: {0}")]
     Io(#[from] io::Error),
-    #[error("the server closed the stream")]
+    #[error("the server closed the event stream")]
     Closed,
-    #[error("the response is not HTTP; use the port in admin.serverPort. For TLS add --ca, and --cert if required")]
+    #[error(
+        "the response is not HTTP; use the port in admin.serverPort. If that port uses TLS, add --ca (and --cert if \
+         it requires a client certificate)"
+    )]
     NotHttp,
     #[error(
-        "this server has no event stream; it must run a recent version of Zebu (if it sets \
-         admin.commandURL, pass that path to --command-url)"
+        "this server has no event stream for the lab; check that it runs a recent version of Zebu. If the server sets \
+         admin.commandURL, pass that path to --command-url"
     )]
     NotFound,
     #[error("access denied; use `zebu lab --auth` with a user that has all permissions on /")]
     Denied,
     #[error(
-        "this server is ignored, because {1} has the same server id ({0}); list each server once, from \
-         one ensemble only"
+        "this server is ignored, because {1} has the same server id ({0}); list each server only once, and don't mix \
+         ensembles"
     )]
     SameId(ServerId, HostPort),
     #[error("{0}")]
@@ -150,7 +153,10 @@ impl Source {
             self.warn(
                 collector,
                 differs.map(|version| {
-                    format!("the stream is from another version of Zebu (format {version}); some events may be missing")
+                    format!(
+                        "the event stream is from another version of Zebu (format {version}); some events may be \
+                         missing"
+                    )
                 }),
             );
         }

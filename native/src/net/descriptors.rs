@@ -38,8 +38,8 @@ impl Descriptors {
         if reserved < FILES + PEERS + OPERATORS {
             warn!(
                 "the file descriptor limit is low ({limit}): {reserved} descriptors are reserved for the server's own \
-                 use, and {for_clients} are left for clients. Raise the limit with ulimit -Hn or LimitNOFILE= in \
-                 systemd"
+                 use, and {for_clients} are left for clients. Raise the limit with ulimit -Hn, or with LimitNOFILE= \
+                 in the systemd unit"
             );
         } else {
             info!("the file descriptor limit is {limit}; {reserved} descriptors are reserved for the server's own use");

@@ -146,22 +146,29 @@ impl<'a> Shell<'a> {
                 return Ok(());
             }
             "." | "source" => match arguments.first().and_then(|word| Word::of(&self.expand(word, at))) {
-                _ if self.scripts >= MAX_SCRIPTS => (Verdict::Refused, "too many scripts include each other".into()),
+                _ if self.scripts >= MAX_SCRIPTS => (
+                    Verdict::Refused,
+                    "too many scripts include each other; check for a script that includes itself".into(),
+                ),
                 Some(Word { text, doubt: None, .. }) if at.is_conditional && !Path::new(&text).exists() => {
-                    (Verdict::Irrelevant, format!("{text} does not exist"))
+                    (Verdict::Irrelevant, format!("the script {text} does not exist"))
                 }
                 // A shell reports this and continues.
                 Some(Word { text, doubt: None, .. }) if matches!(Path::new(&text).try_exists(), Ok(false)) => {
-                    (Verdict::Ignored, format!("{text} does not exist"))
+                    (Verdict::Ignored, format!("the script {text} does not exist"))
                 }
                 Some(Word { text, doubt: None, .. }) => return self.script(Path::new(&text).into(), at.is_conditional),
-                _ => (Verdict::Refused, "the path of the script is not known; write it without variables".into()),
+                _ => (
+                    Verdict::Refused,
+                    "Zebu can't determine the path of the script; write the path without variables".into(),
+                ),
             },
             "eval" | "read" => (
                 Verdict::Refused,
-                "this command may set variables, but Zebu runs no commands; set them with NAME=value".into(),
+                "this command may set variables, but Zebu runs no commands; set the variables with NAME=value instead"
+                    .into(),
             ),
-            _ => (Verdict::Irrelevant, "Zebu runs no commands".to_string()),
+            _ => (Verdict::Irrelevant, "Zebu runs no commands; it only reads the script's variables".to_string()),
         };
         let name = name.split('=').next().unwrap_or_default();
         self.findings.push(Finding::new(at.origin.clone(), format!("the command {name}"), verdict, reason));

@@ -148,7 +148,7 @@ impl<'a> Lexer<'a> {
                     return Err("Zebu can't read a here-document (<<); remove it from the script");
                 }
                 ('“' | '”' | '‘' | '’', End::Word) => {
-                    return Err("typographic quotes are not valid here; use \" instead");
+                    return Err("typographic quotes are not valid here; use straight quotes (\") instead");
                 }
                 ('$', _) => parts.push((line, self.expansion(end, depth + 1)?)),
                 (c, _) => parts.push((line, Part::Char(c))),
