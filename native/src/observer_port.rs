@@ -40,14 +40,15 @@ async fn accept(listener: TcpListener, context: Arc<ServerContext>) {
     loop {
         let (stream, remote) = listen::accept(&listener, KEY).await;
         let Ok(slot) = slots.clone().try_acquire_owned() else {
-            refusals
-                .log(format_args!("{KEY}: refused connection from {remote}: {MAX_CONNECTIONS} connections are open"));
+            refusals.log(format_args!(
+                "{KEY}: refused connection from {remote}: the limit of {MAX_CONNECTIONS} open connections is reached"
+            ));
             continue;
         };
         let context = context.clone();
         tokio::spawn(async move {
             if let Err(e) = forward(stream, remote, &context).await {
-                info!("{KEY}: stopped forwarding {remote} to the leader: {e}");
+                info!("{KEY}: stopped forwarding the observer at {remote} to the leader: {e}");
             }
             drop(slot);
         });
@@ -57,12 +58,12 @@ async fn accept(listener: TcpListener, context: Arc<ServerContext>) {
 async fn forward(mut observer: TcpStream, remote: SocketAddr, context: &ServerContext) -> io::Result<()> {
     let id = context.serving().filter(|serving| !serving.is_read_only()).map(|serving| serving.leader);
     let Some((id, line)) = id.and_then(|id| lines(&context.members.lock()).remove_entry(&id)) else {
-        debug!("{KEY}: closing connection from {remote}, there is no leader");
+        debug!("{KEY}: closing the connection from {remote} because there is no leader");
         return Ok(());
     };
     let address = (line.host.as_str(), line.quorum_port);
     let mut leader = timeout(context.cfg.connect_timeout, TcpStream::connect(address)).await??;
-    info!("{KEY}: forwarding {remote} to the leader, server {id}");
+    info!("{KEY}: forwarding the observer at {remote} to the leader, server {id}");
     let core = context.cfg.core();
     for stream in [&observer, &leader] {
         listen::tune(stream, core.init_time().max(core.sync_time()));

@@ -19,10 +19,10 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     );
     let purge = cfg
         .purge_interval
-        .map_or("off".into(), |every| format!("every {every:?} keeping {} snapshots", cfg.snap_retain));
+        .map_or("off".into(), |every| format!("every {every:?} (keeps {} snapshots)", cfg.snap_retain));
     let audit = match &cfg.audit {
         None => "off".into(),
-        Some(AuditTarget::StandardError) => "on standard error".into(),
+        Some(AuditTarget::StandardError) => "written to standard error".into(),
         Some(AuditTarget::File(file)) => format!("in {}", absolute(file)),
     };
     let on = |is_on: bool| if is_on { "on" } else { "off" };

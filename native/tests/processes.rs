@@ -86,7 +86,7 @@ fn invalid_bytes_only_end_their_own_connection() {
         for sid in [server.id as i64, -1, i64::MAX, i64::MIN] {
             assert_eq!(send_garbage(server.election_port, &hello(sid)), Vec::<u8>::new(), "no response to id {sid}");
         }
-        server.wait_for_log("which is this server; do two servers have the same myid?");
+        server.wait_for_log("that is this server's own id; do two servers have the same myid?");
         // A server that is not listed may be a future member, so it is told the current vote.
         let mut stranger = connect(server.election_port).expect("it listens");
         stranger.write_all(&hello(99)).expect("sent");

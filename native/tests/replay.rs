@@ -162,7 +162,7 @@ fn every_file_of_an_ensemble_with_a_killed_leader_has_the_servers_digests() {
     replay(&dir(&ensemble.servers[leader]), &["--inputs"], 0, "Snap {");
     let mixed = dir(&ensemble.servers[0]);
     fs::copy(&files(&ensemble.servers[1])[0], mixed.join("recording.0000009999")).unwrap();
-    replay(&mixed, &[], 1, "belongs to server 2, not 1");
+    replay(&mixed, &[], 1, "belongs to server 2, but the earlier files belong to server 1");
 }
 
 #[test]
@@ -221,7 +221,11 @@ fn bad_files_are_explained_and_replayed_as_far_as_possible() {
         check(&good[..length], 2, "is truncated");
     }
     check(b"tickTime=2000\n", 2, "is not a recording");
-    check(&[b"zebu-recording 2 zebu 9.0", &good[line_end..]].concat(), 2, "reads format 1; replay it with zebu 9.0");
+    check(
+        &[b"zebu-recording 2 zebu 9.0", &good[line_end..]].concat(),
+        2,
+        "reads version 1; replay it with the build that recorded it (zebu 9.0)",
+    );
     let other = [b"zebu-recording 1 zebu 9.0", &good[line_end..]].concat();
     assert!(check(&other, 0, "another build (zebu 9.0)").contains("match the recorded digests"));
     let changed = |text| {
@@ -293,5 +297,8 @@ fn a_hanging_disk_leaves_a_marked_gap_and_does_not_block_the_server() {
     wait_for_log(server, RECORDS, 2);
     server.client().create("/after", "").unwrap().unwrap();
     let warnings = stop_and_replay(server)["warnings"].to_string();
-    assert!(warnings.contains("gap of") && warnings.contains("faster than they could be written"), "{warnings}");
+    assert!(
+        warnings.contains("missing inputs") && warnings.contains("faster than they could be written"),
+        "{warnings}"
+    );
 }

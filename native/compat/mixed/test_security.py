@@ -124,5 +124,5 @@ class Security(MixedTest):
         start(zebu)
         start(apache)
         logged(zebu, 'the password of "peer" is wrong')
-        logged(zebu, 'it refused the user "peer"')
+        logged(zebu, 'the other server refused the user "peer"')
         self.assertEqual((zebu.mode(), apache.mode()), ("", ""))

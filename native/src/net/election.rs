@@ -196,14 +196,23 @@ async fn greet(
     };
     let from = initial.server;
     // Before anything changes, so that a stranger can't end the connection of a member or give it another address.
-    rules.security.authenticate(&mut channel).await.map_err(|e| format!("it claims to be server {from}: {e}"))?;
+    rules
+        .security
+        .authenticate(&mut channel)
+        .await
+        .map_err(|e| format!("it claims to be server {from}, but its authentication failed: {e}"))?;
     if from == rules.me {
-        return Err(format!("it claims to be server {from}, which is this server; do two servers have the same myid?"));
+        return Err(format!(
+            "it claims to be server {from}, but that is this server's own id; do two servers have the same myid?"
+        ));
     }
     let ip = remote.ip().to_canonical();
     let named = initial.addresses.iter().filter_map(|text| Place::parse(text)).find(|place| place.is_of_use(ip));
     let Some(peer) = peers.caller(from, named.clone()) else {
-        return Err(format!("it claims to be server {from}, which is not in zoo.cfg, and it sent no address"));
+        return Err(format!(
+            "it claims to be server {from}, which is not in zoo.cfg, and its handshake has no usable address to \
+             connect back to"
+        ));
     };
     if from < rules.me {
         debug!(
@@ -215,8 +224,8 @@ async fn greet(
     }
     if !peer.admits(ip, named, rules.connect_timeout).await {
         return Err(format!(
-            "it claims to be server {from}, but that server already runs at its configured address; do two servers \
-             have the same myid?"
+            "it claims to be server {from}, but a server with that id is already connected from another address; do \
+             two servers have the same myid?"
         ));
     }
     debug!("election port: connected with server {from} at {remote}");

@@ -66,7 +66,7 @@ impl Scheme {
         match (self, is_handshake(first)) {
             (Scheme::Http | Scheme::Both(_), false) => Ok(Some(Box::new(stream))),
             (Scheme::Http, true) => {
-                Err(io::Error::new(io::ErrorKind::InvalidData, "it uses TLS, but this port does not"))
+                Err(io::Error::new(io::ErrorKind::InvalidData, "the client uses TLS, but this port does not"))
             }
             (Scheme::Https(tls), _) | (Scheme::Both(tls), true) => Ok(Some(Box::new(tls.accept(stream).await?.0))),
         }

@@ -94,7 +94,7 @@ pub async fn listen(
             .collect(),
         None => vec![SocketAddr::from((std::net::Ipv6Addr::UNSPECIFIED, port)), SocketAddr::from(([0, 0, 0, 0], port))],
     };
-    let mut failed = error(format!("the host has no address; correct {key} in zoo.cfg"), false);
+    let mut failed = error(format!("the host name resolves to no IP address; correct {key} in zoo.cfg"), false);
     for address in addresses {
         match bind(address, backlog) {
             Ok(listener) => return Ok(listener),

@@ -30,19 +30,23 @@ pub enum HandshakeError {
     Io(#[from] io::Error),
     #[error("TLS handshake failed: {0}")]
     Tls(io::Error),
-    #[error("it closed the connection during the TLS handshake; check that it is running and has sslQuorum=true")]
+    #[error(
+        "the other server closed the connection during the TLS handshake; check that it is running and has \
+         sslQuorum=true"
+    )]
     TlsClosed,
-    #[error("it sent plain text, but this server requires TLS; set sslQuorum=true on that server")]
+    #[error("the other server sent plain text, but this server requires TLS; set sslQuorum=true on the other server")]
     PlainText,
-    #[error("it uses TLS, but this server does not; set sslQuorum=true here")]
+    #[error("the other server uses TLS, but this server does not; set sslQuorum=true on this server")]
     UnexpectedTls,
     #[error(
-        "it uses SASL, but this server does not; set quorum.auth.enableSasl and quorum.auth.learnerRequireSasl here"
+        "the other server uses SASL, but this server does not; set quorum.auth.enableSasl and \
+         quorum.auth.learnerRequireSasl to true on this server"
     )]
     UnexpectedSasl,
     #[error(transparent)]
     Sasl(#[from] SaslError),
-    #[error("it did not complete the handshake in time")]
+    #[error("the other server did not complete the handshake in time")]
     TimedOut,
 }
 

@@ -32,15 +32,20 @@ pub enum SaslError {
     Io(#[from] io::Error),
     #[error("SASL: {0}")]
     Digest(#[from] Failure),
-    #[error("SASL: it uses another mechanism, such as Kerberos; only DIGEST-MD5 is supported")]
+    #[error("SASL: the other server uses an unsupported mechanism, such as Kerberos; only DIGEST-MD5 is supported")]
     Mechanism,
-    #[error("SASL: it refused the user {0:?}; check that both JAAS files use DIGEST-MD5 and have the same password")]
+    #[error(
+        "SASL: the other server refused the user {0:?}; check that the JAAS files of both servers use DIGEST-MD5 and \
+         have the same password"
+    )]
     Refused(String),
-    #[error("SASL: it did not complete the authentication; check that it has quorum.auth.enableSasl=true")]
+    #[error(
+        "SASL: the other server did not complete the authentication; check that it has quorum.auth.enableSasl=true"
+    )]
     Abandoned,
-    #[error("SASL: it did not authenticate; set quorum.auth.learnerRequireSasl=true on that server")]
+    #[error("SASL: the other server did not authenticate; set quorum.auth.learnerRequireSasl=true on that server")]
     Missing,
-    #[error("SASL: it sent an invalid packet")]
+    #[error("SASL: the other server sent an invalid packet")]
     Invalid,
     #[error("SASL: the system's random number generator failed: {0}")]
     Entropy(getrandom::Error),

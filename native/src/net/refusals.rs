@@ -25,7 +25,7 @@ impl Refusals {
     pub fn log(&self, message: impl fmt::Display) {
         match self.count(Instant::now()) {
             Some(0) => warn!("{message}"),
-            Some(others) => warn!("{message}; refused {others} more connections since the last such message"),
+            Some(others) => warn!("{message} (other connections refused since the last such message: {others})"),
             None => {}
         }
     }

@@ -27,7 +27,7 @@ pub enum RecordError {
     Overflow,
     #[error("can't compute the next checkpoint from the current file: {0}")]
     Read(#[from] ReadError),
-    #[error("internal error: the replay of the current file differs from the server; please report this")]
+    #[error("internal error: replaying the current file does not reproduce what the server did; please report this")]
     Diverged,
     #[error("internal error: can't encode the recording: {0}")]
     Encode(rmp_serde::encode::Error),
@@ -50,7 +50,10 @@ pub enum ReadError {
     Io(io::Error),
     #[error("the file is not a recording; use a file from a server's recording.dir")]
     NotARecording,
-    #[error("the file has format {version}, but this program reads format {VERSION}; replay it with {build}")]
+    #[error(
+        "the file has format version {version}, but this program reads version {VERSION}; replay it with the build \
+         that recorded it ({build})"
+    )]
     Version { version: u32, build: String },
     #[error("the file is truncated")]
     Truncated,
@@ -89,7 +92,7 @@ pub enum ReplayError {
     #[error(transparent)]
     File(#[from] FileError),
     /// The directory has no files of a recording.
-    #[error("{} contains no recording; use the directory that recording.dir names in zoo.cfg", .0.display())]
+    #[error("{} contains no recording; specify the directory that is set as recording.dir in zoo.cfg", .0.display())]
     Empty(PathBuf),
     /// No file has a usable checkpoint. Contains the reason for each file.
     #[error("{}", .0.join("\n"))]

@@ -136,7 +136,7 @@ pub(super) fn play_until_done(
         Until::Input(_) | Until::Zxid(_) => true,
     };
     if !player.has_arrived && player.state.as_ref().is_some_and(ends_early) {
-        player.problem("the recording ends before the requested position; showing its last state");
+        player.problem("the recording ends before the requested position; showing the last recorded state");
     }
     match player.state {
         Some(state) => Ok((state, player.report)),
@@ -173,7 +173,10 @@ impl Player<'_> {
         if let Some(State { position, is_exact, is_in_batch, .. }) = self.state {
             let (own, other) = (position.process.server, start.process.server);
             if own != other {
-                self.problem(format_args!("the file belongs to server {other}, not {own}; replay it separately"));
+                self.problem(format_args!(
+                    "the file belongs to server {other}, but the earlier files belong to server {own}; replay this \
+                     file separately"
+                ));
                 return Ok(());
             }
             let has_all = position.inputs > start.inputs || (position.inputs == start.inputs && !is_in_batch);
@@ -192,7 +195,8 @@ impl Player<'_> {
                 Err(error @ ReadError::Undecodable(_)) => {
                     let build = &reader.build;
                     self.problem(format_args!(
-                        "{error}; replay the file with {build}, or list its inputs with `zebu replay --inputs`"
+                        "{error}; replay the file with the build that recorded it ({build}), or list its inputs with \
+                         `zebu replay --inputs`"
                     ));
                     return self.list_inputs(file);
                 }
@@ -223,7 +227,7 @@ impl Player<'_> {
             None => return self.warn(format_args!("gap before {}: {why}", time(start.now))),
         };
         if missing > 0 {
-            self.warn(format_args!("gap of {missing} inputs before {}: {why}", time(start.now)));
+            self.warn(format_args!("gap before {} (missing inputs: {missing}): {why}", time(start.now)));
         }
     }
 
@@ -303,8 +307,8 @@ impl Player<'_> {
         let (number, time) = (self.report.inputs, time(now));
         self.report.differs_at.get_or_insert(number);
         self.warn(format_args!(
-            "after input {number} ({time}) the replay's digest is {digest}, but the server recorded {recorded}; \
-             the rest of this file may not show what the server did"
+            "after input {number} ({time}) the replay's digest is {digest}, but the server recorded {recorded}. For \
+             the rest of this file, the replay may not show what the server did"
         ));
     }
 

@@ -103,7 +103,10 @@ impl Drop for Recorder {
         // After a panic of the core, the batch ends with the input that caused it.
         let mode = self.push();
         if !self.queue.close(CLOSE_TIMEOUT) {
-            warn!("the disk of recording.dir is too slow; the server is stopping before its last inputs are recorded");
+            warn!(
+                "the last inputs before this shutdown may be missing from the recording, because the disk of \
+                 recording.dir is too slow"
+            );
         } else if mode == Mode::Open {
             info!("recording ends with digest {}", self.position.digest);
         }

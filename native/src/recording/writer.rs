@@ -44,7 +44,10 @@ impl Writer {
                 pause = PAUSE_MIN;
             }
             let (dir, seconds) = (self.cfg.dir.display(), pause.as_secs());
-            warn!("recording to {dir} is interrupted: {error}; the server continues, retrying in {seconds} s");
+            warn!(
+                "recording to {dir} is interrupted: {error}. The server keeps running and will try to record again in \
+                 {seconds} s"
+            );
             if !self.queue.pause(pause) {
                 break;
             }
@@ -64,7 +67,7 @@ impl Writer {
         file.write_checkpoint(&Head { position, origin }, &server)?;
         file.publish()?;
         drop(server);
-        info!("recording inputs to {}, at most {} MiB", self.cfg.dir.display(), self.cfg.max_size >> 20);
+        info!("recording inputs to {} (size limit: {} MiB)", self.cfg.dir.display(), self.cfg.max_size >> 20);
         thread::scope(|scope| {
             let mut rotation: Option<Rotation<'_>> = None;
             loop {

@@ -114,7 +114,7 @@ impl Backup {
         }
         if zxid.epoch().0 > Epoch::LAST.0 - 2 * SKIPPED_EPOCHS {
             return Err(Unusable::Wrong(format!(
-                "the epoch of the snapshot's zxid {zxid} is too close to the maximum"
+                "the epoch of the snapshot's zxid {zxid} is too close to the largest possible epoch"
             )));
         }
         let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
@@ -153,10 +153,10 @@ impl fmt::Display for Backup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let check = match self.consistency {
             Consistency::Exact => "digest matches",
-            Consistency::Fuzzy => "taken during writes, so the last transactions may be incomplete",
-            Consistency::Unknown => "no digest to compare",
+            Consistency::Fuzzy => "snapshot taken during writes, so its last transactions may be incomplete",
+            Consistency::Unknown => "no digest to check the data against",
         };
-        write!(f, "zxid 0x{:x}, {} znodes, {} sessions, {check}", self.zxid.0, self.znodes, self.sessions)
+        write!(f, "zxid 0x{:x} (znodes: {}, sessions: {}), {check}", self.zxid.0, self.znodes, self.sessions)
     }
 }
 
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_backup_needs_its_acls_and_room_for_more_epochs() {
-        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "too close to the maximum")] {
+        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "largest possible epoch")] {
             let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
             writer.node("", None, acl_key, &StatPersisted { mzxid: Zxid(mzxid), ..StatPersisted::default() });
             let error = open(&writer.finish(None)).expect_err("refused").to_string();

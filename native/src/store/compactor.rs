@@ -97,8 +97,8 @@ fn compact_in_process(
             Outcome::Failed(why) => return Err(SnapshotBuildError::Process(why)),
             Outcome::NoProcess(error) => {
                 warn!(
-                    "can't start {} to make the snapshot at {}: {error}. Making it in the server's process instead, which \
-                     may slow down clients",
+                    "can't start {} to make the snapshot at zxid {}: {error}. Making the snapshot in the server's \
+                     process instead, which may slow down clients",
                     program.display(),
                     job.upto
                 );
@@ -107,8 +107,8 @@ fn compact_in_process(
             Outcome::Ended(why) => why,
         };
         warn!(
-            "snapshot at {} failed: the snapshot process {why}. Retrying in {} s. Until it succeeds, the log keeps growing \
-             and a restart takes longer",
+            "snapshot at zxid {} failed: the snapshot process {why}. Retrying in {} s. Until a snapshot succeeds, the \
+             log keeps growing and a restart takes longer",
             job.upto,
             pause.as_secs_f32().ceil()
         );

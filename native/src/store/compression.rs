@@ -187,7 +187,7 @@ impl<R: Read> SnappyReader<R> {
         match self.fill(&mut head)? {
             0 => return Ok(false),
             4 => {}
-            _ => return Err(wrong("the file ends inside a block's length")),
+            _ => return Err(wrong("the file ends inside a block's header")),
         }
         let length = usize::try_from(u32::from_be_bytes(head)).unwrap_or(usize::MAX);
         if length > raw::max_compress_len(BLOCK_MAX) {
@@ -272,7 +272,7 @@ mod tests {
             (&b""[..], "snappy: not a snappy stream"),
             (&whole[..15], "snappy: not a snappy stream"),
             (b"\x82SNAPPI\0\0\0\0\x01\0\0\0\x01", "snappy: not a snappy stream"),
-            (&whole[..second + 3], "snappy: the file ends inside a block's length"),
+            (&whole[..second + 3], "snappy: the file ends inside a block's header"),
             (&whole[..whole.len() - 1], "snappy: the file ends inside a block"),
             (&huge, "snappy: invalid block of 2130"),
             (&large, "snappy: invalid block of 4294967295 uncompressed"),

@@ -60,8 +60,8 @@ pub fn recover_in_ensemble(
         }
         DiskIntegrity::Empty if !autocreate => {
             warn!(
-                "the data directory is empty and the file \"initialize\" does not exist: not voting until synced \
-                 with a leader"
+                "the data directory is empty and the file \"initialize\" does not exist, so this server will not vote \
+                 until it has synced with a leader"
             );
             DiskIntegrity::Lost { known: Zxid::ZERO }
         }
@@ -103,8 +103,8 @@ fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryErr
         files::sync_dir(&dirs.snapshots)?;
     }
     warn!(
-        "starting anyway; all data will be copied from the leader, and the damaged files will be kept as {}*. State \
-         until the copy is complete: {integrity}",
+        "starting anyway; all data will be copied from the leader, and the damaged files will be kept with the prefix \
+         \"{}\". Current state: {integrity}",
         damage_marker::PREFIX
     );
     let (accepted, current) = epochs.unwrap_or((Epoch(0), Epoch(0)));

@@ -16,7 +16,11 @@ pub enum DirError {
     #[error(transparent)]
     File(#[from] FileError),
     /// It doesn't exist, and may not be created.
-    #[error("{dir}: the directory does not exist, and datadir.autocreate is false; check the path and that its disk is mounted, or create it", dir = .0.display())]
+    #[error(
+        "{dir}: the directory does not exist, and datadir.autocreate is false. Check that the path is correct and its \
+         disk is mounted, or create the directory",
+        dir = .0.display()
+    )]
     Missing(PathBuf),
     /// Another process has locked it.
     #[error("{dir}: another server is running on this data directory; stop it, or give this server its own dataDir", dir = .0.display())]

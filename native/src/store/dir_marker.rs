@@ -48,15 +48,15 @@ pub enum MarkerError {
     /// The marker names another server.
     #[error(
         "{mark}: this data directory belongs to server {owner}, but this is server {id}. Check dataDir, dataLogDir, \
-         myid and the server.N lines: without such lines, a server is standalone and has id 1. If server {id} should \
+         myid and the server.N lines (without such lines, a server is standalone and has id 1). If server {id} should \
          take over this data, remove the file {mark}",
         mark = mark.display()
     )]
     OfAnotherServer { mark: PathBuf, owner: String, id: ServerId },
     /// One of two folders has data but no marker.
     #[error(
-        "{folder}: this directory has data but no file {NAME}, so it may belong to another server. Check dataDir and \
-         dataLogDir, and that both are mounted. If this directory is the right one, copy {mark} into it",
+        "{folder}: this directory has data but no file {NAME}, so it may belong to another server. Check that dataDir \
+         and dataLogDir are correct and mounted. If this directory is the right one, copy {mark} into it",
         folder = folder.display(), mark = mark.display()
     )]
     Unmarked { folder: PathBuf, mark: PathBuf },

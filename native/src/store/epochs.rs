@@ -138,9 +138,9 @@ impl Epochs {
                 self.changed.extend((file != known.file).then_some(EpochFile { name, epoch, file }));
                 return Ok(Some(epoch));
             }
-            (Ok(Some(epoch)), _) if same => format!("the file is corrupted, it contains {epoch}"),
+            (Ok(Some(epoch)), _) if same => format!("the file is corrupted (it contains {epoch})"),
             (Err(EpochError::Garbage { content, .. }), _) if same => {
-                format!("the file is corrupted, it contains {content:?}")
+                format!("the file is corrupted (it contains {content:?})")
             }
             (Ok(None), _) => "the file is missing".into(),
             (Ok(Some(epoch)), Some(file)) if epoch > known.epoch => {
@@ -199,7 +199,8 @@ impl Record {
         };
         Ok(Record::parse(&bytes).unwrap_or_else(|| {
             warn!(
-                "{}: wrong checksum; ignoring this file and using acceptedEpoch and currentEpoch unverified",
+                "{}: wrong checksum; ignoring this file, so the files acceptedEpoch and currentEpoch are used without \
+                 verification",
                 path.display()
             );
             Record::default()

@@ -32,8 +32,8 @@ pub struct Folders {
 /// The given folder is not a data directory.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{dir}: not a data directory: it contains no version-2 subdirectory, log or snapshot. Specify the dataDir of \
-     zoo.cfg or its subdirectory version-2", dir = .0.display()
+    "{dir}: not a data directory (it contains no log, snapshot or version-2 subdirectory). Specify the directory that \
+     is set as dataDir in zoo.cfg, or its subdirectory version-2", dir = .0.display()
 )]
 pub struct NoData(PathBuf);
 

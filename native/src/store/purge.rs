@@ -34,7 +34,7 @@ pub fn purge(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<(), F
     let old = plan(snapshot_dir, log_dir, retain)?;
     old.iter().try_for_each(|path| files::remove(path))?;
     if !old.is_empty() {
-        info!("autopurge removed {} old files; the newest {retain} snapshots and their logs are kept", old.len());
+        info!("autopurge kept the newest {retain} snapshots and their logs (old files removed: {})", old.len());
     }
     Ok(())
 }

@@ -43,8 +43,11 @@ pub enum RecoveryError {
     #[error("{0}. {ADVICE}")]
     Epochs(EpochError),
     /// There is a log, but no snapshot to apply it to.
-    #[error("{log}: there is no snapshot before these transactions, so part of the data is missing (if this server has \
-         never made a snapshot, start it once with snapshot.trust.empty=true). {ADVICE}", log = log.display())]
+    #[error(
+        "{log}: there is no snapshot before the transactions in this log, so part of the data is missing. If this \
+         server has never made a snapshot, start it once with snapshot.trust.empty=true. {ADVICE}",
+        log = log.display()
+    )]
     NoSnapshot { log: PathBuf },
     /// A synced record is damaged.
     #[error(
@@ -54,7 +57,7 @@ pub enum RecoveryError {
     )]
     Damaged { path: PathBuf, end: LogEnd, last: Zxid },
     /// A complete record that is not a valid transaction here.
-    #[error("{path}: the record at byte {at}, transaction {zxid}, {why}. {ADVICE}", path = path.display())]
+    #[error("{path}: the record at byte {at} (transaction {zxid}) {why}. {ADVICE}", path = path.display())]
     Record { path: PathBuf, at: usize, zxid: Zxid, why: String },
     /// The log is ahead of the accepted epoch.
     #[error(
@@ -313,7 +316,7 @@ impl LogReader {
             let Some(_) = self.from else { return Err(RecoveryError::NoSnapshot { log: path.clone() }) };
             if !zxid.follows(self.last) {
                 return Err(wrong(format!(
-                    "does not follow {}, so transactions are missing or out of order",
+                    "does not directly follow transaction {}, so transactions are missing or out of order",
                     self.last
                 )));
             }
@@ -351,7 +354,7 @@ impl LogReader {
             }
             // A file without records would block the next file of the same name.
             LogEnd::Torn { at, .. } | LogEnd::Clean { at } if is_last && at <= HEADER_SIZE => {
-                info!("{}: removing this log file, it contains no transaction", path.display());
+                info!("{}: removing this log file because it contains no transaction", path.display());
                 files::remove(&path)?;
                 files::sync_dir(&self.dir)?;
             }

@@ -38,8 +38,9 @@ pub fn begin(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<bool, Fi
     }
     make_folders(snapshot_dir, log_dir, zxid)?;
     warn!(
-        "this server had transactions up to {last}, but the leader's state ends at {zxid}. This server's old files are \
-         kept in {} until its data is replaced like this again; remove them if you don't need them",
+        "this server had transactions up to {last}, but the leader's state ends at {zxid}. The leader's state replaces \
+         this server's data. The old files are kept in {} until the next such replacement; remove them if you don't \
+         need them",
         folder(snapshot_dir, zxid).display()
     );
     Ok(true)

@@ -28,7 +28,10 @@ pub enum SnapshotBuildError {
     #[error(transparent)]
     File(#[from] FileError),
     /// The log ends before the wanted zxid.
-    #[error("{dir}: the log ends at {last}, but it had been synced up to {wanted}", dir = dir.display())]
+    #[error(
+        "{dir}: the log ends at {last}, although transactions up to {wanted} had been written to disk",
+        dir = dir.display()
+    )]
     Short { dir: PathBuf, last: Zxid, wanted: Zxid },
     /// The last snapshot could be read the first time, but not the second time.
     #[error("can't reread the previous snapshot: {what}")]

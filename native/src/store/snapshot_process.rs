@@ -293,13 +293,16 @@ pub fn run(out: &mut dyn Write, job: &SnapshotJob) -> io::Result<()> {
     lower_priority();
     if let Err(error) = fs::write("/proc/self/oom_score_adj", OOM_SCORE) {
         warn!(
-            "can't set oom_score_adj of the snapshot process: {error}. If memory runs out, the system may kill the server \
-            instead"
+            "can't set oom_score_adj of the snapshot process: {error}. If memory runs out, the system may kill the \
+             server instead of the snapshot process"
         );
     }
     // The parent is the thread that reads the output. Without it this process has no purpose.
     if let Err(error) = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL) {
-        warn!("the snapshot process may keep running for a while if the server is killed: {error}");
+        warn!(
+            "can't set the parent-death signal of the snapshot process: {error}. If the server is killed, the snapshot \
+             process may keep running for a while"
+        );
     }
     // A service manager sends these signals to all processes of a service. The server ends this process itself.
     let meant_for_the_server: SigSet = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP].into_iter().collect();
@@ -353,6 +356,9 @@ fn send_file(out: &mut dyn Write, job: &SnapshotJob) -> Result<(), SendError> {
 pub fn lower_priority() {
     // Linux has a priority for each thread.
     if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-        warn!("can't lower the snapshot's CPU priority, so requests may be slower while it is made: {error}");
+        warn!(
+            "can't lower the CPU priority for making a snapshot: {error}. Requests may be slower until the snapshot is \
+             complete"
+        );
     }
 }

@@ -30,7 +30,7 @@ pub enum SnapshotsError {
     File(#[from] FileError),
     /// Every snapshot is invalid. The message describes the newest one.
     #[error(
-        "{dir}: none of the {count} snapshots can be used (the newest, {newest}: {why})",
+        "{dir}: no snapshot can be used ({count} tried). The newest one, {newest}, is invalid: {why}",
         dir = dir.display(), newest = newest.display()
     )]
     NoneValid { dir: PathBuf, count: usize, newest: PathBuf, why: String },

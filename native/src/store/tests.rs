@@ -289,7 +289,7 @@ fn a_missing_log_file_is_detected() {
     disk.run(records(5..=6));
     fs::remove_file(disk.log(z(3))).expect("removed");
     let why = disk.last().expect_err("a hole");
-    assert!(why.contains("log.100000005") && why.contains("does not follow 1:2"), "{why}");
+    assert!(why.contains("log.100000005") && why.contains("does not directly follow transaction 1:2"), "{why}");
 }
 
 #[test]
@@ -439,10 +439,10 @@ fn damaged_snapshots_are_skipped_if_the_log_reaches_back_far_enough() {
     assert_eq!(disk.last(), Ok(z(3)));
     fs::write(disk.dir().join("snapshot.0"), "rotten").expect("written");
     let why = disk.last().expect_err("no snapshot is good");
-    assert!(why.contains("none of the 2 snapshots") && why.contains("snapshot.100000002"), "{why}");
+    assert!(why.contains("can be used (2 tried)") && why.contains("snapshot.100000002"), "{why}");
     fs::remove_file(&path).and_then(|()| fs::remove_file(disk.dir().join("snapshot.0"))).expect("removed");
     let why = disk.last().expect_err("transactions over nothing");
-    assert!(why.contains("no snapshot before these transactions"), "{why}");
+    assert!(why.contains("no snapshot before the transactions in this log"), "{why}");
 }
 
 #[test]
@@ -597,7 +597,7 @@ mod apache {
             assert!(found.tree.len() > 4 && found.snapshot > Zxid::ZERO, "{file}");
             for cut in [9, 17, bytes.len() / 2, bytes.len() - 1] {
                 fs::write(disk.dir().join(name), &bytes[..cut]).expect("written");
-                assert!(disk.last().expect_err("cut").contains("none of the 1 snapshots"), "{file} cut at {cut}");
+                assert!(disk.last().expect_err("cut").contains("can be used (1 tried)"), "{file} cut at {cut}");
             }
         }
     }

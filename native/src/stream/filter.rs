@@ -62,7 +62,7 @@ impl Filter {
                 "znodes" => filter.znodes = number::<MAX_ZNODES>(value).map_err(invalid)?,
                 "data_bytes" => filter.data_bytes = number::<MAX_DATA_BYTES>(value).map_err(invalid)?,
                 "rate" => filter.rate = number::<MAX_RATE>(value).map_err(invalid)?,
-                _ => return Err(invalid("the parameters are path, znodes, data_bytes and rate".into())),
+                _ => return Err(invalid("the only valid parameters are path, znodes, data_bytes and rate".into())),
             }
         }
         Ok(filter)

@@ -31,7 +31,7 @@ const MAX_QUEUED: usize = 8 << 20;
 /// Why a reader gets no stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    #[error("the event stream already has {MAX_READERS} readers; close one of them")]
+    #[error("the event stream already has {MAX_READERS} readers, which is the limit; disconnect one of them")]
     TooMany,
     #[error("too many event streams were opened in the last second; try again later")]
     TooOften,

@@ -126,7 +126,7 @@ impl Tls {
 }
 
 fn no_trust_store() -> io::Error {
-    io::Error::other("there is no trust store to verify the peer")
+    io::Error::other("no trust store is configured, so the peer's certificate can't be verified")
 }
 
 /// Closes a connection after a failed handshake. Unread data would reset it, and the peer could miss the alert.

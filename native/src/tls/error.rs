@@ -24,7 +24,10 @@ pub enum TlsError {
     Thread(io::Error),
     /// The program was built without TLS.
     #[cfg(not(feature = "tls"))]
-    #[error("this build of zebu has no TLS; install the complete program with `cargo install --locked --path native`")]
+    #[error(
+        "this build of zebu has no TLS support; install a build with TLS by running `cargo install --locked --path \
+         native`"
+    )]
     Disabled,
 }
 

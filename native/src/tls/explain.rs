@@ -37,14 +37,18 @@ fn refused_here(error: &CertificateError) -> Option<String> {
             format!("the peer's certificate expired at {}; renew it", time(*not_after)?)
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
-            format!("the peer's certificate is not valid before {}; check the clocks", time(*not_before)?)
+            format!(
+                "the peer's certificate is not valid before {}; check the clocks of both machines",
+                time(*not_before)?
+            )
         }
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
             format!("the peer's certificate is not signed by an authority in the trust store ({error:?})")
         }
         CertificateError::Revoked => "the peer's certificate is revoked".into(),
         CertificateError::UnknownRevocationStatus => {
-            "an authority in the peer's certificate chain has no revocation list; add its list to the crl.location file"
+            "the crl.location file has no revocation list for an authority in the peer's certificate chain; add that \
+             authority's list to the file"
                 .into()
         }
         CertificateError::ExpiredRevocationListContext { next_update, .. } => {
@@ -58,8 +62,8 @@ fn refused_here(error: &CertificateError) -> Option<String> {
         }
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "the peer's certificate has an unsupported signature, such as SHA-1, DSA or P-521; issue it again with \
-             SHA-256 or SHA-384, signed by an RSA, P-256 or P-384 key"
+            "the peer's certificate has an unsupported signature algorithm, such as SHA-1, DSA or P-521. Issue it \
+             again with SHA-256 or SHA-384, signed by an RSA, P-256 or P-384 key"
                 .into()
         }
         CertificateError::Other(why) => why.to_string(),
@@ -72,8 +76,8 @@ fn refused_there(alert: AlertDescription) -> Option<&'static str> {
         AlertDescription::CertificateExpired => "the peer refused our certificate as expired or not yet valid",
         AlertDescription::CertificateRevoked => "the peer refused our certificate as revoked",
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "the peer refused our certificate; check that its trust store has our CA, and that its revocation lists \
-             are current"
+            "the peer refused our certificate; check that the peer's trust store has our CA and that the peer's \
+             revocation lists are current"
         }
         AlertDescription::BadCertificate
         | AlertDescription::CertificateUnknown

@@ -39,8 +39,8 @@ impl Identity {
             Error::InconsistentKeys(_) => wrong("the certificate and the private key don't match"),
             Error::InvalidCertificate(e) => wrong(&format!("invalid certificate: {e}")),
             e => wrong(&format!(
-                "the private key can't be used; it must be RSA with 2048 to 4096 bits, P-256, P-384 or Ed25519, and \
-                 belong to the certificate ({e})"
+                "the private key can't be used ({e}). It must belong to the certificate and be of type RSA (2048 to \
+                 4096 bits), P-256, P-384 or Ed25519"
             )),
         })?;
         Ok(Identity { certificate, key: Arc::new(key.into()) })

@@ -53,7 +53,7 @@ pub fn load_and_watch(cfg: &TlsCfg, provider: &Arc<CryptoProvider>) -> Result<Ar
                 Ok(()) => (seen, failure) = (found, None),
                 Err(why) if failure.as_ref() == Some(&why) => {}
                 Err(why) => {
-                    warn!("TLS ({}): keeping the previous certificates: {why}", cfg.prefix);
+                    warn!("TLS ({}): reload failed, keeping the previous certificates: {why}", cfg.prefix);
                     failure = Some(why);
                 }
             }
@@ -96,7 +96,7 @@ fn announce(cfg: &TlsCfg, material: &Material, verb: &str) {
     let (prefix, file, certificate) = (cfg.prefix, cfg.key_store.file.display(), &material.identity.certificate);
     let (from, until) = (certificate.not_before, certificate.not_after);
     if certificate.is_current() {
-        info!("TLS ({prefix}): {verb} the files; the certificate from {file} is valid until {until}");
+        info!("TLS ({prefix}): {verb} the configured files; the certificate from {file} is valid until {until}");
     } else if until < Timestamp::now() {
         warn!("TLS ({prefix}): the certificate from {file} expired at {until}, so peers will refuse it; renew it");
     } else {

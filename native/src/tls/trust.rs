@@ -53,7 +53,10 @@ impl Trust {
         let mut roots = RootCertStore::empty();
         for certificate in &certificates {
             roots.add(certificate.clone()).map_err(|e| {
-                TlsError::in_file(file, format!("a certificate can't be used as a certificate authority: {e}"))
+                TlsError::in_file(
+                    file,
+                    format!("a certificate in this file can't be used as a certificate authority: {e}"),
+                )
             })?;
         }
         let subjects = roots.subjects();
@@ -61,7 +64,7 @@ impl Trust {
         let mut authorities = RootCertStore::empty();
         for (der, root) in certificates.iter().zip(&roots.roots) {
             let certificate = Certificate::parse(der)
-                .map_err(|e| TlsError::in_file(file, format!("a certificate can't be read: {e}")))?;
+                .map_err(|e| TlsError::in_file(file, format!("a certificate in this file can't be read: {e}")))?;
             if certificate.is_authority {
                 authorities.roots.push(root.clone());
             }
@@ -71,7 +74,9 @@ impl Trust {
         let roots = Arc::new(if has_authority { authorities } else { roots });
         let lists = crl.map(store::revocation_lists).transpose()?.unwrap_or_default();
         let unusable = |e: VerifierBuilderError| match crl {
-            Some(crl) => TlsError::in_file(crl, format!("expected revocation lists of version 2, as PEM or DER ({e})")),
+            Some(crl) => {
+                TlsError::in_file(crl, format!("expected version 2 revocation lists in PEM or DER format ({e})"))
+            }
             None => TlsError::in_file(file, e),
         };
         let servers = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone());

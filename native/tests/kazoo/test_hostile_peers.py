@@ -316,7 +316,7 @@ class HostileVoters(HostileTest):
         self.begin()
         for server in self.voters():
             for name, sent, why in [
-                ("its own id", hello(server.id), "which is this server"),
+                ("its own id", hello(server.id), "that is this server's own id"),
                 ("an observer without id", hello(-1), "which is not in zoo.cfg"),
                 ("a length of nothing", hello(3, b""), "rejected connection"),
                 ("a negative length", hello(3, length=-1), "rejected connection"),

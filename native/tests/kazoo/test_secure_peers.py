@@ -181,17 +181,17 @@ class Refused(Secured):
         self.with_store(store, "peer's certificate is revoked", "as revoked", TLS | {"ssl.quorum.crl.location": crl})
 
     def test_tls_on_one_server_only(self):
-        says = "it sent plain text, but this server requires TLS", "it uses TLS, but this server does not"
+        says = "sent plain text, but this server requires TLS", "uses TLS, but this server does not"
         self.both_log(TLS, self.ensemble_without, *says)
 
     def test_sasl_on_one_server_only(self):
-        self.both_log(SASL, self.ensemble_without, "it did not authenticate", "it uses SASL, but this server does not")
+        self.both_log(SASL, self.ensemble_without, "did not authenticate", "uses SASL, but this server does not")
 
     def ensemble_without(self, server):
         self.ensemble.configure(server)
 
     def test_a_wrong_password(self):
-        says = 'the password of "peer" is wrong', 'it refused the user "peer"'
+        says = 'the password of "peer" is wrong', 'refused the user "peer"'
         self.both_log(BOTH, lambda bad: equip(bad, self.authority, "wrong"), *says)
 
     def test_invalid_sasl_packets(self):
@@ -199,7 +199,7 @@ class Refused(Secured):
         self.ensemble.start()
         for packet, why in [
             (struct.pack(">ii", 0, 6) + b"ticket", "only DIGEST-MD5 is supported"),
-            (struct.pack(">ii", 0, 2**31 - 1), "it sent an invalid packet"),
+            (struct.pack(">ii", 0, 2**31 - 1), "the other server sent an invalid packet"),
         ]:
             self.assertEqual(response(one.quorum_port, None, MAGIC + packet), MAGIC + struct.pack(">ii", -1, 0))
             logged(one, why)
@@ -208,7 +208,7 @@ class Refused(Secured):
         one, two = self.prepare(BOTH | {"tickTime": 100, "initLimit": 2, "syncLimit": 2})
         with socket.create_server(("127.0.0.1", two.election_port)):
             one.start()
-            logged(one, f"{two.election_port}: it did not complete the handshake in time")
+            logged(one, f"{two.election_port}: the other server did not complete the handshake in time")
         for port in (one.quorum_port, one.election_port):
             self.assertEqual(response(port, None, b"\x16\x03"), b"")
 
@@ -224,7 +224,7 @@ class Refused(Secured):
             ("keyStore.location", unequal, "don't match"),
             ("trustStore.location", empty, "not a PEM, JKS or PKCS12 file"),
             ("trustStore.location", self.folder / "missing", "can't read"),
-            ("crl.location", empty, "expected revocation lists"),
+            ("crl.location", empty, "expected version 2 revocation lists"),
             ("ciphersuites", CBC, "supported values: TLS_"),
         ]:
             one, _ = self.prepare(TLS | {"ssl.quorum.keyStore.password": "other", f"ssl.quorum.{key}": value})
@@ -373,7 +373,7 @@ class OtherPorts(Secured, BackupTest):
             self.assertEqual(self.statuses(secure), expected, more)
         self.assertEqual(self.statuses(plain), [200, None, None])
         logged(server, "the peer sent plain text instead of TLS")
-        logged(server, "it uses TLS, but this port does not")
+        logged(server, "the client uses TLS, but this port does not")
 
     def test_renewal_and_revocation_on_the_client_port(self):
         crl = self.folder / "crl.pem"

@@ -79,7 +79,7 @@ pub enum Unreachable {
     #[error("can't resolve the host name {0} ({1})")]
     NoAddress(String, String),
     /// There was no response.
-    #[error("no response from {0}; is the machine running, and does a firewall block the port?")]
+    #[error("no response from {0}; check that the machine is running and that no firewall blocks the port")]
     Silent(Place),
     /// Another error.
     #[error("{0}: {1}")]

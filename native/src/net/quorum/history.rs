@@ -144,7 +144,7 @@ impl HistoryFiles {
                 }
                 Ok(None) => {}
                 Err(error) if snapshot.is_some() => {
-                    warn!("can't read the log after {last} for a learner: {error}; sending a snapshot instead");
+                    warn!("can't read the log after zxid {last}: {error}; sending the learner a snapshot instead");
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -200,7 +200,7 @@ impl HistoryFiles {
         if !joins {
             let next = first.map_or("nothing".into(), |(next, _)| next.to_string());
             return Err(Stop::Fault(format!(
-                "{}: the log does not continue from transaction {after} (found {next})",
+                "{}: the log does not continue from transaction {after} (next in the log: {next})",
                 self.logs.display()
             )));
         }
@@ -228,7 +228,7 @@ fn send_log(
     if sent == upto {
         Ok(sent)
     } else {
-        Err(Stop::Fault(format!("the log ends at {sent}, but it had been synced up to {upto}")))
+        Err(Stop::Fault(format!("the log ends at {sent}, although transactions up to {upto} had been written to disk")))
     }
 }
 

@@ -63,7 +63,7 @@ pub fn read(path: &Path, compression: Compression, give: &mut dyn FnMut(&[u8]) -
             return give(body);
         }
     }
-    wrong("wrong checksum, or the file is incomplete")
+    wrong("the file has a wrong checksum or is incomplete")
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-const SET_PASSWORD: &str = "the store's password or passwordPath in zoo.cfg (on the command line: --key-password-file)";
+const SET_PASSWORD: &str =
+    "the store's .password or .passwordPath setting in zoo.cfg, or --key-password-file on the command line";
 
 /// A private key with its certificate, followed by those of its authorities.
 pub struct KeyEntry {
@@ -27,7 +28,10 @@ pub enum StoreError {
     WrongPassword,
     #[error("the private key and the store have different passwords; make them equal with `keytool -keypasswd`")]
     OtherKeyPassword,
-    #[error("the private key has an unsupported encryption; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
+    #[error(
+        "the private key is encrypted with an unsupported algorithm; convert the key with `openssl pkcs8 -topk8 -v2 \
+         aes256`"
+    )]
     OldEncryption,
 }
 
