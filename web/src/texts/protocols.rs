@@ -190,6 +190,6 @@ mod tests {
         assert_eq!(caption(&t, ServerId(1), &note).text, "Server 1 votes for server 2 in term 3.");
         assert_eq!(note.number(), Some(zebu_core::id::Epoch(3)));
         let other = ProtocolStep { kind: StepKind::Promises, id: "3".into(), value: String::new(), by: Vec::new() };
-        assert_eq!(caption(&t, ServerId(1), &other).text, "Acceptor 1 promises 3.");
+        assert_eq!(caption(&t, ServerId(1), &other).text, "Acceptor 1 promises number 3.");
     }
 }
