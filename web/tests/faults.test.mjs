@@ -105,13 +105,14 @@ test('a loop around two servers cuts them off in one command, and one undo heals
 test('latency, jitter, loss and duplication of a link are set, and its numbers stand on it', async () => {
   const { lab } = await elected();
   await lab.page.locator('[data-link="1-2"]').dispatchEvent('click');
-  for (const [name, value] of [['+ ms', '20'], ['± ms', '15'], ['% lost', '30'], ['% doubled', '10']]) {
+  for (const [name, value] of [['Delay (ms)', '20'], ['Jitter (ms)', '15'], ['% lost', '30'], ['% duplicated', '10']]) {
     await lab.page.locator('.menu').getByLabel(name, { exact: true }).fill(value);
   }
   await lab.press('Set');
-  assert.deepEqual(await lab.page.locator('.link-notes text').allTextContents(), ['20 ms slower', '± 15 ms', '30 % lost', '10 % twice']);
-  assert.match(await state(lab), /1 → 2: ± 15 ms, 30 % lost/);
-  assert.match(await state(lab), /2 → 1: ± 15 ms, 30 % lost/);
+  assert.deepEqual(await lab.page.locator('.link-notes text').allTextContents(),
+    ['20 ms slower', '± 15 ms', '30 % lost', '10 % doubled']);
+  assert.match(await state(lab), /1 → 2: jitter ± 15 ms, 30 % of packets lost/);
+  assert.match(await state(lab), /2 → 1: jitter ± 15 ms, 30 % of packets lost/);
   await lab.press('Heal all');
   assert.equal(await lab.page.locator('.link-notes text').count(), 0);
 });
@@ -119,7 +120,7 @@ test('latency, jitter, loss and duplication of a link are set, and its numbers s
 test('messages are held, released, delayed, doubled and dropped; delivered now only in order', async () => {
   const { lab, leader } = await elected();
   await lab.send('create /a 1', leader.id);
-  await (await flying(lab, /^Menu of PROP/)).dispatchEvent('click');
+  await (await flying(lab, /^Actions for PROP/)).dispatchEvent('click');
   const menu = lab.page.locator('.menu');
   await menu.waitFor();
   await lab.press('Hold');
@@ -138,7 +139,7 @@ test('messages are held, released, delayed, doubled and dropped; delivered now o
 test('a right click on a flying message opens its menu', async () => {
   const { lab, leader } = await elected();
   await lab.send('create /a 1', leader.id);
-  await flying(lab, /^Menu of PROP/);
+  await flying(lab, /^Actions for PROP/);
   await lab.still();
   const packet = lab.page.locator('.packet[data-message]:not([display="none"]):not(.tick) rect').first();
   await packet.dispatchEvent('contextmenu', { bubbles: true });
@@ -168,15 +169,15 @@ test('timers, disks and clocks of a server are touched, and it shows', async () 
   await lab.press('Timer 500 ms late');
   assert.match(await state(lab), /2: timer 500 ms late/);
   await lab.press('Fire timer now');
-  await lab.press('Fire with server 3');
+  await lab.press('Align timer with server 3');
   await lab.press('Slow disk');
   await lab.press('Lose unsynced data');
   await lab.press('Disk full');
-  assert.match(await state(lab), /2: disk \+ 300 ms, disk full, loses unsynced data at stop/);
+  assert.match(await state(lab), /2: disk 300 ms slower, disk full, will lose unsynced data when it stops/);
   await lab.press('Disk not full');
   await lab.press('Clock + 2 s');
   await lab.press('Clock × 2');
-  assert.match(await state(lab), /clock \d+ ms ahead, clock at 200 %/);
+  assert.match(await state(lab), /clock offset \d+ ms, clock speed 200 %/);
 });
 
 test('the session of a client that is killed runs out, and its ephemeral znode goes', async () => {
@@ -212,6 +213,6 @@ test('random faults start with a seed that is shown, and stop', async () => {
   await lab.pause();
   assert.equal(await lab.page.locator('.chip.ill').count(), 0);
   await open(lab, 'Random faults');
-  await lab.press('Stop, repair all');
+  await lab.press('Stop and repair all');
   assert.equal(await lab.page.getByTestId('chaos').count(), 0);
 });

@@ -49,13 +49,13 @@ test('the lab shows real writes and a real election, and going back shows the st
   const second = await lab.leader({ after: first.epoch });
   await demo.cli('set /a after', 'create /b 1');
   assert.equal((await demo.mntr(second.id)).zk_server_state, 'leader');
-  await bar(lab, `${znodes + 1} znodes`);
+  await bar(lab, `znodes: ${znodes + 1}`);
   await lab.page.locator(`.server[data-id="${second.id}"]`).dispatchEvent('click');
   await tree(lab, 'after');
 
   await lab.page.locator('.time-side li button.tiny').first().dispatchEvent('click');
   assert.deepEqual(await lab.servers(), before);
-  await bar(lab, `${znodes} znodes`);
+  await bar(lab, `znodes: ${znodes}`);
   await tree(lab, 'before');
   await control(lab, 'Kill', second.id);
   assert.match(await lab.text('notice'), /looking at the past/);

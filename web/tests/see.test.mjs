@@ -260,7 +260,7 @@ test('a change of members is told in short, with both quorums, and leaves the st
   for (let i = 0; i < 60 && !(await words()).some((word) => /old \d/.test(word)); i += 1) await lab.press('Next');
   assert.ok((await words()).some((word) => /old \d\/2\s*new \d\/3/.test(word)), JSON.stringify(await words()));
   const asked = lab.page.locator('.talk .brief').first();
-  assert.equal(await asked.locator('summary').textContent(), 'reconfig join: 4, 5');
+  assert.equal(await asked.locator('summary').textContent(), 'reconfig Joining: 4, 5');
   assert.match(await asked.locator('p').textContent(), /^reconfig server\.4=.*server\.5=/);
 });
 
@@ -520,7 +520,7 @@ test('the language changes without a reload, and the theme follows the system an
   const paper = () => lab.page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const dark = await paper();
   assert.equal(dark, 'rgb(18, 22, 26)');
-  await lab.press('Light or dark');
+  await lab.press('Light or dark theme');
   assert.notEqual(await paper(), dark);
   const events = await lab.text('events');
   await lab.page.locator('button', { hasText: '中文' }).first().dispatchEvent('click');

@@ -293,7 +293,7 @@ test('a trace is saved and opened again as the same; ShiViz, Mermaid and picture
   const events = [...shiviz.matchAll(parser)];
   assert.equal(events.length, shiviz.trim().split('\n').length / 2);
   for (const { groups } of events) assert.ok(JSON.parse(groups.clock)[groups.host] >= 1);
-  assert.match(await saved(lab, 'Mermaid'), /^sequenceDiagram\n/);
+  assert.match(await saved(lab, 'Mermaid diagram'), /^sequenceDiagram\n/);
   assert.match(await saved(lab, 'Picture (SVG)'), /^<svg [^]*<style[^]*server/i);
   assert.match(await saved(lab, 'Picture (PNG)'), /^.PNG/);
 

@@ -90,9 +90,9 @@ mod tests {
             "reconfig server.4=10.0.0.4:2888:3888:participant;10.0.0.4:2181,server.5=10.0.0.5:2888:3888:observer";
         let answer = "\"server.1=10.0.0.1:2888:3888:participant;10.0.0.1:2181·server.2=10.0.0.2:1:2:observer·version=10\" (version -1)";
         for (text, told) in [
-            (join, Some("reconfig join: 4, 5")),
-            ("reconfig 3", Some("reconfig leave: 3")),
-            ("reconfig server.4=10.0.0.4:1:2:participant 1,2", Some("reconfig join: 4. leave: 1, 2")),
+            (join, Some("reconfig Joining: 4, 5")),
+            ("reconfig 3", Some("reconfig Leaving: 3")),
+            ("reconfig server.4=10.0.0.4:1:2:participant 1,2", Some("reconfig Joining: 4. Leaving: 1, 2")),
             (answer, Some("members: 1, 2")),
             ("create /x server.1=a", None),
             ("reconfig ", None),
