@@ -184,7 +184,7 @@ test('meters, stamps, watches, disks and what only a leader knows', async () => 
   const meter = lab.page.locator('[data-acks="2/3"]');
   for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
   await meter.first().waitFor({ state: 'attached' });
-  assert.match(await lab.page.locator('[data-acks]').first().textContent(), /2 of 3 needed/);
+  assert.match(await lab.page.locator('[data-acks]').first().textContent(), /2 of 3 ACKs/);
   const stamps = await lab.page.locator('.ledger td.cell .sr').allTextContents();
   assert.ok(stamps.some((s) => /acknowledged/.test(s)) && stamps.some((s) => /applied/.test(s)), 'both in words');
   await lab.page.evaluate(() => document.activeElement?.blur());
@@ -273,7 +273,7 @@ test('the space-time diagram has the same run, and an event lights its causes an
   const dots = lab.page.locator('.st-dot');
   await dots.nth(Math.floor((await dots.count()) / 2)).dispatchEvent('click');
   const picked = await lab.text('picked');
-  const [, causes, effects] = picked.match(/(\d+) causes and (\d+) effects/).map(Number);
+  const [, causes, effects] = picked.match(/causes: (\d+), effects: (\d+)/).map(Number);
   assert.ok(causes > 0 && effects > 0, picked);
   await lab.press('Stage');
   assert.ok(await lab.page.locator('.lit-ring').count(), 'the same selection on the stage');
@@ -281,7 +281,7 @@ test('the space-time diagram has the same run, and an event lights its causes an
 
 test('the figures are counts of the event log', async () => {
   const lab = await open({ hash: '#/?step=400' });
-  await lab.page.getByRole('tab', { name: 'Figures' }).click();
+  await lab.page.getByRole('tab', { name: 'Stats' }).click();
   const count = async (name) => Number(await lab.page.locator(`[data-count="${name}"]`).textContent());
   const sent = await count('sent');
   assert.ok(sent > 100 && (await count('delivered')) <= sent && (await count('syncs')) > 5);

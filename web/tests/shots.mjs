@@ -34,7 +34,7 @@ const STATES = {
   faults: { hash: '#/?', act: faults },
   legend: { hash: '#/?', act: legend },
   events: { hash: '#/?', act: (lab) => tab(lab, 'Events') },
-  figures: { hash: '#/?', act: (lab) => tab(lab, 'Figures') },
+  figures: { hash: '#/?', act: (lab) => tab(lab, 'Stats') },
   share: { hash: '#/?', act: (lab) => dialog(lab, 'Share') },
   scenarios: { hash: '#/?', act: (lab) => dialog(lab, 'Scenarios') },
   setup: { hash: '#/?', act: (lab) => dialog(lab, 'Ensemble') },

@@ -60,12 +60,13 @@ test('Shift and the right arrow stop at important events, and name them', async 
   const leader = (await lab.servers()).find((server) => server.state === 'leading')?.id ?? 5;
   await lab.send('create /a 1', leader);
   await blur(lab);
-  for (let step = 0; step < 60 && !seen.has('applied'); step += 1) {
+  for (let step = 0; step < 60 && !seen.has('commit applied'); step += 1) {
     await lab.key('Shift+ArrowRight');
     const text = await lab.text('stopped');
     for (const turn of text.replace('stopped at: ', '').split(', ')) seen.add(turn);
   }
-  assert.deepEqual([...seen].sort(), ['applied', 'commit', 'epoch agreed', 'leader elected', 'proposal', 'quorum of ACKs', 'sync sent', 'vote changed']);
+  assert.deepEqual([...seen].sort(), ['commit', 'commit applied', 'epoch agreed', 'leader elected', 'proposal',
+    'quorum of ACKs', 'sync sent', 'vote changed']);
 });
 
 test('Alt and the right arrow stop when the next client request has its response', async () => {
