@@ -51,6 +51,20 @@ fn a_single_seed_reports_its_outcome() {
 }
 
 #[test]
+fn each_mode_has_its_own_repeatable_log_digests() {
+    let digests = |mode: &[&str]| {
+        let (ok, out, err) = zebu(&[&["sim", "--log-digests", "--seeds", "1"], mode].concat());
+        assert!(ok && out.starts_with("1 ") && out.lines().count() == 1, "{out}{err}");
+        out
+    };
+    let plain = digests(&[]);
+    assert_eq!(plain, digests(&["--failures", "none"]));
+    for mode in ["--model", "--local-sessions", "--reconfig"] {
+        assert_ne!(plain, digests(&[mode]), "{mode}");
+    }
+}
+
+#[test]
 fn wrong_options_are_refused_with_a_reason() {
     for (args, reason) in [
         (&["sim", "--servers", "12"][..], "12 is not in 1..=9"),

@@ -14,7 +14,7 @@ use zebu_core::config::BrokenRule;
 use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::model::Counts;
-use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions, log_digest};
+use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions};
 
 /// Simulate ensembles under random faults and check the protocol's invariants after every event.
 #[derive(Debug, clap::Args)]
@@ -45,7 +45,7 @@ pub struct Args {
     #[arg(long, value_name = "MODES", value_parser = failure_modes, long_help = failures_help())]
     failures: Option<FailureModes>,
     /// Print the digest of each seed's event log, one per line, for comparison with another build.
-    #[arg(long, conflicts_with_all = ["model", "broken", "local_sessions", "reconfig", "servers", "seed", "failures"])]
+    #[arg(long, conflicts_with_all = ["broken", "seed"])]
     log_digests: bool,
     /// Run a single simulation with this seed.
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "from"])]
@@ -124,7 +124,7 @@ pub fn run(args: Args) -> ExitCode {
         return ExitCode::from(2);
     }
     if args.log_digests {
-        return log_digests(&args);
+        return log_digests(&sweep, &args);
     }
     match args.seed {
         Some(seed) => one(seed, &sweep, &args),
@@ -133,12 +133,12 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 /// Prints the digests in the order of the seeds.
-fn log_digests(args: &Args) -> ExitCode {
+fn log_digests(sweep: &Sweep, args: &Args) -> ExitCode {
     let threads = std::thread::available_parallelism().map_or(1, usize::from) as u64;
     let each = args.seeds.div_ceil(threads);
     let part = |number: u64| {
         let (first, end) = (args.from + each * number, args.from + args.seeds.min(each * (number + 1)));
-        (first..end).map(log_digest).collect::<Vec<_>>()
+        (first..end).map(|seed| sweep.log_digest(seed)).collect::<Vec<_>>()
     };
     let logs: Vec<_> = std::thread::scope(|scope| {
         let parts: Vec<_> = (0..threads).map(|number| scope.spawn(move || part(number))).collect();

@@ -91,6 +91,19 @@ impl Sweep {
         self.finish(seed, true, show)
     }
 
+    /// Runs a seed and takes the digest of its event log, as people read it.
+    pub fn log_digest(&self, seed: u64) -> LogDigest {
+        let mut log = LogDigest { seed, lines: 0, bytes: 0, digest: 0 };
+        let mut digest = StateHash::new();
+        self.watch(seed, &mut |record| {
+            let line = format!("{record}");
+            log.lines += 1;
+            log.bytes += line.len() as u64;
+            digest.bytes(line.as_bytes());
+        });
+        LogDigest { digest: digest.finish(), ..log }
+    }
+
     /// Runs a seed and returns its trace, for tests.
     pub fn trace(&self, seed: u64) -> (Outcome, Vec<TraceRecord>) {
         let mut records = Vec::new();
@@ -205,13 +218,5 @@ impl core::fmt::Display for LogDigest {
 
 /// Runs a seed of a normal sweep and returns the digest of its event log in text form.
 pub fn log_digest(seed: u64) -> LogDigest {
-    let mut log = LogDigest { seed, lines: 0, bytes: 0, digest: 0 };
-    let mut digest = StateHash::new();
-    watch_seed(seed, &SweepOptions::default(), &mut |record| {
-        let line = format!("{record}");
-        log.lines += 1;
-        log.bytes += line.len() as u64;
-        digest.bytes(line.as_bytes());
-    });
-    LogDigest { digest: digest.finish(), ..log }
+    Sweep::without_failures(&SweepOptions::default()).log_digest(seed)
 }
