@@ -108,7 +108,7 @@ fn delivering_a_message_now_keeps_the_order_of_its_connection() {
     let two = proposals(&world);
     let refused = act(&mut world, two[1].id, MessageAct::Now).unwrap_err();
     assert_eq!(refused.code(), "message-not-first");
-    assert!(refused.to_string().contains("TCP keeps their order"), "{refused}");
+    assert!(refused.to_string().contains("TCP keeps the order"), "{refused}");
     let now = world.now();
     act(&mut world, two[0].id, MessageAct::Now).unwrap();
     let stepped = world.step().unwrap();

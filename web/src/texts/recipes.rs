@@ -69,7 +69,8 @@ pub fn told(t: &Texts, c: ClientId, recipe: Kind, event: &Event) -> (String, Str
                 Kind::QueueLock | Kind::WriteLock => "rc.ev.waiting.queue",
                 _ => "rc.ev.waiting.why",
             };
-            (t.fill("rc.ev.waiting", &[("c", &c), ("recipe", &name), ("znode", &short(on))]), t.t(why))
+            let key = if recipe == Kind::DoubleBarrier { "rc.ev.waiting.count" } else { "rc.ev.waiting" };
+            (t.fill(key, &[("c", &c), ("recipe", &name), ("znode", &short(on))]), t.t(why))
         }
         Event::Acquired { token, .. } => (
             t.fill("rc.ev.acquired", &[("c", &c), ("recipe", &name)]),

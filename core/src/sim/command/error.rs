@@ -163,7 +163,7 @@ impl fmt::Display for CommandError {
             CommandError::LinkCut(_) => f.write_str("the link is cut: heal it first"),
             CommandError::NotFirst { ahead } => write!(
                 f,
-                "{ahead} earlier messages are on the same connection, and TCP keeps their order: deliver those first"
+                "TCP keeps the order, and this message is not the first on its connection (messages before it: {ahead})"
             ),
             CommandError::NoRule(act) => write!(f, "\"{act}\" can't be applied to a future message"),
             CommandError::TooManyRules => f.write_str("too many message rules are pending: remove them first"),

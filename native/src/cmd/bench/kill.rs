@@ -109,7 +109,7 @@ fn write(
 
 impl Workload for Options {
     fn describe(&self) -> String {
-        "the leader is killed while clients of the other servers write".into()
+        "the leader is killed while clients of the other servers are writing".into()
     }
 
     fn prepare(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {

@@ -172,7 +172,7 @@ fn measure(args: &Args) -> Result<(), BenchError> {
     let rounds = match (common.rounds, workload.only_once()) {
         (Some(rounds @ 2..), Some(why)) => {
             let why =
-                format!("--rounds {rounds}: this benchmark needs newly started servers and runs only once: {why}");
+                format!("--rounds {rounds}: this benchmark runs only once on newly started servers, because {why}");
             return Err(BenchError::Options(why));
         }
         (_, Some(_)) => 1,

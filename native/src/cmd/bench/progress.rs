@@ -44,7 +44,7 @@ impl Progress {
         }
         self.shown.set(now);
         let seconds = now.saturating_duration_since(begun).as_secs_f64().max(1e-9);
-        self.bar.set_message(format!("{}: {done} done, {:.0} per second", self.what, done as f64 / seconds));
+        self.bar.set_message(format!("{}: {done} operations done, {:.0} per second", self.what, done as f64 / seconds));
         self.bar.tick();
     }
 

@@ -12,7 +12,7 @@ use std::process::ExitCode;
 /// The smallest number of snapshots to keep, as in Apache's tools.
 const KEEP_MIN: u64 = 3;
 
-/// Delete old snapshots, and logs that are no longer needed.
+/// Delete old snapshots and the transaction logs that are no longer needed.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The data directory (dataDir in zoo.cfg) or its version-2 subdirectory.
