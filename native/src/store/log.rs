@@ -28,6 +28,10 @@ const ZEROS: usize = 1 << 20;
 /// The same for a new file: many files stay short.
 const FIRST_ZEROS: usize = 64 << 10;
 
+/// No zeros are written while writes are this large on average. The zeros would double the traffic to the disk, and many
+/// records share the cost of the metadata.
+const LARGE_WRITE: usize = 64 << 10;
+
 /// The size of the seal, which is written after the last record once everything before it is durable.
 const SEAL_SIZE: u64 = 8;
 
@@ -59,6 +63,8 @@ struct OpenLog {
     size: u64,
     /// The end of the zeros that have been written.
     zeroed: u64,
+    /// The moving average of the size of a write.
+    usual_write: usize,
     /// The file's name is not durable yet.
     new: bool,
     unsynced: bool,
@@ -99,14 +105,17 @@ impl LogWriter {
         // Without syncs nothing is known to be durable, so there is no seal.
         let random = if self.force_sync {
             let random = entropy::secret().map_err(|error| io::Error::other(error.to_string()));
-            Some(u32::from_ne_bytes(random.map_err(FileError::new("can't get a random number for", &path))?))
+            Some(u32::from_ne_bytes(
+                random.map_err(FileError::new("can't get a random number for the header of", &path))?,
+            ))
         } else {
             None
         };
         let encoder = LogEncoder::begin(random, &mut self.buffer);
         let size = HEADER_SIZE as u64;
         let (new, unsynced, sealed) = (true, true, false);
-        self.file = Some(OpenLog { file, path, encoder, position: 0, size, zeroed: 0, new, unsynced, sealed });
+        self.file =
+            Some(OpenLog { file, path, encoder, position: 0, size, zeroed: 0, usual_write: 0, new, unsynced, sealed });
         self.flush().map(drop)
     }
 
@@ -124,12 +133,13 @@ impl LogWriter {
         }
         let failed = FileError::new("can't write", &log.path);
         let end = log.position + self.buffer.len() as u64;
+        log.usual_write = (7 * log.usual_write + self.buffer.len()) / 8;
         let ahead = end.clamp(FIRST_ZEROS as u64, ZEROS as u64);
         let zeros_to = log.size.min(end.saturating_add(ahead));
         let result = log.file.append(&self.buffer, log.position).and_then(|()| {
             // Only when half of the zeros are used up, so that few writes are delayed.
             let from = log.zeroed.max(end);
-            if zeros_to <= from || from - end > ahead / 2 {
+            if log.usual_write >= LARGE_WRITE || zeros_to <= from || from - end > ahead / 2 {
                 return Ok(());
             }
             log.zeroed = zeros_to;

@@ -47,6 +47,21 @@ impl Folder {
 }
 
 #[test]
+fn zeros_are_written_ahead_of_small_writes_only() {
+    let folder = Folder::new();
+    let (mut writer, mut counter) = (folder.writer(true), 0);
+    for (size, has_zeros) in [(100, true), (4 * LARGE_WRITE, false), (100, true)] {
+        for _ in 0..20 {
+            counter += 1;
+            writer.append(z(counter), &txn(counter, size)).expect("appended");
+            writer.sync().expect("synced");
+        }
+        let ahead = folder.used().saturating_sub(folder.end().0 as u64);
+        assert_eq!(ahead >= FIRST_ZEROS as u64 / 2, has_zeros, "{ahead} bytes after writes of {size}");
+    }
+}
+
+#[test]
 fn a_closed_file_is_sealed_and_has_no_unused_space() {
     let folder = Folder::new();
     let mut writer = folder.writer(true);
