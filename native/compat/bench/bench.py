@@ -9,11 +9,13 @@ import json
 import os
 import pathlib
 import signal
+import statistics
 import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import floor  # noqa: E402
 from systems import ApacheServer  # noqa: E402
 
 from ensemble import Ensemble, wait_for  # noqa: E402
@@ -53,7 +55,7 @@ class Apache(Ensemble):
 
 
 class Requirement:
-    """A ratio with its required bound: Zebu to Apache ZooKeeper, or two figures of Zebu."""
+    """A figure with its required bound. Most are ratios of Zebu to Apache ZooKeeper."""
 
     def __init__(self, what, ratio, bound, at_least):
         self.what, self.ratio, self.bound, self.at_least = what, ratio, bound, at_least
@@ -88,11 +90,17 @@ def ratio(report, name):
     return next(entry["median"] for entry in report["ratios"] if entry["name"] == name)
 
 
+def median(report, system, name):
+    """The median of one system's figure over all rounds."""
+    rounds = next(target["rounds"] for target in report["targets"] if target["name"] == system)
+    return statistics.median(metric["value"] for one in rounds for metric in one["metrics"] if metric["name"] == name)
+
+
 class Pair:
     """Both ensembles."""
 
-    def __init__(self):
-        self.zebu, self.apache = Ensemble("zebu", **SETTINGS), Apache("apache", **SETTINGS)
+    def __init__(self, size=3):
+        self.zebu, self.apache = Ensemble("zebu", size, **SETTINGS), Apache("apache", size, **SETTINGS)
 
     def __enter__(self):
         try:
@@ -140,7 +148,12 @@ def load(pair):
         yield Requirement(f"server CPU of one of 100 % {what}", ratio(report, "server CPU"), 1 / 3, False)
     for reads in (50, 90):
         pair.compare("mix", "--reads", reads, *common)
-    pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
+    report = pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
+    # The client uses the first server. A follower needs one more round trip, to the leader.
+    trips = 2 if pair.zebu[1].mode() == "leader" else 3
+    sync, trip = floor.sync_ms(pair.zebu.folder), floor.round_trip_ms()
+    times = median(report, "zebu", "create p50") / (sync + trips * trip)
+    print(f"a create takes {times:.1f} times a sync ({sync:.3f} ms) and {trips} round trips ({trip:.3f} ms each)\n")
     pair.compare("watch", "--watchers", 1000, "--changes", 10, "--rounds", ROUNDS)
     pair.compare("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
 
@@ -164,12 +177,11 @@ def memory(pair):
         print("jcmd is not installed (package default-jdk-headless), so only resident memory is compared")
     report = pair.compare("memory", "--znodes", ZNODES, "--keep", "--rounds", 1)
     yield Requirement("resident memory of 100-byte znodes", ratio(report, "resident memory of a znode"), 0.5, False)
+    resident = median(report, "zebu", "resident memory of a znode")
+    yield Requirement("bytes of resident memory for a 100-byte znode", resident, 250, False)
     if before is not None:
         after = [live_heap(server) for server in pair.apache.servers.values()]
         live = sum(then - now for then, now in zip(after, before)) / len(after) / ZNODES
-        zebu = next(target for target in report["targets"] if target["name"] == "zebu")
-        figures = {metric["name"]: metric["value"] for metric in zebu["rounds"][0]["metrics"]}
-        resident = figures["resident memory of a znode"]
         print(f"a 100-byte znode: {resident:.0f} bytes resident in zebu, {live:.0f} bytes live in Java\n")
 
 
@@ -245,6 +257,11 @@ def main():
         # Each benchmark has new servers, because memory that an earlier one used would distort the results.
         with Pair() as pair:
             requirements += PARTS[name](pair)
+    return summarize(requirements)
+
+
+def summarize(requirements):
+    """Prints the requirements and returns the exit code."""
     for requirement in requirements:
         print(requirement)
     failed = sum(not requirement.holds() for requirement in requirements)

@@ -35,6 +35,7 @@ def profile(ensemble: Ensemble, workload: tuple[str, ...]) -> None:
     if subprocess.run([*record, "--pid", pids(ensemble), "--", *load], check=False).returncode != 0:
         sys.exit("perf or the load failed. Without root, perf needs `sysctl kernel.perf_event_paranoid=1`.")
     print("\nBy thread:", *shares(samples, "comm"), sep="\n")
+    print("\nBy program, library and kernel:", *shares(samples, "dso"), sep="\n")
     print("\nBy function ([k] is the kernel):", *shares(samples, "comm,symbol")[:FUNCTIONS], "", sep="\n")
 
 

@@ -41,7 +41,10 @@ const STAGES: &[Stage] = &[
     Stage { name: "load", about: "throughput, CPU time, creates, watches and sessions", run: load },
     Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
     Stage { name: "memory", about: "memory per znode", run: memory },
+    Stage { name: "large-tree", about: "memory and start time with ten million znodes", run: large_tree },
     Stage { name: "snapshot", about: "write latency while a snapshot is taken", run: snapshot },
+    Stage { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
+    Stage { name: "etcd", about: "throughput compared with etcd", run: etcd },
 ];
 
 fn load(progress: &ProgressLine) -> Result<Outcome> {
@@ -58,6 +61,21 @@ fn memory(progress: &ProgressLine) -> Result<Outcome> {
 
 fn snapshot(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("snapshot", progress)
+}
+
+fn large_tree(progress: &ProgressLine) -> Result<Outcome> {
+    script(&["large_tree.py"], &[], progress)
+}
+
+fn scaling(progress: &ProgressLine) -> Result<Outcome> {
+    let apache = setup::apache(progress)?;
+    script(&["scaling.py"], &[("APACHE_CLASS_PATH", &apache.class_path)], progress)
+}
+
+fn etcd(progress: &ProgressLine) -> Result<Outcome> {
+    setup::program("etcd", "etcd-server", progress)?;
+    setup::program("h2load", "nghttp2-client", progress)?;
+    script(&["etcd.py"], &[], progress)
 }
 
 fn profile(progress: &ProgressLine) -> Result<Outcome> {
