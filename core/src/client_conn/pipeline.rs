@@ -60,10 +60,14 @@ impl ClientConn {
     /// The event waits while a submitted read may still return older data. Otherwise a client that keeps a cache could
     /// learn that a znode was deleted, and then store its old data.
     pub fn on_event(&mut self, fired_by: Zxid, event: &WatcherEvent, out: &mut Vec<ClientConnEffect>) {
+        self.on_encoded_event(fired_by, event_frame(fired_by, event), out);
+    }
+
+    /// Like [`ClientConn::on_event`], for a driver that calls [`event_frame`] once for all watchers of an event.
+    pub fn on_encoded_event(&mut self, fired_by: Zxid, frame: Bytes, out: &mut Vec<ClientConnEffect>) {
         if self.is_closed() {
             return;
         }
-        let frame = event_frame(fired_by, event);
         if self.pipeline.reads == 0 {
             out.push(ClientConnEffect::Write(frame));
         } else {

@@ -101,6 +101,9 @@ impl Service {
 
     /// Leader: answers the syncs that no longer have to wait.
     pub(super) fn answer_syncs(&mut self, store: &impl ReadStore, peer: &Peer, fx: &mut Effects) {
+        if self.pending_syncs() == 0 {
+            return;
+        }
         let (committed, confirmed) = (peer.state().history.committed(), peer.confirmed_round());
         self.answer_oldest_syncs(store, |sync| sync.after <= committed && sync.round <= confirmed, fx);
     }

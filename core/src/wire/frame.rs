@@ -2,7 +2,7 @@
 //! port, but not on the quorum port.
 
 use crate::wire::jute::{DecodeError, Fault};
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf as _, BufMut, Bytes, BytesMut};
 
 /// Takes the first complete frame out of `buf` and returns its payload without the length.
 ///
@@ -20,8 +20,8 @@ pub fn split_frame(buf: &mut BytesMut, max: usize) -> Result<Option<Bytes>, Deco
     if buf.len() - 4 < size {
         return Ok(None);
     }
-    let mut frame = buf.split_to(4 + size);
-    Ok(Some(frame.split_off(4).freeze()))
+    buf.advance(4);
+    Ok(Some(buf.split_to(size).freeze()))
 }
 
 /// Appends a frame to `out`. `write` appends the payload.

@@ -8,7 +8,7 @@ use crate::error::Violation;
 use crate::id::{ServerId, SessionId, Zxid};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use bytes::{BufMut, Bytes};
+use bytes::{Buf as _, BufMut, Bytes};
 use core::fmt;
 
 /// Apache's default `jute.maxbuffer`: the longest frame on the client port, in bytes.
@@ -151,8 +151,9 @@ impl Reader {
     }
 
     /// The remaining bytes, as a slice of the input.
-    pub fn rest(self) -> Bytes {
-        self.buf.slice(self.at.min(self.buf.len())..)
+    pub fn rest(mut self) -> Bytes {
+        self.buf.advance(self.at.min(self.buf.len()));
+        self.buf
     }
 
     /// Returns an error if there are bytes left.
@@ -249,7 +250,10 @@ impl Reader {
         let Some(length) = self.length(what)? else { return Ok(None) };
         let from = self.at;
         self.at += length;
-        Ok(self.buf.get(from..self.at).map(|bytes| String::from_utf8_lossy(bytes).into_owned()))
+        // Checking valid text is several times as fast as the lossy conversion.
+        let text =
+            |bytes| str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes).into_owned(), String::from);
+        Ok(self.buf.get(from..self.at).map(text))
     }
 
     /// A string that must not be null.

@@ -1,6 +1,7 @@
 //! The packets on the quorum port, which are those of Apache's server (`QuorumPacket`).
 
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
+use crate::wire::frame::put_frame;
 use crate::wire::jute::{DecodeError, Fault, MAX_FIELD, Put, Reader};
 use crate::wire::record::Id;
 use crate::wire::snapshot_body::BodyScanner;
@@ -183,7 +184,7 @@ impl SnapFrame {
     /// For the state at `zxid`.
     pub fn new(zxid: Zxid) -> SnapFrame {
         let mut before = BytesMut::new();
-        put_packet(&mut before, kind::SNAP, zxid, None, None);
+        put_packet(&mut before, kind::SNAP, zxid, None);
         SnapFrame { before: before.freeze(), after: SNAP_END }
     }
 }
@@ -215,15 +216,12 @@ impl LearnerInfo {
     }
 }
 
-/// Appends a packet: type, zxid, data and authinfo. `None` is encoded as null.
-fn put_packet(out: &mut BytesMut, kind: i32, zxid: Zxid, data: Option<&[u8]>, auth: Option<&[Id]>) {
+/// Appends a packet: type, zxid, data and a null authinfo. `None` is encoded as null.
+fn put_packet(out: &mut BytesMut, kind: i32, zxid: Zxid, data: Option<&[u8]>) {
     out.put_i32(kind);
     out.put_i64(zxid.0);
     out.put_buffer(data);
-    match auth {
-        None => out.put_i32(-1),
-        Some(ids) => out.put_vector(ids, |out, id| id.encode(out)),
-    }
+    out.put_i32(-1);
 }
 
 impl PeerMsg {
@@ -231,7 +229,7 @@ impl PeerMsg {
     ///
     /// [`PeerMsg::Unknown`] is written without data.
     pub fn encode(&self, out: &mut BytesMut) {
-        let mut plain = |kind, zxid, data: Option<&[u8]>| put_packet(out, kind, zxid, data, None);
+        let mut plain = |kind, zxid, data: Option<&[u8]>| put_packet(out, kind, zxid, data);
         match self {
             PeerMsg::FollowerInfo { accepted, info } => {
                 plain(kind::FOLLOWERINFO, accepted.start(), Some(&info.encode()));
@@ -273,13 +271,19 @@ impl PeerMsg {
                 plain(kind::PING, *zxid, Some(&data));
             }
             PeerMsg::Request(forwarded) => {
-                let mut data = BytesMut::with_capacity(16 + forwarded.body.len());
-                data.put_i64(forwarded.session.0);
-                data.put_i32(forwarded.cxid);
-                data.put_i32(forwarded.op);
-                data.put_slice(&forwarded.body);
-                let auth = Some(forwarded.auth.as_slice()).filter(|auth| !auth.is_empty());
-                put_packet(out, kind::REQUEST, NO_ZXID, Some(&data), auth);
+                out.put_i32(kind::REQUEST);
+                out.put_i64(NO_ZXID.0);
+                // The data has the form of a frame. This way the body is copied only once.
+                put_frame(out, |data| {
+                    data.put_i64(forwarded.session.0);
+                    data.put_i32(forwarded.cxid);
+                    data.put_i32(forwarded.op);
+                    data.put_slice(&forwarded.body);
+                });
+                match forwarded.auth.as_slice() {
+                    [] => out.put_i32(-1),
+                    ids => out.put_vector(ids, |out, id| id.encode(out)),
+                }
             }
             PeerMsg::Revalidate { session, timeout_ms } => {
                 let mut data = [0; 12];
@@ -406,6 +410,10 @@ impl PacketDecoder {
                 Progress::Whole { end } if buf.len() < end => return Ok(None),
                 Progress::Whole { end } => {
                     self.progress = Progress::Head;
+                    if let Some(message) = buf.get(..end).and_then(ack_or_commit) {
+                        buf.advance(end);
+                        return Ok(Some(message));
+                    }
                     match self.packet(buf.split_to(end).freeze())? {
                         PeerMsg::Snap { zxid, .. } => {
                             Progress::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
@@ -431,7 +439,7 @@ impl PacketDecoder {
         }
     }
 
-    /// Decodes a complete packet. A SNAP has no body here.
+    /// Decodes a complete packet other than ACK and COMMIT. A SNAP has no body here.
     fn packet(&self, bytes: Bytes) -> Result<PeerMsg, DecodeError> {
         let mut r = Reader::with_limit(bytes, self.limits.field);
         let kind = r.int("packet's type")?;
@@ -461,8 +469,6 @@ impl PacketDecoder {
             },
             kind::UPTODATE => PeerMsg::UpToDate,
             kind::PROPOSAL => PeerMsg::Proposal { zxid, txn: fields("PROPOSAL's data")?.rest() },
-            kind::ACK => PeerMsg::Ack { zxid },
-            kind::COMMIT => PeerMsg::Commit { zxid },
             kind::INFORM => PeerMsg::Inform { zxid, txn: fields("INFORM's data")?.rest() },
             kind::COMMITANDACTIVATE => {
                 let designated = fields("COMMITANDACTIVATE's data")?.server("COMMITANDACTIVATE's leader")?;
@@ -504,6 +510,15 @@ impl PacketDecoder {
             kind::SYNC => PeerMsg::Sync,
             kind => PeerMsg::Unknown { kind, zxid },
         })
+    }
+}
+
+/// Decodes an ACK or a COMMIT. Most packets are one of these, and they need no reference to the buffer.
+fn ack_or_commit(mut packet: &[u8]) -> Option<PeerMsg> {
+    match (packet.try_get_i32().ok()?, Zxid(packet.try_get_i64().ok()?)) {
+        (kind::ACK, zxid) => Some(PeerMsg::Ack { zxid }),
+        (kind::COMMIT, zxid) => Some(PeerMsg::Commit { zxid }),
+        _ => None,
     }
 }
 

@@ -115,7 +115,7 @@ impl History {
 
     /// The entry at `zxid`.
     pub fn get(&self, zxid: Zxid) -> Option<&Entry> {
-        self.entries.binary_search_by_key(&zxid, |e| e.zxid).ok().and_then(|i| self.entries.get(i))
+        self.entries.get(self.position_after(zxid).checked_sub(1)?).filter(|e| e.zxid == zxid)
     }
 
     /// The next entry to commit.

@@ -478,12 +478,12 @@ impl Leader {
         let designated = state
             .is_open_change(zxid)
             .then(|| state.designated_leader(acks.iter().copied(), self.outstanding.values()));
-        let txn = state.history.get(zxid).map(|e| e.txn.clone());
+        let txn = state.history.get(zxid).map(|e| &e.txn);
         for (conn, learner) in &self.learners {
             if !learner.step.gets_proposals() {
                 continue;
             }
-            match (designated, &txn) {
+            match (designated, txn) {
                 (None, _) if learner.votes => cx.send(*conn, PeerMsg::Commit { zxid }),
                 (None, Some(txn)) => cx.send(*conn, PeerMsg::Inform { zxid, txn: txn.clone() }),
                 (Some(designated), _) if learner.votes => {

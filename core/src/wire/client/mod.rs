@@ -14,7 +14,7 @@ pub use response::{AuthInfo, OpResult, Response};
 
 use crate::error::ZkError;
 use crate::id::Zxid;
-use crate::wire::frame::{frame, frame_of};
+use crate::wire::frame::{frame, put_frame};
 use crate::wire::jute::{DecodeError, Reader};
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
@@ -105,13 +105,20 @@ const REPLY_SIZE: usize = 16 + 68 + 44;
 
 /// The frame of a reply, or of an error.
 pub fn reply_frame(xid: i32, zxid: Zxid, outcome: &Outcome) -> Bytes {
-    frame_of(REPLY_SIZE + outcome.as_ref().map_or(0, Response::data_len), |out| {
+    let mut out = BytesMut::with_capacity(4 + REPLY_SIZE + outcome.as_ref().map_or(0, Response::data_len));
+    put_reply(&mut out, xid, zxid, outcome);
+    out.freeze()
+}
+
+/// Appends the frame of a reply, or of an error.
+pub fn put_reply(out: &mut BytesMut, xid: i32, zxid: Zxid, outcome: &Outcome) {
+    put_frame(out, |out| {
         let err = outcome.as_ref().map_or_else(|e| e.code(), |_| 0);
         ReplyHeader { xid, zxid, err }.encode(out);
         if let Ok(response) = outcome {
             response.encode(out);
         }
-    })
+    });
 }
 
 /// The zxid in the header of a watch event whose transaction is not known, as in answer to a setWatches. Apache's
