@@ -144,7 +144,7 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
     }
     let epochs = epochs::read_both(&folders.snapshots, tree.applied().epoch())?;
     let (accepted, current) = (epochs.accepted, epochs.current);
-    let config = tree.get(path::CONFIG).and_then(|node| node.data()).filter(|text| !text.is_empty());
+    let config = tree.get(path::CONFIG).and_then(|node| node.data_slice()).filter(|text| !text.is_empty());
     let members = config.and_then(|text| {
         Ensemble::parse(&String::from_utf8_lossy(text))
             .inspect_err(|error| say_error!("{}: ignoring {}: {error}", folders.snapshots.display(), path::CONFIG))

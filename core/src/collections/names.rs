@@ -69,6 +69,13 @@ impl Block {
 
     fn insert(&mut self, at: usize, name: &str) {
         let start = self.start(at);
+        // Grows by an eighth. Doubling would leave a third of the memory unused on average.
+        if self.text.capacity() - self.text.len() < name.len() {
+            self.text.reserve_exact(name.len().max(self.text.len() / 8));
+        }
+        if self.ends.capacity() == self.len() {
+            self.ends.reserve_exact(1 + self.len() / 8);
+        }
         self.text.insert_str(start, name);
         self.ends.insert(at, start as u32);
         self.ends.iter_mut().skip(at).for_each(|end| *end += name.len() as u32);
@@ -85,8 +92,8 @@ impl Block {
         let start = self.start(at);
         let text = self.text.split_off(start);
         let ends = self.ends.split_off(at).into_iter().map(|end| end - start as u32).collect();
-        self.text.shrink_to_fit();
-        self.ends.shrink_to_fit();
+        // A copy has no spare capacity. After `shrink_to_fit`, allocators keep up to twice the size.
+        *self = self.clone();
         Block { text, ends }
     }
 
@@ -301,6 +308,16 @@ mod tests {
         list.iter().for_each(|name| assert!(names.remove(name)));
         assert!(names.iter().eq(["0000a"]));
         assert!(copy.held() >= copy.bytes() && copy.iter().eq(list.iter().map(String::as_str)));
+    }
+
+    #[test]
+    fn little_memory_is_unused_whatever_the_order() {
+        for step in [1, 7, 7919] {
+            let list: Vec<String> = (0..20_000).map(|n| format!("{:010}", n * step % 20_000)).collect();
+            let names: Names = list.iter().map(String::as_str).collect();
+            let used = names.bytes() + size_of::<u32>() * names.len();
+            assert!(names.held() <= used + used / 8, "step {step}: {} for {used}", names.held());
+        }
     }
 
     #[test]

@@ -78,7 +78,7 @@ impl ContainerScan {
         for (path, node) in tree.containers_ttl(last.clone().as_deref()).take(AT_ONCE) {
             looked += 1;
             last = Some(path.clone());
-            let now_there = Candidate { kind: node.kind(), stat: node.persisted(), children: node.children().len() };
+            let now_there = Candidate { kind: node.kind(), stat: &node.stored_stat(), children: node.children().len() };
             if now_there.is_due(&self.rules, now.wall_ms) && prep.is_due(tree, path, &self.rules, now.wall_ms) {
                 self.after.clone_from(&last);
                 self.next = now.mono + self.pace();

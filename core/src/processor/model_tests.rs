@@ -198,8 +198,8 @@ impl Model {
         for (path, plain) in &self.nodes {
             let node = tree.get(path).unwrap_or_else(|| panic!("{path} is missing"));
             let perms = tree.acl_of(node).map(|list| list[0].perms);
-            let got = (node.data(), node.stat(), node.kind(), perms);
-            assert_eq!(got, (plain.data.as_ref(), self.stat(path), plain.kind, Some(plain.perms)), "{path}");
+            let got = (node.data_slice(), node.stat(), node.kind(), perms);
+            assert_eq!(got, (plain.data.as_deref(), self.stat(path), plain.kind, Some(plain.perms)), "{path}");
         }
         assert_eq!(tree.sessions().keys().map(|id| id.0).collect::<BTreeSet<_>>(), self.sessions);
     }
@@ -278,7 +278,7 @@ fn histories_agree_with_the_model() {
 
 fn listing(tree: &Tree) -> Vec<String> {
     let node = |(path, node): (&str, &crate::tree::Node)| {
-        format!("{path} {:?} {:?} {:?} {:?}", node.data(), node.persisted(), node.children(), tree.acl_of(node))
+        format!("{path} {:?} {:?} {:?} {:?}", node.data_now(), node.stored_stat(), node.children(), tree.acl_of(node))
     };
     let mut lines: Vec<String> = tree.walk().map(node).collect();
     lines.push(format!("{:?} {:?} {}", tree.sessions(), tree.ephemerals(), tree.applied()));
@@ -300,7 +300,12 @@ fn fuzzy(states: &[Tree], at: usize, rng: &mut Rng) -> Bytes {
         }
         // Each node is copied as it is now, with the list of its children, and these are visited later.
         let Some(node) = states[now].get(&path) else { continue };
-        writer.node(if path == "/" { "" } else { &path }, node.data(), node.acl_key(), node.persisted());
+        writer.node(
+            if path == "/" { "" } else { &path },
+            node.data_now().as_ref(),
+            node.acl_key(),
+            &node.stored_stat(),
+        );
         let prefix = if path == "/" { "" } else { &path };
         left.extend(node.children().iter().map(|name| format!("{prefix}/{name}")));
     }

@@ -10,7 +10,6 @@ use crate::wire::snapshot_body::StatPersisted;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use bytes::Bytes;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
@@ -30,14 +29,15 @@ pub(super) struct ChangeRecord {
 
 impl ChangeRecord {
     fn of(tree: &Tree, node: &Node) -> ChangeRecord {
+        let (stat, content) = (node.stored_stat(), node.content());
         ChangeRecord {
-            stat: *node.persisted(),
+            stat,
             children: node.children().len(),
             acl: tree.acls().list(node.acl_key()),
             kind: node.kind(),
-            length: node.data().map_or(0, Bytes::len),
-            content: node.content(),
-            digest: node.digest(),
+            length: node.data_len(),
+            content,
+            digest: digest::of_node(content, &stat),
         }
     }
 }

@@ -478,7 +478,7 @@ fn a_session_with_many_ephemerals_closes_in_one_transaction() {
     let mut writer = crate::wire::snapshot_body::BodyWriter::begin(&mut out, sessions, before.acls().iter());
     for (path, node) in before.walk().filter(|(path, _)| !path.contains("ephemeral-") && *path != "/e") {
         use crate::wire::snapshot_body::NodeSink as _;
-        writer.node(if path == "/" { "" } else { path }, node.data(), node.acl_key(), node.persisted());
+        writer.node(if path == "/" { "" } else { path }, node.data_now().as_ref(), node.acl_key(), &node.stored_stat());
     }
     writer.finish();
     let mut replayed = Tree::read_body(out.freeze(), before.applied()).expect("a snapshot");

@@ -233,7 +233,7 @@ impl ReadState {
             }
             Request::GetData { path, .. } => {
                 let node = self.readable(path, perms::READ, ids)?;
-                Ok(Response::Data(node.data().cloned(), node.stat()))
+                Ok(Response::Data(node.data_now(), node.stat()))
             }
             Request::GetAcl { path } => {
                 let node = self.readable(path, perms::READ | perms::ADMIN, ids)?;
@@ -299,7 +299,7 @@ impl ReadState {
                     Member::Result(OpResult::Error(ZkError::NoAuth.code()))
                 }
                 Some(node) if matches!(op, Request::GetData { .. }) => {
-                    let data = node.data().cloned();
+                    let data = node.data_now();
                     size += data.as_ref().map_or(0, |data| data.len());
                     Member::Result(OpResult::Data(data, node.stat()))
                 }
@@ -335,7 +335,7 @@ impl ReadState {
             let node = tree.get(path);
             let missed = match node {
                 None => Some(EventKind::Deleted),
-                Some(node) if node.persisted().mzxid > relative => Some(EventKind::DataChanged),
+                Some(node) if node.stored_stat().mzxid > relative => Some(EventKind::DataChanged),
                 Some(_) => None,
             };
             notify_or_watch(path, node, missed, Watch::Data);
@@ -348,7 +348,7 @@ impl ReadState {
             let node = tree.get(path);
             let missed = match node {
                 None => Some(EventKind::Deleted),
-                Some(node) if node.persisted().pzxid > relative => Some(EventKind::ChildrenChanged),
+                Some(node) if node.stored_stat().pzxid > relative => Some(EventKind::ChildrenChanged),
                 Some(_) => None,
             };
             notify_or_watch(path, node, missed, Watch::Child);

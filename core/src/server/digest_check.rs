@@ -57,7 +57,7 @@ impl MistypedNode {
 
     fn compute_offset(&self, tree: &Tree) -> i64 {
         let Some(node) = tree.get(&self.path).filter(|_| digest::is_counted(&self.path)) else { return 0 };
-        let stat = StatPersisted { ephemeral_owner: self.owner, ..*node.persisted() };
+        let stat = StatPersisted { ephemeral_owner: self.owner, ..node.stored_stat() };
         i64::from(digest::of_node(node.content(), &stat)) - i64::from(node.digest())
     }
 }

@@ -127,7 +127,7 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
     }
 
     fn membership_held(&self) -> Option<String> {
-        let data = self.store.read(|state| state.tree.get(path::CONFIG).and_then(|node| node.data().cloned()));
+        let data = self.store.read(|state| state.tree.get(path::CONFIG).and_then(|node| node.data_now()));
         data.map(|data| String::from_utf8_lossy(&data).into_owned())
     }
 

@@ -11,14 +11,10 @@ use crate::error::ZkError;
 use crate::wire::client::{EventKind, OpResult, Outcome, Response};
 use crate::wire::record::Acl;
 use crate::wire::txn::{Txn, TxnBody, TxnHeader};
-use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
-
-/// Data up to this size is copied, so that a small znode doesn't keep a whole network buffer in memory.
-const COPY_BELOW: usize = 1024;
 
 /// The result of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,10 +115,10 @@ impl Tree {
         if name.is_empty() {
             return Err(ZkError::BadArguments);
         }
-        let (parent_key, parent) = self.nodes.get_key_value_mut(parent_path).ok_or(ZkError::NoNode)?;
+        let parent = self.nodes.get_mut(parent_path).ok_or(ZkError::NoNode)?;
         let parent_change = Change {
             kind: EventKind::ChildrenChanged,
-            path: parent_key.clone(),
+            path: parent_path.into(),
             acl: self.acls.list(parent.acl_key()),
         };
         let is_new = parent.children_mut().insert(name);
@@ -142,28 +138,27 @@ impl Tree {
             return Err(ZkError::NodeExists);
         }
         let stat = node::stat_of_new(header.zxid, header.time_ms, kind);
-        let node = Node::new(path, data.map(kept), acl, stat, self.kinds);
+        let node = Node::new(path, data, acl, stat, self.kinds);
         let stat = node.stat();
         if matches!(node.kind(), NodeKind::Ttl(_)) {
             self.ttl_counts.created += 1;
         }
-        let key: Arc<str> = path.into();
-        changes.push(Change { kind: EventKind::Created, path: key.clone(), acl: self.acls.list(acl) });
+        changes.push(Change { kind: EventKind::Created, path: path.into(), acl: self.acls.list(acl) });
         changes.push(parent_change);
-        self.insert(key, node);
+        self.insert(path, node);
         self.look_at_quota(path);
         Ok(Response::PathStat(path.into(), stat))
     }
 
     fn delete(&mut self, header: &TxnHeader, path: &str, changes: &mut Vec<Change>) -> Outcome {
         let (parent_path, name) = path::split(path).ok_or(ZkError::BadArguments)?;
-        let (parent_key, parent) = self.nodes.get_key_value_mut(parent_path).ok_or(ZkError::NoNode)?;
+        let parent = self.nodes.get_mut(parent_path).ok_or(ZkError::NoNode)?;
         if name.is_empty() {
             return Err(ZkError::BadArguments);
         }
         let parent_change = Change {
             kind: EventKind::ChildrenChanged,
-            path: parent_key.clone(),
+            path: parent_path.into(),
             acl: self.acls.list(parent.acl_key()),
         };
         let was_there = parent.children_mut().remove(name);
@@ -172,8 +167,8 @@ impl Tree {
         if !was_there {
             return Err(ZkError::NoNode);
         }
-        if let Some((key, node)) = self.remove(path) {
-            changes.push(Change { kind: EventKind::Deleted, path: key, acl: self.acls.list(node.acl_key()) });
+        if let Some(node) = self.remove(path) {
+            changes.push(Change { kind: EventKind::Deleted, path: path.into(), acl: self.acls.list(node.acl_key()) });
             self.acls.release(node.acl_key());
             if matches!(node.kind(), NodeKind::Ttl(_)) {
                 self.ttl_counts.deleted += 1;
@@ -194,7 +189,7 @@ impl Tree {
         };
         let mut left = below(path, node);
         while let Some(path) = left.pop() {
-            if let Some((_, node)) = self.remove(&path) {
+            if let Some(node) = self.remove(&path) {
                 self.acls.release(node.acl_key());
                 left.extend(below(&path, &node));
             }
@@ -210,18 +205,17 @@ impl Tree {
         reconfig: bool,
         changes: &mut Vec<Change>,
     ) -> Outcome {
-        let data = data.map(kept);
-        let (key, node) = self.nodes.get_key_value_mut(path::key(path)).ok_or(ZkError::NoNode)?;
-        changes.push(Change { kind: EventKind::DataChanged, path: key.clone(), acl: self.acls.list(node.acl_key()) });
-        let new_len = super::len_of(data.as_ref());
-        let old = node.put_data(key, data);
-        let moved = node.update_stat(|stat| node::data_set(stat, version, header.zxid, header.time_ms));
+        let key = path::key(path);
+        let node = self.nodes.get_mut(key).ok_or(ZkError::NoNode)?;
+        changes.push(Change { kind: EventKind::DataChanged, path: key.into(), acl: self.acls.list(node.acl_key()) });
+        let new_len = super::len_of(data);
+        let old_len = node.data_len() as u64;
+        let moved = node.set_data(key, data, |stat| node::data_set(stat, version, header.zxid, header.time_ms));
         let stat = node.stat();
         // The reply to a reconfig is the configuration.
-        let response = if reconfig { Response::Data(node.data().cloned(), stat) } else { Response::Stat(stat) };
-        let old_len = super::len_of(old.as_ref());
+        let response = if reconfig { Response::Data(node.data_now(), stat) } else { Response::Stat(stat) };
         self.data_bytes = (self.data_bytes + new_len).saturating_sub(old_len);
-        self.move_digest(path::key(path), moved);
+        self.move_digest(key, moved);
         let grown =
             i64::try_from(new_len).unwrap_or(i64::MAX).saturating_sub(i64::try_from(old_len).unwrap_or(i64::MAX));
         self.count_in_quotas(path, 0, grown);
@@ -254,25 +248,25 @@ impl Tree {
     }
 
     /// Inserts a node. Its parent already has the name.
-    pub(super) fn insert(&mut self, key: Arc<str>, node: Node) {
-        self.index_kind(node.kind(), &key);
-        let bytes = super::len_of(node.data());
-        self.data_bytes += key.len() as u64 + bytes;
-        self.move_digest(&key, i64::from(node.digest()));
-        self.nodes.insert(key.clone(), Box::new(node));
-        self.count_in_quotas(&key, 1, i64::try_from(bytes).unwrap_or(i64::MAX));
+    pub(super) fn insert(&mut self, path: &str, node: Node) {
+        self.index_kind(node.kind(), path);
+        let bytes = node.data_len();
+        self.data_bytes += (path.len() + bytes) as u64;
+        self.move_digest(path, i64::from(node.digest()));
+        self.nodes.insert(node);
+        self.count_in_quotas(path, 1, i64::try_from(bytes).unwrap_or(i64::MAX));
     }
 
     /// Removes a node. Its parent no longer has the name.
-    fn remove(&mut self, path: &str) -> Option<(Arc<str>, Box<Node>)> {
-        let (key, node) = self.nodes.remove_entry(path)?;
-        self.unindex_kind(node.kind(), &key);
-        let bytes = super::len_of(node.data());
-        self.data_bytes = self.data_bytes.saturating_sub(key.len() as u64 + bytes);
-        self.move_digest(&key, -i64::from(node.digest()));
-        self.count_in_quotas(&key, -1, -i64::try_from(bytes).unwrap_or(i64::MAX));
-        self.look_at_quota(&key);
-        Some((key, node))
+    fn remove(&mut self, path: &str) -> Option<Node> {
+        let node = self.nodes.remove(path)?;
+        self.unindex_kind(node.kind(), path);
+        let bytes = node.data_len();
+        self.data_bytes = self.data_bytes.saturating_sub((path.len() + bytes) as u64);
+        self.move_digest(path, -i64::from(node.digest()));
+        self.count_in_quotas(path, -1, -i64::try_from(bytes).unwrap_or(i64::MAX));
+        self.look_at_quota(path);
+        Some(node)
     }
 
     pub(super) fn move_digest(&mut self, path: &str, by: i64) {
@@ -280,9 +274,4 @@ impl Tree {
             self.digest = self.digest.wrapping_add(by);
         }
     }
-}
-
-/// The data in the form in which the tree stores it.
-fn kept(data: &Bytes) -> Bytes {
-    if data.len() < COPY_BELOW { Bytes::copy_from_slice(data) } else { data.clone() }
 }

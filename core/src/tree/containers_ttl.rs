@@ -64,10 +64,10 @@ impl Tree {
     }
 
     /// Adds a node to the index for its kind.
-    pub(super) fn index_kind(&mut self, kind: NodeKind, path: &Arc<str>) {
+    pub(super) fn index_kind(&mut self, kind: NodeKind, path: &str) {
         match kind {
-            NodeKind::Ephemeral(session) => drop(self.ephemerals.entry(session).or_default().insert(path.clone())),
-            NodeKind::Container | NodeKind::Ttl(_) => drop(self.containers_ttl.insert(path.clone())),
+            NodeKind::Ephemeral(session) => drop(self.ephemerals.entry(session).or_default().insert(path.into())),
+            NodeKind::Container | NodeKind::Ttl(_) => drop(self.containers_ttl.insert(path.into())),
             NodeKind::Persistent => {}
         }
     }

@@ -1,9 +1,9 @@
 //! The digest of the tree, Apache's version 2: the sum of a CRC-32 of each node. A change only needs the CRCs of the
 //! changed nodes.
 //!
-//! The CRC of a node covers its path (empty for the root), its data and 60 bytes of its Stat. The CRC after path and
-//! data is stored in the node. So the data needn't be read again when only the Stat changes, as it does for the parent
-//! in every create and delete.
+//! The CRC of a node covers its path (empty for the root), its data and 60 bytes of its Stat. A node with long
+//! data keeps the CRC after path and data. So the data needn't be read again when only the Stat changes, as it does for
+//! the parent in every create and delete.
 
 #[cfg(target_arch = "wasm32")]
 use super::crc32::Hasher;

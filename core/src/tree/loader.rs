@@ -1,10 +1,10 @@
 //! Builds a tree from the znodes of a snapshot, either all or only the necessary ones.
 
+use super::node::COPY_BELOW;
 use super::{Node, SnapshotError, Tree, digest, len_of, path};
 use crate::id::Zxid;
 use crate::wire::record::{Acl, SessionEntry};
 use crate::wire::snapshot_body::SnapshotNode;
-use alloc::sync::Arc;
 use bytes::Bytes;
 
 /// Takes the parts of a snapshot in order: [`TreeLoader::add`] or [`TreeLoader::leave_out`] for each znode, then
@@ -42,15 +42,15 @@ impl TreeLoader {
             let parent = tree.nodes.get_mut(parent).ok_or_else(|| SnapshotError::Orphan(node.path.clone()))?;
             parent.children_mut().insert(name);
         }
-        if tree.nodes.contains_key(path) {
+        if tree.nodes.contains(path) {
             return Err(SnapshotError::Twice(node.path.clone()));
         }
         tree.acls.acquire_key(node.acl_key);
         // The data is a slice of the snapshot. Copy it, so that one znode doesn't keep the whole snapshot in memory.
-        let data = node.data.as_deref().map(Bytes::copy_from_slice);
-        let key: Arc<str> = path.into();
-        let node = Node::new(&key, data, node.acl_key, node.stat, tree.kinds);
-        tree.insert(key, node);
+        // The node copies short data itself.
+        let copy = node.data.as_deref().filter(|data| data.len() >= COPY_BELOW).map(Bytes::copy_from_slice);
+        let data = copy.as_ref().or(node.data.as_ref());
+        tree.insert(path, Node::new(path, data, node.acl_key, node.stat, tree.kinds));
         Ok(())
     }
 
@@ -69,7 +69,7 @@ impl TreeLoader {
     pub fn finish(self, applied: Zxid) -> Result<Tree, SnapshotError> {
         let mut tree = self.tree;
         tree.applied = applied;
-        if !tree.nodes.contains_key(path::ROOT) {
+        if !tree.nodes.contains(path::ROOT) {
             return Err(SnapshotError::NoRoot);
         }
         tree.acls.drop_unused();

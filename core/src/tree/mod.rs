@@ -12,6 +12,7 @@ pub mod digest;
 mod digest_log;
 mod loader;
 pub mod node;
+mod nodes;
 pub mod path;
 pub mod quota;
 pub mod replay;
@@ -38,20 +39,12 @@ use crate::wire::client::EventKind;
 use crate::wire::record::{Acl, Id, Stat, perms};
 use crate::wire::snapshot_body::StatPersisted;
 use acl::AclTable;
-use alloc::boxed::Box;
 use alloc::sync::Arc;
 use bytes::Bytes;
 pub use containers_ttl::TtlCounts;
 use core::fmt;
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
+use nodes::Nodes;
 use quota::Quotas;
-
-/// Nodes by path. A hash table, because it is used almost only for lookups: 2 to 3 times as fast as a B-tree, since the
-/// keys share long prefixes. It is never iterated, so its order can't become visible. The seed is fixed, so that equal
-/// runs take equal time. The nodes are boxed because part of the table is always empty, and so that only pointers move
-/// when it grows.
-type Nodes = HashMap<Arc<str>, Box<Node>, FixedState>;
 
 /// A change that may fire watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,7 +111,7 @@ impl Tree {
 
     fn empty() -> Tree {
         Tree {
-            nodes: Nodes::with_hasher(FixedState::with_seed(0)),
+            nodes: Nodes::default(),
             rules: Arc::default(),
             acls: AclTable::default(),
             sessions: BTreeMap::new(),
@@ -137,7 +130,7 @@ impl Tree {
     /// Adds missing built-in nodes. Older snapshots have no configuration node.
     fn add_built_in(&mut self) {
         for path in [path::ROOT, path::ZOOKEEPER, path::QUOTA, path::CONFIG] {
-            if self.nodes.contains_key(path) {
+            if self.nodes.contains(path) {
                 continue;
             }
             let mut stat = StatPersisted::default();
@@ -152,7 +145,7 @@ impl Tree {
             {
                 parent.children_mut().insert(name);
             }
-            self.insert(path.into(), Node::new(path, Some(Bytes::new()), acl, stat, self.kinds));
+            self.insert(path, Node::new(path, Some(&Bytes::new()), acl, stat, self.kinds));
         }
     }
 
@@ -178,7 +171,7 @@ impl Tree {
 
     /// Always false, because there is always a root.
     pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty()
+        self.len() == 0
     }
 
     /// The size of all paths and data in bytes.
@@ -188,7 +181,7 @@ impl Tree {
 
     /// The node at a path. The empty path is the root.
     pub fn get(&self, path: &str) -> Option<&Node> {
-        self.nodes.get(path::key(path)).map(|node| &**node)
+        self.nodes.get(path::key(path))
     }
 
     /// Whether the node exists.
@@ -268,10 +261,9 @@ impl Tree {
     /// the server's own wall clock.
     pub fn install_config(&mut self, text: Bytes, version: i64, time_ms: i64) {
         if let Some(node) = self.nodes.get_mut(path::CONFIG) {
-            let len = len_of(Some(&text));
-            let old = node.put_data(path::CONFIG, Some(text));
-            node.update_stat(|stat| node::data_set(stat, -1, Zxid(version), time_ms));
-            self.data_bytes = (self.data_bytes + len).saturating_sub(len_of(old.as_ref()));
+            let old_len = node.data_len() as u64;
+            node.set_data(path::CONFIG, Some(&text), |stat| node::data_set(stat, -1, Zxid(version), time_ms));
+            self.data_bytes = (self.data_bytes + text.len() as u64).saturating_sub(old_len);
         }
     }
 }

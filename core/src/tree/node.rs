@@ -9,8 +9,10 @@ pub use crate::config::OwnerKinds;
 use crate::id::{SessionId, Zxid};
 use crate::wire::record::Stat;
 use crate::wire::snapshot_body::StatPersisted;
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use bytes::Bytes;
+use once_cell::race::OnceBox;
 
 /// The stored owner of a container.
 const CONTAINER: i64 = i64::MIN;
@@ -109,33 +111,127 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
     stat.mtime = time_ms;
 }
 
-/// A znode.
+/// Shorter data is copied, so that a small znode doesn't keep a whole network buffer in memory.
+pub(super) const COPY_BELOW: usize = 1024;
+
+/// A znode. There may be millions, so the most common kind is the smallest: persistent, with short data and without
+/// children.
 #[derive(Clone, Debug)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Node {
-    data: Option<Bytes>,
+    /// The path, followed by the data if that is [`DataPlace::AfterPath`].
+    bytes: Box<[u8]>,
+    data: DataPlace,
+    czxid: Zxid,
+    mzxid: Zxid,
+    ctime: i64,
+    mtime: i64,
+    version: i32,
     acl: i64,
-    stat: StatPersisted,
-    /// Most nodes have no children, so memory for them is only allocated when needed.
-    children: Option<Arc<Names>>,
-    /// [`digest::of_content`] of the path and the data.
-    content: u32,
-    /// Cached, so that the old value can be subtracted from the digest of the tree.
-    digest: u32,
     /// Which encodings of the owner are in use. Copied from the tree, so that a node can compute its own Stat.
     kinds: OwnerKinds,
+    extra: Option<Box<Extra>>,
+    /// What [`Node::data`] and [`Node::persisted`] return references to. Empty unless they were called.
+    copies: OnceBox<(Option<Bytes>, StatPersisted)>,
+}
+
+/// Where the data of a node is.
+#[derive(Clone, Copy, Debug)]
+enum DataPlace {
+    /// The data is null.
+    Nowhere,
+    /// This many bytes follow the path. Each read copies them.
+    AfterPath(u8),
+    /// In [`Extra`]. Reads share it.
+    Extra,
+}
+
+/// The fields that most nodes don't need. Without them, `pzxid` is `czxid`, and all others are empty or 0.
+#[derive(Clone, Debug, Default)]
+struct Extra {
+    children: Option<Arc<Names>>,
+    data: Bytes,
+    /// [`digest::of_content`] of the path and this data.
+    content: u32,
+    pzxid: Zxid,
+    cversion: i32,
+    aversion: i32,
+    owner: i64,
 }
 
 impl Node {
     /// A node without children. `acl` is a key in the tree's [`super::acl::AclTable`].
-    pub(crate) fn new(path: &str, data: Option<Bytes>, acl: i64, stat: StatPersisted, kinds: OwnerKinds) -> Node {
-        let content = digest::of_content(path, data.as_deref());
-        Node { data, acl, stat, children: None, content, digest: digest::of_node(content, &stat), kinds }
+    pub(crate) fn new(path: &str, data: Option<&Bytes>, acl: i64, stat: StatPersisted, kinds: OwnerKinds) -> Node {
+        let mut node = Node {
+            bytes: [path.as_bytes(), short(data)].concat().into(),
+            data: DataPlace::Nowhere,
+            czxid: stat.czxid,
+            mzxid: stat.mzxid,
+            ctime: stat.ctime,
+            mtime: stat.mtime,
+            version: stat.version,
+            acl,
+            kinds,
+            extra: None,
+            copies: OnceBox::new(),
+        };
+        node.place_data(path, data);
+        node.put_stat(&stat);
+        node
+    }
+
+    pub(super) fn path_bytes(&self) -> &[u8] {
+        self.split().0
+    }
+
+    pub(super) fn path(&self) -> &str {
+        // It was copied from a `str`.
+        core::str::from_utf8(self.path_bytes()).unwrap_or_default()
+    }
+
+    /// The path, and the data that follows it.
+    fn split(&self) -> (&[u8], &[u8]) {
+        let after = if let DataPlace::AfterPath(len) = self.data { usize::from(len) } else { 0 };
+        self.bytes.split_at(self.bytes.len() - after)
+    }
+
+    fn extra_mut(&mut self) -> &mut Extra {
+        self.extra.get_or_insert_with(|| Box::new(Extra { pzxid: self.czxid, ..Extra::default() }))
     }
 
     /// The data. `None` is null, which clients can distinguish from empty data.
+    pub fn data_slice(&self) -> Option<&[u8]> {
+        match self.data {
+            DataPlace::Nowhere => None,
+            DataPlace::AfterPath(_) => Some(self.split().1),
+            DataPlace::Extra => self.extra.as_ref().map(|extra| &extra.data[..]),
+        }
+    }
+
+    /// The data, to keep while the tree changes. Fast, however long it is.
+    pub fn data_now(&self) -> Option<Bytes> {
+        match self.data {
+            DataPlace::Nowhere | DataPlace::AfterPath(_) => self.data_slice().map(Bytes::copy_from_slice),
+            DataPlace::Extra => self.extra.as_ref().map(|extra| extra.data.clone()),
+        }
+    }
+
+    /// The length of the data; 0 for null.
+    pub fn data_len(&self) -> usize {
+        self.data_slice().map_or(0, <[u8]>::len)
+    }
+
+    #[deprecated(note = "use `data_slice` or `data_now`, which don't keep a copy in the node")]
     pub fn data(&self) -> Option<&Bytes> {
-        self.data.as_ref()
+        self.copies().0.as_ref()
+    }
+
+    #[deprecated(note = "use `stored_stat`, which doesn't keep a copy in the node")]
+    pub fn persisted(&self) -> &StatPersisted {
+        &self.copies().1
+    }
+
+    fn copies(&self) -> &(Option<Bytes>, StatPersisted) {
+        self.copies.get_or_init(|| Box::new((self.data_now(), self.stored_stat())))
     }
 
     /// The key of its ACL.
@@ -144,35 +240,41 @@ impl Node {
     }
 
     /// The Stat as it is stored. `cversion` only counts creations, and the owner is encoded.
-    pub fn persisted(&self) -> &StatPersisted {
-        &self.stat
+    pub fn stored_stat(&self) -> StatPersisted {
+        let Node { czxid, mzxid, ctime, mtime, version, .. } = *self;
+        let (pzxid, cversion, aversion, ephemeral_owner) = match &self.extra {
+            Some(extra) => (extra.pzxid, extra.cversion, extra.aversion, extra.owner),
+            None => (czxid, 0, 0, 0),
+        };
+        StatPersisted { czxid, mzxid, ctime, mtime, version, cversion, aversion, ephemeral_owner, pzxid }
     }
 
     /// The Stat as clients see it.
     pub fn stat(&self) -> Stat {
+        let stored = self.stored_stat();
         let children = i32::try_from(self.children().len()).unwrap_or(i32::MAX);
         Stat {
-            czxid: self.stat.czxid,
-            mzxid: self.stat.mzxid,
-            ctime: self.stat.ctime,
-            mtime: self.stat.mtime,
-            version: self.stat.version,
-            cversion: self.stat.cversion.wrapping_mul(2).wrapping_sub(children),
-            aversion: self.stat.aversion,
+            czxid: stored.czxid,
+            mzxid: stored.mzxid,
+            ctime: stored.ctime,
+            mtime: stored.mtime,
+            version: stored.version,
+            cversion: stored.cversion.wrapping_mul(2).wrapping_sub(children),
+            aversion: stored.aversion,
             ephemeral_owner: match self.kind() {
                 NodeKind::Ephemeral(session) => session.0,
                 // Clients don't see the encodings of the other kinds.
                 _ => 0,
             },
-            data_length: self.data.as_ref().map_or(0, |data| i32::try_from(data.len()).unwrap_or(i32::MAX)),
+            data_length: i32::try_from(self.data_len()).unwrap_or(i32::MAX),
             num_children: children,
-            pzxid: self.stat.pzxid,
+            pzxid: stored.pzxid,
         }
     }
 
     /// Its kind.
     pub fn kind(&self) -> NodeKind {
-        NodeKind::from_owner(self.stat.ephemeral_owner, self.kinds)
+        NodeKind::from_owner(self.extra.as_ref().map_or(0, |extra| extra.owner), self.kinds)
     }
 
     #[deprecated(note = "renamed to `kind`")]
@@ -188,45 +290,129 @@ impl Node {
     /// The names of its children, in order.
     pub fn children(&self) -> &Names {
         static NONE: Names = Names::new();
-        self.children.as_deref().unwrap_or(&NONE)
+        self.extra.as_ref().and_then(|extra| extra.children.as_deref()).unwrap_or(&NONE)
     }
 
     /// The names of its children, which can be read while the tree changes. Fast, however many there are.
     pub fn children_now(&self) -> Arc<Names> {
-        self.children.clone().unwrap_or_default()
+        self.extra.as_ref().and_then(|extra| extra.children.clone()).unwrap_or_default()
     }
 
     /// Its part of the tree's digest.
     pub fn digest(&self) -> u32 {
-        self.digest
+        digest::of_node(self.content(), &self.stored_stat())
     }
 
-    /// The part of the digest that covers path and data.
+    /// The part of the digest that covers path and data. Only for long data is it worth the memory to keep it.
     pub(crate) fn content(&self) -> u32 {
-        self.content
+        match (self.data, &self.extra) {
+            (DataPlace::Extra, Some(extra)) => extra.content,
+            _ => digest::of_content(self.path(), self.data_slice()),
+        }
     }
 
     /// The children, for adding and removing names. They don't count in the digest.
     pub(crate) fn children_mut(&mut self) -> &mut Names {
-        Arc::make_mut(self.children.get_or_insert_default())
+        Arc::make_mut(self.extra_mut().children.get_or_insert_default())
     }
 
     /// Changes the Stat. Returns the change of the digest.
     pub(crate) fn update_stat(&mut self, change: impl FnOnce(&mut StatPersisted)) -> i64 {
-        change(&mut self.stat);
-        let before = core::mem::replace(&mut self.digest, digest::of_node(self.content, &self.stat));
-        i64::from(self.digest) - i64::from(before)
+        let content = self.content();
+        self.change_stat(content, content, change)
     }
 
-    /// Replaces the data and returns the old data. The caller has to change the Stat next, which updates the digest.
-    pub(crate) fn put_data(&mut self, path: &str, data: Option<Bytes>) -> Option<Bytes> {
-        self.content = digest::of_content(path, data.as_deref());
-        core::mem::replace(&mut self.data, data)
+    /// Changes the Stat. Returns the change of the digest, given [`Node::content`] before and now.
+    fn change_stat(&mut self, old_content: u32, content: u32, change: impl FnOnce(&mut StatPersisted)) -> i64 {
+        let mut stat = self.stored_stat();
+        let before = digest::of_node(old_content, &stat);
+        change(&mut stat);
+        self.put_stat(&stat);
+        i64::from(digest::of_node(content, &stat)) - i64::from(before)
+    }
+
+    fn put_stat(&mut self, stat: &StatPersisted) {
+        let StatPersisted { czxid, mzxid, ctime, mtime, version, cversion, aversion, ephemeral_owner, pzxid } = *stat;
+        (self.czxid, self.mzxid, self.ctime, self.mtime, self.version) = (czxid, mzxid, ctime, mtime, version);
+        if self.extra.is_some() || (pzxid, cversion, aversion, ephemeral_owner) != (czxid, 0, 0, 0) {
+            let extra = self.extra_mut();
+            (extra.pzxid, extra.cversion, extra.aversion, extra.owner) = (pzxid, cversion, aversion, ephemeral_owner);
+        }
+        self.copies = OnceBox::new();
+    }
+
+    /// Replaces the data of this node, which is at `path`, and changes its Stat. Returns the change of the digest.
+    pub(crate) fn set_data(
+        &mut self,
+        path: &str,
+        data: Option<&Bytes>,
+        change: impl FnOnce(&mut StatPersisted),
+    ) -> i64 {
+        let (old_content, short) = (self.content(), short(data));
+        match self.bytes.get_mut(path.len()..).filter(|old| old.len() == short.len()) {
+            Some(old) => old.copy_from_slice(short),
+            None => self.bytes = [path.as_bytes(), short].concat().into(),
+        }
+        self.place_data(path, data);
+        self.change_stat(old_content, self.content(), change)
+    }
+
+    /// Sets everything that depends on the data, except `bytes`.
+    fn place_data(&mut self, path: &str, data: Option<&Bytes>) {
+        if let Some(extra) = &mut self.extra {
+            extra.data = Bytes::new();
+        }
+        self.data = match data.map(|data| (data, u8::try_from(data.len()))) {
+            None => DataPlace::Nowhere,
+            Some((_, Ok(len))) => DataPlace::AfterPath(len),
+            Some((data, Err(_))) => {
+                let extra = self.extra_mut();
+                extra.content = digest::of_content(path, Some(data));
+                extra.data = if data.len() < COPY_BELOW { Bytes::copy_from_slice(data) } else { data.clone() };
+                DataPlace::Extra
+            }
+        };
     }
 
     /// Sets another ACL. Returns the old key.
     pub(crate) fn put_acl(&mut self, key: i64) -> i64 {
         core::mem::replace(&mut self.acl, key)
+    }
+}
+
+/// The data if it is short enough to follow the path. Otherwise nothing.
+fn short(data: Option<&Bytes>) -> &[u8] {
+    data.filter(|data| u8::try_from(data.len()).is_ok()).map_or(&[], |data| data)
+}
+
+/// A node in a checkpoint. Existing recordings have these fields, in this order.
+#[cfg(feature = "checkpoint")]
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(super) struct SavedNode {
+    data: Option<Bytes>,
+    acl: i64,
+    stat: StatPersisted,
+    children: Option<Arc<Names>>,
+    content: u32,
+    digest: u32,
+    kinds: OwnerKinds,
+}
+
+#[cfg(feature = "checkpoint")]
+impl Node {
+    pub(super) fn save(&self) -> SavedNode {
+        let (acl, content, digest, kinds) = (self.acl, self.content(), self.digest(), self.kinds);
+        let children = self.extra.as_ref().and_then(|extra| extra.children.clone());
+        SavedNode { data: self.data_now(), acl, stat: self.stored_stat(), children, content, digest, kinds }
+    }
+
+    pub(super) fn restore(path: &str, saved: SavedNode) -> Node {
+        let SavedNode { data, acl, stat, children, kinds, .. } = saved;
+        let mut node = Node::new(path, data.as_ref(), acl, stat, kinds);
+        if children.is_some() {
+            node.extra_mut().children = children;
+        }
+        node
     }
 }
 
@@ -239,8 +425,44 @@ mod tests {
 
     #[cfg(target_pointer_width = "64")]
     #[test]
-    fn a_node_fits_into_two_cache_lines() {
-        assert!(size_of::<Node>() <= 128, "{}", size_of::<Node>());
+    fn a_small_znode_needs_80_bytes_and_one_allocation() {
+        let stat = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
+        let mut node = Node::new("/a", Some(&alloc::vec![1; 100].into()), 1, stat, OwnerKinds::Plain);
+        node.set_data("/a", Some(&alloc::vec![2; 255].into()), |stat| data_set(stat, 1, Zxid(6), 8));
+        assert_eq!((size_of::<Node>(), node.bytes.len(), node.extra.is_none()), (80, 257, true));
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "the old methods must return the same")]
+    fn data_of_any_length_replaces_data_of_any_length() {
+        let lengths = [None, Some(0), Some(1), Some(255), Some(256), Some(COPY_BELOW)];
+        let data = |length: Option<usize>, byte: u8| length.map(|length| Bytes::from(alloc::vec![byte; length]));
+        for (first, second) in lengths.iter().flat_map(|first| lengths.map(|second| (data(*first, 1), data(second, 2))))
+        {
+            let mut stat = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
+            let mut node = Node::new("/é", first.as_ref(), 1, stat, OwnerKinds::Plain);
+            assert_eq!((node.data(), node.persisted()), (first.as_ref(), &stat));
+            let before = digest::of_node(digest::of_content("/é", first.as_deref()), &stat);
+            data_set(&mut stat, 1, Zxid(6), 8);
+            let moved = node.set_data("/é", second.as_ref(), |own| *own = stat);
+            assert_eq!(i64::from(before) + moved, i64::from(node.digest()));
+            assert_eq!((node.path(), node.data_slice(), node.data_now()), ("/é", second.as_deref(), second.clone()));
+            assert_eq!((node.data(), node.persisted(), node.stored_stat()), (second.as_ref(), &stat, stat));
+            assert_eq!(node.digest(), digest::of_node(digest::of_content("/é", second.as_deref()), &stat));
+        }
+    }
+
+    #[test]
+    fn each_rare_field_of_the_stat_is_kept() {
+        let usual = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
+        for stat in [
+            StatPersisted { pzxid: Zxid::ZERO, ..usual },
+            StatPersisted { cversion: 1, ..usual },
+            StatPersisted { aversion: -1, ..usual },
+            StatPersisted { ephemeral_owner: 9, ..usual },
+        ] {
+            assert_eq!(Node::new("/a", None, 1, stat, OwnerKinds::Plain).stored_stat(), stat);
+        }
     }
 
     #[test]

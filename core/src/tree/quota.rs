@@ -7,7 +7,7 @@
 //! counts a change only in the nearest quota above it. Its clients don't allow nested quotas, so this makes no visible
 //! difference.)
 
-use super::{Tree, len_of, path};
+use super::{Tree, path};
 use crate::collections::BTreeMap;
 use alloc::borrow::ToOwned;
 use alloc::boxed::Box;
@@ -206,7 +206,7 @@ impl Tree {
             self.quotas.0.remove(of);
             return;
         };
-        let limits = Limits::parse(limits.data().map_or(&[], |data| data));
+        let limits = Limits::parse(limits.data_slice().unwrap_or_default());
         let before = self.quotas.0.get(of).and_then(|quota| quota.used);
         let used = self.exists(&stats_path(of)).then(|| before.unwrap_or_else(|| self.count_subtree(of)));
         self.quotas.0.insert(of.into(), Quota { limits, used });
@@ -218,13 +218,12 @@ impl Tree {
 
     fn show_usage(&mut self, of: &str, used: Usage) {
         let path = stats_path(of);
-        if let Some(node) = self.nodes.get_mut(&*path) {
+        if let Some(node) = self.nodes.get_mut(&path) {
             let text = used.text();
-            let len = text.len() as u64;
-            let old = node.put_data(&path, Some(text));
-            // Update the node's own digest. It doesn't count in the digest of the tree.
-            node.update_stat(|_| ());
-            self.data_bytes = (self.data_bytes + len).saturating_sub(len_of(old.as_ref()));
+            let old_len = node.data_len() as u64;
+            // This node doesn't count in the digest of the tree.
+            node.set_data(&path, Some(&text), |_| ());
+            self.data_bytes = (self.data_bytes + text.len() as u64).saturating_sub(old_len);
         }
     }
 
@@ -234,7 +233,7 @@ impl Tree {
         while let Some(path) = left.pop() {
             let Some(node) = self.get(&path) else { continue };
             used.count += 1;
-            used.bytes = used.bytes.saturating_add(i64::try_from(len_of(node.data())).unwrap_or(i64::MAX));
+            used.bytes = used.bytes.saturating_add(i64::try_from(node.data_len()).unwrap_or(i64::MAX));
             left.extend(node.children().iter().map(|name| format!("{path}/{name}")));
         }
         used

@@ -130,7 +130,7 @@ impl Tree {
 
 fn put(sink: &mut impl NodeSink, path: &str, node: &Node) {
     let path = if path == path::ROOT { "" } else { path };
-    sink.node(path, node.data(), node.acl_key(), node.persisted());
+    sink.node(path, node.data_now().as_ref(), node.acl_key(), &node.stored_stat());
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ fn set(path: &str, data: &'static str, version: i32) -> TxnBody {
 fn listing(tree: &Tree) -> Vec<String> {
     let mut lines: Vec<String> = tree
         .walk()
-        .map(|(path, node)| format!("{path} {:?} {:?} {:?}", node.data(), node.persisted(), tree.acl_of(node)))
+        .map(|(path, node)| format!("{path} {:?} {:?} {:?}", node.data_now(), node.stored_stat(), tree.acl_of(node)))
         .collect();
     lines.push(format!("{:?} {:?}", tree.sessions(), tree.ephemerals()));
     lines.push(format!("{} {} {} {}", tree.applied(), tree.digest(), tree.len(), tree.approximate_size()));
@@ -49,12 +49,12 @@ fn check_sums(tree: &Tree) {
     let counted = tree.walk().filter(|(path, _)| digest::is_counted(path));
     let sum = counted
         .map(|(path, node)| {
-            let content = digest::of_content(path, node.data().map(|data| &**data));
-            i64::from(digest::of_node(content, node.persisted()))
+            let content = digest::of_content(path, node.data_slice());
+            i64::from(digest::of_node(content, &node.stored_stat()))
         })
         .sum::<i64>();
     assert_eq!(tree.digest(), sum);
-    let bytes: usize = tree.walk().map(|(path, node)| path.len() + node.data().map_or(0, Bytes::len)).sum();
+    let bytes: usize = tree.walk().map(|(path, node)| path.len() + node.data_len()).sum();
     assert_eq!(tree.approximate_size(), bytes as u64);
     assert_eq!(tree.walk().count(), tree.len());
 }
@@ -394,7 +394,7 @@ fn a_quota_always_counts_its_subtree() {
         let used = tree.quota_above("/a/any").and_then(|(_, quota)| quota.used).map(|used| (used.count, used.bytes));
         assert_eq!(used, expected, "{what}");
         if let Some((count, bytes)) = expected {
-            let data = tree.get(&stats).and_then(Node::data).map(|data| data.to_vec());
+            let data = tree.get(&stats).and_then(Node::data_slice).map(|data| data.to_vec());
             assert_eq!(data, Some(format!("count={count},bytes={bytes}").into_bytes()), "{what}");
         }
         if !touches_stats && let (Some(before), Some(now)) = (before, tree.stat(&stats)) {
@@ -443,7 +443,7 @@ fn the_servers_own_subtree_has_no_quota() {
     let read = Tree::read_body(tree.write_body(), tree.applied()).expect("a tree");
     for tree in [&tree, &read] {
         assert_eq!(tree.quotas().count(), 0);
-        let text = tree.get(&stats).and_then(|node| node.data());
+        let text = tree.get(&stats).and_then(|node| node.data_slice());
         assert!(text.is_some_and(|text| !text.starts_with(b"count")), "as it was written");
     }
 }

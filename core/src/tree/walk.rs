@@ -27,7 +27,8 @@ impl<'a> Walk<'a> {
     }
 
     fn enter(&mut self, path: &str) -> Option<(&'a str, &'a Node)> {
-        let (path, node) = self.tree.nodes.get_key_value(path)?;
+        let node = self.tree.nodes.get(path)?;
+        let path = node.path();
         self.way.push((path, node.children().iter()));
         Some((path, node))
     }

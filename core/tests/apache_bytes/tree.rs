@@ -42,7 +42,7 @@ fn is_own(path: &str) -> bool {
 fn listing(tree: &Tree) -> Vec<String> {
     tree.walk()
         .filter(|(path, _)| !is_own(path))
-        .map(|(path, node)| format!("{path} {:?} {:?} {:?}", node.data(), node.persisted(), tree.acl_of(node)))
+        .map(|(path, node)| format!("{path} {:?} {:?} {:?}", node.data_now(), node.stored_stat(), tree.acl_of(node)))
         .collect()
 }
 
@@ -61,7 +61,7 @@ fn snapshots_contain_the_expected_trees() {
         for expected in nodes {
             let path = expected["path"].as_str().expect("a path");
             let node = tree.get(path).unwrap_or_else(|| panic!("{name}: {path}"));
-            let stat = node.persisted();
+            let stat = node.stored_stat();
             let fields = [
                 ("czxid", stat.czxid.0),
                 ("mzxid", stat.mzxid.0),

@@ -145,7 +145,7 @@ impl Filter {
                 }
                 let child = format!("{}/{name}", parent.trim_end_matches('/'));
                 let Some(node) = tree.get(&child) else { continue };
-                let data = node.data().map_or(0, Bytes::len);
+                let data = node.data_len();
                 let acl: usize =
                     tree.acl_of(node).map_or(0, |acl| acl.iter().map(|entry| entry.id.id.len() + 20).sum());
                 bytes += child.len() + StatPersisted::SIZE + acl + data.min(self.data_bytes as usize);
@@ -161,8 +161,8 @@ impl Filter {
         let mut out = BytesMut::new();
         let mut writer = BodyWriter::begin(&mut out, sessions, acls);
         for (znode, node) in nodes {
-            let data = self.data(znode, node.data());
-            writer.node(znode.trim_end_matches('/'), data.as_ref(), node.acl_key(), node.persisted());
+            let data = self.data(znode, node.data_now().as_ref());
+            writer.node(znode.trim_end_matches('/'), data.as_ref(), node.acl_key(), &node.stored_stat());
         }
         writer.finish();
         out.freeze()
@@ -225,7 +225,7 @@ mod tests {
 
     fn listing(tree: &Tree) -> Vec<String> {
         let own = tree.walk().filter(|(path, _)| path.len() > 1 && !path.starts_with("/zookeeper"));
-        own.map(|(path, node)| format!("{path}={}", String::from_utf8_lossy(&node.data().cloned().unwrap_or_default())))
+        own.map(|(path, node)| format!("{path}={}", String::from_utf8_lossy(&node.data_now().unwrap_or_default())))
             .collect()
     }
 

@@ -461,7 +461,7 @@ fn a_multi_is_atomic() {
     let look = |clients: &Clients, id| {
         let tree = &clients.net.server(id).store().0.tree;
         let there = ["/a", "/a/b", "/c"].map(|path| tree.exists(path));
-        (there, tree.get("/a").and_then(|node| node.data().cloned()), tree.digest())
+        (there, tree.get("/a").and_then(|node| node.data_now()), tree.digest())
     };
     let before = look(&clients, LEADER);
     assert_eq!((before.0, before.1.as_deref()), ([true, true, false], Some(&b"1"[..])));

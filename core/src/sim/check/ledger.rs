@@ -11,7 +11,6 @@ use crate::wire::client::{Request, Response};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use bytes::Bytes;
 
 /// The znode whose value clients increment.
 pub(crate) const COUNTER: &str = "/counter";
@@ -75,7 +74,7 @@ impl Ledger {
                 self.counted += u64::from(outcome.is_ok());
             }
             (Request::GetData { path, .. }, Ok(Response::Data(data, stat))) if path == COUNTER => {
-                self.read.insert(client, (number(data.as_ref()), stat.version));
+                self.read.insert(client, (number(data.as_deref()), stat.version));
             }
             (Request::Create { .. }, Ok(Response::Path(path) | Response::PathStat(path, _))) if is_element(path) => {
                 let element = self.elements.entry(path.clone()).or_default();
@@ -109,7 +108,7 @@ impl Ledger {
                 return Err(format!("{path} is gone, but no client took it"));
             }
         }
-        let value = tree.get(COUNTER).map_or(0, |znode| number(znode.data()));
+        let value = tree.get(COUNTER).map_or(0, |znode| number(znode.data_slice()));
         let possible = self.counted..=self.counted + self.unsure;
         if !possible.contains(&value) {
             return Err(format!("the counter is {value} after {} to {} increments", possible.start(), possible.end()));
@@ -129,7 +128,7 @@ impl Ledger {
     }
 }
 
-fn number(data: Option<&Bytes>) -> u64 {
+fn number(data: Option<&[u8]>) -> u64 {
     data.and_then(|data| core::str::from_utf8(data).ok()).and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
@@ -141,7 +140,7 @@ mod tests {
 
     fn create(path: String) -> Request {
         let flags = CreateMode::PersistentSequential.flags();
-        Request::Create { op: OpCode::Create, path, data: Some(Bytes::new()), acl: Acl::open(), flags }
+        Request::Create { op: OpCode::Create, path, data: Some(bytes::Bytes::new()), acl: Acl::open(), flags }
     }
 
     #[test]

@@ -258,7 +258,7 @@ impl CommittedState {
             if path == "/zookeeper/config" {
                 continue;
             }
-            let found = tree.get(path).map(|found| (found.data().cloned(), found.stat(), tree.acl_of(found)));
+            let found = tree.get(path).map(|found| (found.data_now(), found.stat(), tree.acl_of(found)));
             let should = (node.data.clone(), node.stat(), Some(&node.acl[..]));
             match found {
                 Some((data, stat, acl)) if (data.clone(), stat, acl.as_ref().map(|acl| &acl[..])) == should => {}

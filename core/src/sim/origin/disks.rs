@@ -43,7 +43,7 @@ impl Disks {
         let longest = servers.iter().max_by_key(|s| log_upto(s, upto).1.len()).unwrap_or(newest);
         let (base, committed) = log_upto(longest, upto);
         let tree = read_tree(newest, base)?;
-        let latest_ms = tree.walk().map(|(_, node)| node.persisted().mtime).max().unwrap_or(0);
+        let latest_ms = tree.walk().map(|(_, node)| node.stored_stat().mtime).max().unwrap_or(0);
         let mut txns = Transactions { known: BTreeMap::new(), latest_ms };
         let committed = txns.unify(longest.id, base, committed)?;
 

@@ -113,7 +113,7 @@ pub(in crate::sim) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str
 
 /// The first characters of a znode's data. A character has at most four bytes, so the rest needn't be decoded.
 fn text(node: &Node, characters: usize) -> String {
-    let data = node.data().map(|data| &data[..]).unwrap_or_default();
+    let data = node.data_slice().unwrap_or_default();
     command_line::text(data.get(..=characters * 4).unwrap_or(data), characters)
 }
 

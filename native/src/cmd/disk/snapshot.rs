@@ -118,11 +118,12 @@ fn dump(out: &mut dyn Write, path: &Path, json: bool) -> Result<CheckStatus, Fai
     for (path, node) in tree.walk() {
         let list = tree.acl_of(node).map(|list| &list[..]).unwrap_or_default();
         let text = if json {
-            let (data, stat) = (data_json(node.data().map(|data| &data[..])), show::persisted_json(node.persisted()));
+            let (data, stat) = (data_json(node.data_slice()), show::persisted_json(&node.stored_stat()));
             json!({ "path": path, "data": data, "acl": acl_json(list), "stat": stat }).to_string()
         } else {
-            let stat: Vec<_> = show::persisted(node.persisted()).into_iter().map(|(k, v)| format!("{k} {v}")).collect();
-            let data = show::data(node.data().map(|data| &data[..]));
+            let stat: Vec<_> =
+                show::persisted(&node.stored_stat()).into_iter().map(|(k, v)| format!("{k} {v}")).collect();
+            let data = show::data(node.data_slice());
             format!("{path:?} {data} acl {}  {}", show::acl(list), stat.join(" "))
         };
         if !line(out, text)? {
@@ -255,9 +256,9 @@ fn differences(one: &Tree, other: &Tree) -> Vec<Difference> {
 
 /// The names and values of everything that a znode consists of.
 fn fields(tree: &Tree, node: &Node) -> [(&'static str, String); 11] {
-    let [czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, owner] = show::persisted(node.persisted());
+    let [czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, owner] = show::persisted(&node.stored_stat());
     // Not shortened, since two long values may differ only at their ends.
-    let data = match node.data() {
+    let data = match node.data_slice() {
         None => "null".into(),
         Some(data) => std::str::from_utf8(data)
             .map_or_else(|_| format!("base64 {}", crate::cmd::cli::show::base64(data)), |text| format!("{text:?}")),

@@ -129,7 +129,7 @@ pub fn tree(tree: &Tree) {
         say!("session {session}  timeout {timeout_ms} ms");
     }
     for (path, node) in tree.walk() {
-        let data = match node.data() {
+        let data = match node.data_slice() {
             None => "null".into(),
             Some(data) => {
                 let more = if data.len() > DATA_SHOWN { format!("… ({} bytes)", data.len()) } else { String::new() };
