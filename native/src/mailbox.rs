@@ -1,9 +1,11 @@
 //! The owner thread's queue: many producers, and one consumer that takes batches.
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 use tokio::sync::Notify;
+use tokio::task::yield_now;
+use tokio::time::timeout_at;
 use zebu_core::id::ServerId;
 use zebu_core::input::{Input, Submission};
 use zebu_core::wire::notification::Notification;
@@ -28,7 +30,7 @@ pub enum OwnerMessage<Q> {
 #[derive(Debug)]
 pub struct Mailbox<Q> {
     queue: Mutex<Queue<Q>>,
-    ready: Condvar,
+    ready: Notify,
     room: Notify,
 }
 
@@ -81,7 +83,7 @@ impl<Q> Mailbox<Q> {
     /// Creates an empty mailbox.
     pub fn new() -> Mailbox<Q> {
         let queue = Queue { messages: VecDeque::new(), bytes: 0, taken: 0, notes: BTreeMap::new() };
-        Mailbox { queue: Mutex::new(queue), ready: Condvar::new(), room: Notify::new() }
+        Mailbox { queue: Mutex::new(queue), ready: Notify::new(), room: Notify::new() }
     }
 
     /// Adds an input.
@@ -93,7 +95,7 @@ impl<Q> Mailbox<Q> {
         }
         queue.push(OwnerMessage::Input(input));
         drop(queue);
-        self.ready.notify_one();
+        self.ready.notify_waiters();
     }
 
     /// Adds several inputs without others between them.
@@ -101,7 +103,7 @@ impl<Q> Mailbox<Q> {
         let mut queue = self.queue.lock();
         inputs.into_iter().for_each(|input| queue.push(OwnerMessage::Input(input)));
         drop(queue);
-        self.ready.notify_one();
+        self.ready.notify_waiters();
     }
 
     /// Adds a notification. It replaces a waiting one of the same server, since each notification is complete. So a server
@@ -124,13 +126,13 @@ impl<Q> Mailbox<Q> {
             }
         }
         drop(guard);
-        self.ready.notify_one();
+        self.ready.notify_waiters();
     }
 
     /// Adds a request for the owner thread.
     pub fn request(&self, request: Q) {
         self.queue.lock().push(OwnerMessage::Request(request));
-        self.ready.notify_one();
+        self.ready.notify_waiters();
     }
 
     /// Waits until the queue is not full.
@@ -144,19 +146,26 @@ impl<Q> Mailbox<Q> {
         }
     }
 
-    /// Waits for a message until `deadline`, then moves up to `most` messages to `out`. Returns how many were queued.
-    pub fn take(&self, deadline: Option<Instant>, most: usize, out: &mut Vec<OwnerMessage<Q>>) -> usize {
-        let mut queue = self.queue.lock();
-        while queue.messages.is_empty() {
-            match deadline {
-                None => self.ready.wait(&mut queue),
-                Some(at) => {
-                    if self.ready.wait_until(&mut queue, at).timed_out() {
-                        break;
-                    }
-                }
-            }
+    /// Waits for a message until `deadline`. The other tasks of the runtime run first, even if there is no need to wait.
+    /// They read the quorum connections, and a timer must not expire while the awaited packet is in the socket.
+    pub async fn ready(&self, deadline: Option<Instant>) {
+        // The first pause finds the sockets that can be read. The second one, or the wait, lets their tasks run.
+        yield_now().await;
+        let pushed = self.ready.notified();
+        if !self.queue.lock().messages.is_empty() || deadline.is_some_and(|at| at <= Instant::now()) {
+            return yield_now().await;
         }
+        match deadline {
+            None => pushed.await,
+            // The process may have been stopped meanwhile. Then the timer and the sockets become ready together.
+            Some(at) if timeout_at(at.into(), pushed).await.is_err() => yield_now().await,
+            Some(_) => {}
+        }
+    }
+
+    /// Moves up to `most` messages to `out`. Returns how many were queued.
+    pub fn take(&self, most: usize, out: &mut Vec<OwnerMessage<Q>>) -> usize {
+        let mut queue = self.queue.lock();
         let (waited, was_full) = (queue.messages.len(), queue.is_full());
         let Queue { messages, bytes, taken, .. } = &mut *queue;
         for message in messages.drain(..waited.min(most)) {
@@ -176,18 +185,58 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
+    #[tokio::test]
+    async fn the_wait_ends_with_a_message_or_at_the_deadline() {
+        let mailbox: Mailbox<u32> = Mailbox::new();
+        let deadline = Instant::now() + Duration::from_millis(5);
+        mailbox.ready(Some(deadline)).await;
+        assert!(Instant::now() >= deadline);
+        let later = async {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+            mailbox.request(7);
+        };
+        let (queued, ()) = tokio::join!(
+            async {
+                mailbox.ready(None).await;
+                mailbox.take(10, &mut Vec::new())
+            },
+            later
+        );
+        assert_eq!(queued, 1);
+    }
+
+    #[tokio::test]
+    async fn sockets_are_read_even_if_there_is_no_need_to_wait() {
+        use std::io::Write as _;
+        use tokio::io::AsyncReadExt as _;
+        for is_due in [false, true] {
+            let mailbox = std::sync::Arc::new(Mailbox::new());
+            let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
+            receiver.set_nonblocking(true).unwrap();
+            let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
+            tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+            yield_now().await;
+            sender.write_all(&[7]).unwrap();
+            if !is_due {
+                mailbox.push(Input::Tick);
+            }
+            mailbox.ready(is_due.then(Instant::now)).await;
+            let mut out = Vec::new();
+            mailbox.take(10, &mut out);
+            assert!(matches!(out.last(), Some(OwnerMessage::Request(7))), "{out:?}");
+        }
+    }
+
     #[test]
-    fn batches_keep_their_order_and_the_deadline_ends_the_wait() {
+    fn batches_keep_their_order() {
         let mailbox: Mailbox<u32> = Mailbox::new();
         let mut out = Vec::new();
-        mailbox.take(Some(Instant::now()), 10, &mut out);
-        assert!(out.is_empty(), "the deadline ends the wait");
         mailbox.push_all([Input::Tick, Input::Tick]);
         mailbox.request(7);
-        mailbox.take(None, 2, &mut out);
+        mailbox.take(2, &mut out);
         assert!(matches!(out[..], [OwnerMessage::Input(_), OwnerMessage::Input(_)]));
         out.clear();
-        mailbox.take(None, 2, &mut out);
+        mailbox.take(2, &mut out);
         assert!(matches!(out[..], [OwnerMessage::Request(7)]));
     }
 
@@ -197,7 +246,7 @@ mod tests {
         mailbox.push_all((0..FULL).map(|_| Input::Tick));
         let wait = tokio::time::timeout(Duration::from_millis(5), mailbox.room());
         assert!(wait.await.is_err(), "no room");
-        let emptied = async { mailbox.take(None, 10, &mut Vec::new()) };
+        let emptied = async { mailbox.take(10, &mut Vec::new()) };
         tokio::join!(mailbox.room(), emptied);
     }
 
@@ -213,9 +262,9 @@ mod tests {
         mailbox.room().await;
         mailbox.push(large());
         assert!(tokio::time::timeout(Duration::from_millis(5), mailbox.room()).await.is_err(), "no room");
-        let emptied = async { mailbox.take(None, 1, &mut Vec::new()) };
+        let emptied = async { mailbox.take(1, &mut Vec::new()) };
         tokio::join!(mailbox.room(), emptied);
-        mailbox.take(None, 10, &mut Vec::new());
+        mailbox.take(10, &mut Vec::new());
         assert_eq!(mailbox.queue.lock().bytes, 0, "what was added is taken off again");
     }
 
@@ -230,7 +279,7 @@ mod tests {
         let mailbox: Mailbox<()> = Mailbox::new();
         let taken = |most: usize| -> Vec<(i64, i64)> {
             let mut out = Vec::new();
-            mailbox.take(Some(Instant::now()), most, &mut out);
+            mailbox.take(most, &mut out);
             let rounds = out.into_iter().filter_map(|message| match message {
                 OwnerMessage::Input(Input::Notification { from, notification }) => Some((from.0, notification.round)),
                 _ => None,

@@ -11,7 +11,6 @@ use crate::mailbox::OwnerMessage;
 use crate::shared_tree::SharedTree;
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
 use crate::store::thread::Storage;
-use std::time::Instant;
 use zebu_core::config::Config;
 use zebu_core::disk_integrity::DiskIntegrity;
 use zebu_core::effect::{CloseReason, DropReason, Effect, Effects};
@@ -121,7 +120,7 @@ impl Maintenance<'_> {
 
     /// Drops waiting reports of the storage thread. The new core would take them for reports about its own writes.
     fn forget_old_files(&mut self) {
-        self.context.owner.take(Some(Instant::now()), usize::MAX, self.messages);
+        self.context.owner.take(usize::MAX, self.messages);
         self.messages
             .retain(|message| !matches!(message, OwnerMessage::Input(Input::Synced { .. } | Input::Compacted { .. })));
         // The other messages must not wait until the next one arrives.

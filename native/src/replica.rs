@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
+use tokio::runtime::Runtime;
 use tracing::{debug, info, trace, warn};
 use zebu_core::config::Membership;
 use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
@@ -86,8 +87,9 @@ impl Outputs {
 }
 
 /// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
-/// `cut_links`.
+/// `cut_links`. The tasks of `runtime` run on this thread, between two batches.
 pub fn run(
+    runtime: Runtime,
     mut server: Server<SharedTree>,
     mut fx: Effects,
     outputs: &Outputs,
@@ -110,7 +112,8 @@ pub fn run(
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
-        let waiting = context.owner.take(wake_at.map(|at| clock.std_instant(at)), BATCH, &mut messages);
+        runtime.block_on(context.owner.ready(wake_at.map(|at| clock.std_instant(at))));
+        let waiting = context.owner.take(BATCH, &mut messages);
         if let Some(cut_links) = &mut cut_links {
             cut_links.apply(&mut messages);
         }
@@ -203,16 +206,18 @@ fn measure_inputs(
 
 /// Executes effects. Returns the reason if the core has stopped.
 fn carry_out(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
-    if fx.as_slice().is_empty() {
-        return None;
+    let mut halted = None;
+    if !fx.as_slice().is_empty() {
+        if let Some(audit) = &out.audit {
+            audit.observe(fx.as_slice(), &out.context.tree);
+        }
+        halted = carry_out_each(fx, out, latency);
+        if let Some(quorum) = &out.quorum {
+            quorum.flush();
+        }
     }
-    if let Some(audit) = &out.audit {
-        audit.observe(fx.as_slice(), &out.context.tree);
-    }
-    let halted = carry_out_each(fx, out, latency);
-    if let Some(quorum) = &out.quorum {
-        quorum.flush();
-    }
+    // Also without effects, since the tree queues watch events itself.
+    out.context.conns.wake_queued();
     halted
 }
 
@@ -249,7 +254,7 @@ fn carry_out_each(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker)
             }
             Effect::ToClient { conn, msg } => {
                 let is_reply = matches!(msg, ToClient::Reply { .. });
-                if !context.conns.push(conn, msg) && is_reply {
+                if !context.conns.queue(conn, msg) && is_reply {
                     context.metrics.counters.stale_replies.fetch_add(1, Relaxed);
                 }
             }

@@ -12,7 +12,7 @@ use zebu_core::processor::ReadState;
 use zebu_core::processor::read::{Found, Requester, changes_watches};
 use zebu_core::server::ReadStore;
 use zebu_core::server::read_store::Fired;
-use zebu_core::wire::client::{EventKind, Request, WatcherEvent};
+use zebu_core::wire::client::{EventKind, Request, WatcherEvent, event_frame};
 use zebu_core::wire::record::Id;
 
 /// The shared tree. Clones refer to the same tree.
@@ -98,11 +98,17 @@ impl ReadStore for SharedTree {
         let mut state = self.state.write();
         let result = f(&mut state, &mut fired);
         count_fired(begun, &fired, &mut self.metrics.applied.lock());
-        for (link, event) in fired.drain(..) {
-            // If the connection is closed, its watches are about to be removed.
-            let _ = self.links.push(link, Message::event(event, state.tree.applied()));
+        let zxid = state.tree.applied();
+        for watchers in fired.chunk_by(|(_, one), (_, next)| one == next) {
+            let Some((_, event)) = watchers.first() else { continue };
+            let frame = event_frame(zxid, event);
+            for (link, event) in watchers {
+                // If the connection is closed, its watches are about to be removed.
+                let _ = self.links.queue(*link, Message::event(event.clone(), zxid, frame.clone()));
+            }
         }
         drop(state);
+        fired.clear();
         (result, fired)
     }
 }

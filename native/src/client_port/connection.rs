@@ -23,6 +23,7 @@ use incoming::Incoming;
 use read_allowance::ReadAllowance;
 use sizes::{LINGER, WRITE_SIZE};
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -37,7 +38,7 @@ use zebu_core::error::ZkError;
 use zebu_core::id::{ClientConnId, Zxid};
 use zebu_core::input::{Input, Submission};
 use zebu_core::processor::read::{Found, Requester};
-use zebu_core::wire::client::{Listing, Request, reply_frame};
+use zebu_core::wire::client::{Listing, Request, put_reply, reply_frame};
 use zebu_core::wire::op::OpCode;
 
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
@@ -45,6 +46,9 @@ const PENDING_MAX: usize = 1000;
 
 /// The same limit for the bytes of its outstanding requests.
 const PENDING_BYTES_MAX: usize = 16 << 20;
+
+/// The longest list of effects that a connection keeps for reuse.
+const EFFECTS_KEPT: usize = 4;
 
 /// The state of a connection's task.
 pub struct Connection {
@@ -55,6 +59,8 @@ pub struct Connection {
     /// Responses that are not written yet.
     out: BytesMut,
     steps: Steps,
+    /// An empty list for the link's effects, so that none has to be allocated for each request.
+    effects: Vec<ClientConnEffect>,
     /// Messages from the server that are not processed yet.
     inbox: VecDeque<Message>,
     /// Their size in bytes.
@@ -114,6 +120,7 @@ impl Connection {
             incoming: Incoming::new(now),
             out: BytesMut::new(),
             steps,
+            effects: Vec::new(),
             inbox: VecDeque::new(),
             inbox_bytes: 0,
             listing_bytes: 0,
@@ -138,11 +145,16 @@ impl Connection {
         let remote = self.handle.remote;
         let opened = self.incoming.heard;
         let mut first = true;
+        // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
+        let mut silence = pin!(sleep_until(opened.into()));
         loop {
             let limit = match self.link.session() {
                 Some(_) => self.incoming.heard + self.silence_limit(),
                 None => opened + self.silence_limit(),
             };
+            if silence.deadline() != limit.into() {
+                silence.as_mut().reset(limit.into());
+            }
             let stalled = self.is_stalled();
             // While requests are throttled, a little is read ahead to detect closed connections and to know how long
             // requests wait.
@@ -166,12 +178,12 @@ impl Connection {
                         break;
                     }
                 },
-                () = sleep(self.context.limits.rules.stall), if stalled => {
+                () = async { sleep(self.context.limits.rules.stall).await }, if stalled => {
                     if !self.incoming.bytes.is_empty() {
                         self.context.metrics.counters.request_throttle_wait_count.fetch_add(1, Relaxed);
                     }
                 }
-                () = sleep_until(limit.into()) => {
+                () = &mut silence => {
                     if self.link.session().is_none() {
                         self.context.metrics.counters.sessionless_connections_expired.fetch_add(1, Relaxed);
                     }
@@ -383,7 +395,7 @@ impl Connection {
             trace!("client {}: {}", self.handle.remote, op.map_or("an unknown operation", OpCode::name));
         }
         let pending = self.link.pending();
-        let mut effects = Vec::new();
+        let mut effects = std::mem::take(&mut self.effects);
         if let (Some(OpCode::Sasl), Some(exchange)) = (op, &mut self.kerberos) {
             let rules = &self.context.cfg.access;
             kerberos::on_sasl(exchange, &mut self.link, rules, self.handle.remote, frame, &mut effects);
@@ -400,8 +412,16 @@ impl Connection {
         if op.is_some_and(|op| matches!(op, OpCode::Auth | OpCode::Sasl)) {
             self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
         }
-        self.steps.extend(effects);
+        self.add_steps(effects);
         self.execute_steps();
+    }
+
+    /// Queues the link's effects, and keeps the list for the next ones unless it is long.
+    fn add_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
+        self.steps.extend(effects.drain(..));
+        if effects.capacity() <= EFFECTS_KEPT {
+            self.effects = effects;
+        }
     }
 
     /// Executes the link's effects and passes it the server's messages, one at a time: a message may unblock a read, which
@@ -488,7 +508,7 @@ impl Connection {
             self.closing = Some(CloseReason::NotServing);
             return;
         }
-        let mut effects = Vec::new();
+        let mut effects = std::mem::take(&mut self.effects);
         msg.deliver(&mut self.link, &mut effects);
         self.metrics.completed_to(self.link.pending());
         if let Some(session) = self.link.session().filter(|_| connects) {
@@ -497,7 +517,7 @@ impl Connection {
             self.handle.set_session(session);
             self.handle.heard();
         }
-        self.steps.extend(effects);
+        self.add_steps(effects);
     }
 
     fn read(&mut self, xid: i32, request: &Request) {
@@ -506,7 +526,7 @@ impl Connection {
         self.metrics.reads();
         let mut messages = std::mem::take(&mut self.inbox);
         let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut messages);
-        let mut effects = Vec::new();
+        let mut effects = std::mem::take(&mut self.effects);
         // Changes that the response shows may have fired watches of this client. It gets their events first.
         for msg in messages {
             match msg.content {
@@ -526,8 +546,8 @@ impl Connection {
                 self.metrics.read(request, size);
             }
             self.link.end_reply(&mut effects);
-            self.steps.extend(effects);
         }
+        self.add_steps(effects);
         self.metrics.completed_to(self.link.pending());
     }
 
@@ -549,6 +569,13 @@ impl Connection {
                     return size;
                 }
                 reply_frame(xid, zxid, &Err(ZkError::MarshallingError))
+            }
+            // Nothing has to be sent before it, so it needs no buffer of its own.
+            Found::Outcome(outcome) if self.steps.is_empty() => {
+                let start = self.out.len();
+                put_reply(&mut self.out, xid, zxid, &outcome);
+                self.metrics.wrote(&self.out[start..]);
+                return self.out.len() - start;
             }
             found => reply_frame(xid, zxid, &found.outcome()),
         };

@@ -37,7 +37,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
@@ -171,13 +171,14 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let runtime = runtime_of("zebu-clients", std::thread::available_parallelism().map_or(2, |n| n.get().clamp(2, 8)))?;
     // Peers have separate threads, so that client requests never delay a ping, a proposal or an acknowledgement.
     let peer_runtime = runtime_of("zebu-peers", 2)?;
+    let owner_runtime = Builder::new_current_thread().enable_all().build()?;
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
     let admin_scheme = Scheme::for_admin(&cfg)?;
     let context =
         Arc::new(ServerContext { audit: audit_log, kerberos, ..ServerContext::new(cfg, metrics, last_snapshot) });
     let cfg = &context.cfg;
-    let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context))?.unzip();
+    let (quorum, election) = peer_runtime.block_on(open_peer_ports(&context, owner_runtime.handle()))?.unzip();
     let listeners = runtime.block_on(open_client_ports(cfg))?;
     peer_runtime.block_on(observer_port::start(&context))?;
     audit.iter_mut().for_each(ServerAudit::started);
@@ -237,7 +238,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         let (tree, now) = (outputs.context.tree.clone(), outputs.context.clock.now());
         let mut fx = Effects::new();
         let server = Server::start(core, entropy::seed(), recovered, tree, now, &mut fx);
-        let halted = replica::run(server, fx, &outputs, readers, cut_links);
+        let halted = replica::run(owner_runtime, server, fx, &outputs, readers, cut_links);
         outputs.storage.stop();
         // If there is no receiver, the process is already ending.
         let _ = ended.send(halted);
@@ -273,11 +274,14 @@ fn serve(args: &Args) -> Result<(), ServeError> {
 }
 
 /// Opens the quorum port and the election port; `None` on a standalone server.
-async fn open_peer_ports(context: &ServerContext) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
+async fn open_peer_ports(
+    context: &ServerContext,
+    owner_runtime: &Handle,
+) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
     let cfg = &context.cfg;
     let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
     let security = Arc::new(PeerSecurity::new(cfg)?);
-    let quorum = Quorum::start(cfg, own, security.clone(), context.owner.clone()).await?;
+    let quorum = Quorum::start(cfg, own, security.clone(), context.owner.clone(), owner_runtime.clone()).await?;
     let owner = context.owner.clone();
     let deliver = Arc::new(move |input| match input {
         Input::Notification { from, notification } => owner.push_notification(from, notification),

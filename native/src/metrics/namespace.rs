@@ -6,7 +6,7 @@ const NAME_MAX: usize = 256;
 /// The first name of a path. `None` for the root, and for names that are too long or would break the lines of `mntr`.
 pub fn namespace(path: &str) -> Option<&str> {
     let name = path.strip_prefix('/')?;
-    let name = name.split_once('/').map_or(name, |(first, _)| first);
+    let name = name.get(..name.bytes().position(|byte| byte == b'/').unwrap_or(name.len()))?;
     let is_valid = !name.is_empty() && name.len() <= NAME_MAX && !name.chars().any(char::is_control);
     is_valid.then_some(name)
 }

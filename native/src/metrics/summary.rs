@@ -151,7 +151,10 @@ impl Keyed {
 
     /// Adds a value for `key`.
     pub fn add(&mut self, key: &str, value: u64) {
-        if let Some(summary) = self.entry(key) {
+        // Most keys exist, and then one lookup is enough.
+        if let Some(summary) = self.by_key.get_mut(key) {
+            summary.add(value);
+        } else if let Some(summary) = self.entry(key) {
             summary.add(value);
         }
     }

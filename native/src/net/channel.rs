@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::runtime::Handle;
 
 /// Both directions of a connection.
 pub struct Channel {
@@ -36,6 +37,21 @@ impl Channel {
     pub fn tls(stream: TlsStream, remote: Option<SocketAddr>) -> Channel {
         let (read, write) = tokio::io::split(stream);
         Channel { reader: Reader::Tls(read), writer: Writer::Tls(write), received: BytesMut::new(), remote }
+    }
+
+    /// Lets `runtime` watch a connection without TLS from now on, instead of the runtime that opened it. Returns whether
+    /// it was such a connection.
+    ///
+    /// # Errors
+    /// The system refuses to watch the socket.
+    pub fn move_to(self, runtime: &Handle) -> io::Result<(Channel, bool)> {
+        let Channel { reader: Reader::Plain(read), writer: Writer::Plain(write), received, remote } = self else {
+            return Ok((self, false));
+        };
+        let write = Arc::into_inner(write).ok_or_else(|| io::Error::other("the socket is already in use"))?;
+        let socket = read.reunite(write).map_err(io::Error::other)?.into_std()?;
+        let _entered = runtime.enter();
+        Ok((Channel { received, remote, ..Channel::plain(TcpStream::from_std(socket)?) }, true))
     }
 
     /// Reads until `received` has at least `size` bytes. Returns false if the connection ends before.

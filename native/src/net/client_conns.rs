@@ -2,6 +2,8 @@
 
 use super::conn_stats::ConnStats;
 use super::memory::{Memory, Pressure, Share};
+use bytes::Bytes;
+use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -38,28 +40,29 @@ pub enum Transport {
 pub struct Message {
     /// What the server sends.
     pub content: ToClient,
-    /// For a watch event, the transaction that fired it.
-    fired_by: Zxid,
+    /// For a watch event, the transaction that fired it, and the frame that all its watchers get.
+    encoded: Option<(Zxid, Bytes)>,
 }
 
 impl Message {
-    /// A watch event that carries the zxid of its transaction, as since ZooKeeper 3.9.
-    pub fn event(event: WatcherEvent, fired_by: Zxid) -> Message {
-        Message { content: ToClient::Event(event), fired_by }
+    /// A watch event and its frame, which carries the zxid of its transaction, as since ZooKeeper 3.9.
+    pub fn event(event: WatcherEvent, fired_by: Zxid, frame: Bytes) -> Message {
+        Message { content: ToClient::Event(event), encoded: Some((fired_by, frame)) }
     }
 
     /// Passes it to the connection, and adds what has to be done to `effects`.
     pub fn deliver(self, conn: &mut ClientConn, effects: &mut Vec<ClientConnEffect>) {
-        match self.content {
-            ToClient::Event(event) => conn.on_event(self.fired_by, &event, effects),
-            content => conn.on_server(content, effects),
+        match (self.encoded, self.content) {
+            (Some((fired_by, frame)), _) => conn.on_encoded_event(fired_by, frame, effects),
+            (None, ToClient::Event(event)) => conn.on_event(EVENT_ZXID, &event, effects),
+            (None, content) => conn.on_server(content, effects),
         }
     }
 }
 
 impl From<ToClient> for Message {
     fn from(content: ToClient) -> Message {
-        Message { content, fired_by: EVENT_ZXID }
+        Message { content, encoded: None }
     }
 }
 
@@ -130,24 +133,29 @@ pub struct ConnHandle {
 impl ConnHandle {
     /// Sends the connection a message. Messages keep their order.
     pub fn push(&self, msg: impl Into<Message>) {
-        let msg = msg.into();
+        self.queue(msg.into());
+        self.wake.notify_one();
+    }
+
+    /// Adds a message without waking the connection. Returns whether it has to be woken: not if earlier messages are
+    /// waiting, since it takes all of them at once.
+    fn queue(&self, msg: Message) -> bool {
         let size = size(&msg);
-        if matches!(msg.content, ToClient::Close(_)) {
+        let ends = matches!(msg.content, ToClient::Close(_));
+        if ends {
             self.ended.store(true, Relaxed);
         }
         let mut outbox = self.outbox.lock();
         if outbox.is_closed {
-            return;
+            return false;
         }
-        if outbox.bytes + size <= OUTBOX_MAX {
-            outbox.bytes += size;
-            outbox.messages.push(msg);
-            outbox.count(&self.memory);
-        } else {
-            self.overrun.store(true, Relaxed);
+        if outbox.bytes + size > OUTBOX_MAX {
+            return !self.overrun.swap(true, Relaxed) || ends;
         }
-        drop(outbox);
-        self.wake.notify_one();
+        outbox.bytes += size;
+        outbox.messages.push(msg);
+        outbox.count(&self.memory);
+        outbox.messages.len() == 1 || ends
     }
 
     /// Takes all waiting messages.
@@ -216,7 +224,9 @@ impl ConnHandle {
 /// All open client connections.
 #[derive(Debug, Default)]
 pub struct ClientConns {
-    open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>>>,
+    open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>, RandomState>>,
+    /// The connections that [`ClientConns::wake_queued`] has to wake.
+    queued: Mutex<Vec<Arc<ConnHandle>>>,
     next: AtomicU64,
     memory: Arc<Memory>,
 }
@@ -257,14 +267,21 @@ impl ClientConns {
         }
     }
 
-    /// Sends a message to a connection. False if it has ended.
-    pub fn push(&self, id: ClientConnId, msg: impl Into<Message>) -> bool {
-        let link = self.open.lock().get(&id).cloned();
-        if let Some(link) = &link {
-            link.push(msg);
-            self.relieve_if_full();
+    /// Queues a message for a connection; false if it has ended. [`ClientConns::wake_queued`] must follow.
+    pub fn queue(&self, id: ClientConnId, msg: impl Into<Message>) -> bool {
+        let open = self.open.lock();
+        let Some(link) = open.get(&id) else { return false };
+        if link.queue(msg.into()) {
+            self.queued.lock().push(link.clone());
         }
-        link.is_some()
+        drop(open);
+        self.relieve_if_full();
+        true
+    }
+
+    /// Wakes the connections that have got messages. After a whole batch, each sends its responses in one write.
+    pub fn wake_queued(&self) {
+        self.queued.lock().drain(..).for_each(|link| link.wake.notify_one());
     }
 
     /// Calls [`ClientConns::relieve`] if the memory limit is reached.
@@ -356,7 +373,7 @@ mod tests {
         let remote = SocketAddr::from(([127, 0, 0, 1], 1));
         let (a, b) = (links.open(remote, Transport::Plain), links.open(remote, Transport::Plain));
         assert_ne!(a.id, b.id);
-        assert!(links.push(a.id, event()));
+        assert!(links.queue(a.id, event()));
         assert_eq!((a.drain().len(), b.drain().len()), (1, 0));
         a.heard();
         assert_eq!(links.take_touched(), [], "no session yet");
@@ -364,7 +381,7 @@ mod tests {
         a.heard();
         assert_eq!((links.take_touched(), links.take_touched()), (vec![SessionId(7)], vec![]));
         links.close(a.id);
-        assert!(!links.push(a.id, event()), "it is gone");
+        assert!(!links.queue(a.id, event()), "it is gone");
         links.close_all(&CloseReason::NotServing);
         assert_eq!((a.drain().len(), b.drain().len(), links.len()), (0, 1, 1));
     }
@@ -409,12 +426,32 @@ mod tests {
         assert_eq!(evicted(), [false, false, true], "half of the limit is enough then");
         assert_eq!(links.memory.used(), 4 * MIB + MIB / 2);
         reads.holds(11 * MIB, None);
-        links.push(little.id, event());
+        links.queue(little.id, event());
         assert_eq!(evicted(), [true, true, true], "the limit holds for all");
         assert!(more.drain().is_empty() && links.memory.used() == 0);
         links.close(reads.id);
         reads.holds(MIB, None);
         assert_eq!(links.memory.used(), 0, "what is gone does not count any more");
+    }
+
+    #[tokio::test]
+    async fn a_connection_is_woken_once_after_a_batch() {
+        let links = ClientConns::default();
+        let link = links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        let is_woken = async || tokio::time::timeout(Duration::ZERO, link.woken()).await.is_ok();
+        for _ in 0..2 {
+            assert!(links.queue(link.id, event()) && links.queue(link.id, event()));
+            assert!(!is_woken().await);
+            links.wake_queued();
+            assert!(is_woken().await && !is_woken().await);
+            assert_eq!(link.drain().len(), 2);
+        }
+        // A connection that waits for a slow client doesn't take its messages, but it has to notice its end.
+        for message in [event(), ToClient::Close(CloseReason::NotServing)] {
+            links.queue(link.id, message);
+            links.wake_queued();
+            assert!(is_woken().await);
+        }
     }
 
     #[test]

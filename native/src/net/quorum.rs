@@ -1,8 +1,9 @@
 //! The quorum port: packets between the leader and the learners, in order within a connection.
 //!
-//! The owner thread writes packets itself, all packets of a connection in one call at the end of each batch. If the socket
-//! does not accept everything, a separate task sends the rest, and also all later packets until it has finished. With
-//! TLS that task sends everything, so that the owner thread never encrypts.
+//! The owner thread reads and writes packets itself, because waking another thread costs more than that. It writes all
+//! packets of a connection in one call at the end of each batch. If the socket does not accept everything, a task sends
+//! the rest, and also all later packets until it has finished. Handshakes and connections with TLS stay on the threads of
+//! the peers, so that the owner thread never encrypts.
 //!
 //! A separate thread ([`history`]) reads old transactions for a learner from the disk, as fast as they can be sent.
 
@@ -31,8 +32,9 @@ use std::sync::atomic::{
 use std::time::{Duration, Instant};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, channel, unbounded_channel};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 use zebu_core::disk::txn_log::MAX_ENTRY;
@@ -49,6 +51,9 @@ const QUEUE_BYTES: usize = 64 << 20;
 /// The size up to which messages are combined into one write.
 const WRITE_BYTES: usize = 256 << 10;
 
+/// The buffer size for received packets.
+const READ_BYTES: usize = 128 << 10;
+
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
 
@@ -64,7 +69,7 @@ const MAX_CONNECTIONS: usize = 512;
 /// The quorum transport of one server.
 pub struct Quorum<Q> {
     shared: Arc<Shared<Q>>,
-    runtime: tokio::runtime::Handle,
+    runtime: Handle,
     peers: Mutex<BTreeMap<ServerId, (String, u16)>>,
     connect_timeout: Duration,
     files: HistoryFiles,
@@ -73,6 +78,8 @@ pub struct Quorum<Q> {
 /// The state that all connections share.
 struct Shared<Q> {
     mailbox: Arc<Mailbox<Q>>,
+    /// The runtime of the owner thread.
+    owner: Handle,
     open: Mutex<BTreeMap<ConnId, Queue>>,
     next: AtomicU64,
     limits: Limits,
@@ -165,7 +172,7 @@ fn snapshot_limit() -> usize {
 }
 
 impl<Q: Send + 'static> Quorum<Q> {
-    /// Opens the port. Must be called inside the runtime.
+    /// Opens the port. Must be called inside the runtime of the peers; `owner` is that of the owner thread.
     ///
     /// # Errors
     /// The port can't be opened.
@@ -174,6 +181,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         own: &ServerLine,
         security: Arc<PeerSecurity>,
         mailbox: Arc<Mailbox<Q>>,
+        owner: Handle,
     ) -> Result<Quorum<Q>, ListenError> {
         let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
         let key = format!("server.{}", cfg.id);
@@ -183,6 +191,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let core = cfg.core();
         let shared = Arc::new(Shared {
             mailbox,
+            owner,
             open: Mutex::default(),
             next: AtomicU64::new(0),
             limits: Limits { field, snapshot: snapshot_limit() },
@@ -190,7 +199,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             security,
         });
         tokio::spawn(accept(listener, shared.clone()));
-        let runtime = tokio::runtime::Handle::current();
+        let runtime = Handle::current();
         let files = HistoryFiles {
             snapshots: cfg.data_dir.join("version-2"),
             logs: cfg.data_log_dir.join("version-2"),
@@ -218,15 +227,16 @@ impl<Q: Send + 'static> Quorum<Q> {
                 Ok(Ok(stream)) => {
                     listen::tune(&stream, shared.silence);
                     // Apache's leader opens its port before it loads its data, and only responds after that.
-                    match within(shared.silence, shared.security.connect(&host, stream, &[])).await {
-                        Ok(channel) => {
-                            shared.serve(channel, Sender::Leader, |conn| Input::Connected { to, conn }).await
-                        }
-                        Err(why) => {
-                            warn!("can't connect to the quorum port of server {to} at {host}:{port}: {why}");
-                            shared.mailbox.push(Input::DialFailed { to });
-                        }
-                    }
+                    let opened = move |conn| Input::Connected { to, conn };
+                    let why = match within(shared.silence, shared.security.connect(&host, stream, &[])).await {
+                        Ok(channel) => match shared.start_serving(channel, Sender::Leader, opened, None) {
+                            Ok(()) => return,
+                            Err(why) => why.to_string(),
+                        },
+                        Err(why) => why.to_string(),
+                    };
+                    warn!("can't connect to the quorum port of server {to} at {host}:{port}: {why}");
+                    shared.mailbox.push(Input::DialFailed { to });
                 }
                 failed => {
                     match failed {
@@ -369,16 +379,38 @@ async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>
                 Ok(Some(channel))
             };
             match within(shared.silence, handshake).await {
-                Ok(Some(channel)) => shared.serve(channel, Sender::Learner, |conn| Input::Accepted { conn }).await,
+                Ok(Some(channel)) => {
+                    let opened = |conn| Input::Accepted { conn };
+                    if let Err(why) = shared.start_serving(channel, Sender::Learner, opened, Some(slot)) {
+                        warn!("quorum port: refused connection from {remote}: {why}");
+                    }
+                }
                 Ok(None) => {}
                 Err(why) => warn!("quorum port: refused connection from {remote}: {why}"),
             }
-            drop(slot);
         });
     }
 }
 
-impl<Q: Send> Shared<Q> {
+impl<Q: Send + 'static> Shared<Q> {
+    /// Starts the task of a connection, on the owner thread unless it uses TLS. `slot` is released when it ends.
+    fn start_serving(
+        self: &Arc<Self>,
+        channel: Channel,
+        other: Sender,
+        opened: impl FnOnce(ConnId) -> Input + Send + 'static,
+        slot: Option<OwnedSemaphorePermit>,
+    ) -> std::io::Result<()> {
+        let (channel, is_moved) = channel.move_to(&self.owner)?;
+        let runtime = if is_moved { self.owner.clone() } else { Handle::current() };
+        let shared = self.clone();
+        runtime.spawn(async move {
+            shared.serve(channel, other, opened).await;
+            drop(slot);
+        });
+        Ok(())
+    }
+
     /// Runs a connection until it ends. `other` is the role of the peer.
     async fn serve(&self, channel: Channel, other: Sender, opened: impl FnOnce(ConnId) -> Input) {
         let conn = ConnId(self.next.fetch_add(1, Relaxed) + 1);
@@ -442,7 +474,6 @@ impl<Q: Send> Shared<Q> {
         mut buf: BytesMut,
         mut decoder: PacketDecoder,
     ) -> Result<(), String> {
-        buf.reserve(64 << 10);
         let mut is_first = true;
         let mut packets = Vec::new();
         let mut reported = Instant::now();
@@ -470,7 +501,9 @@ impl<Q: Send> Shared<Q> {
             if let Some(why) = malformed {
                 return Err(why);
             }
-            buf.reserve(16 << 10);
+            if buf.capacity() - buf.len() < READ_BYTES / 4 {
+                buf.reserve(READ_BYTES);
+            }
             match read.read_buf(&mut buf).await {
                 Ok(0) if buf.is_empty() => return Ok(()),
                 Ok(0) => return Err("the connection ended in the middle of a packet".into()),

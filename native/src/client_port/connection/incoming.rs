@@ -1,6 +1,6 @@
 //! Received bytes that are not processed yet.
 
-use super::sizes::{KEPT, READ_AHEAD};
+use super::sizes::{KEPT, READ_AHEAD, READ_MORE};
 use bytes::{Bytes, BytesMut};
 use std::time::Instant;
 use zebu_core::wire::frame::split_frame;
@@ -16,12 +16,15 @@ pub struct Incoming {
     arrived: Instant,
     /// Whether the next frame was incomplete at the last check.
     is_partial: bool,
+    /// Whether the last read filled the buffer, so that more bytes are probably waiting.
+    was_filled: bool,
 }
 
 impl Incoming {
     /// Creates the buffer of a new connection.
     pub fn new(now: Instant) -> Incoming {
-        Incoming { bytes: BytesMut::with_capacity(READ_AHEAD), heard: now, arrived: now, is_partial: false }
+        let bytes = BytesMut::with_capacity(READ_AHEAD);
+        Incoming { bytes, heard: now, arrived: now, is_partial: false, was_filled: false }
     }
 
     /// Whether more may be read ahead.
@@ -31,7 +34,8 @@ impl Incoming {
 
     /// Reserves space for the next read. Releases a buffer that was enlarged for a large frame.
     pub fn make_room(&mut self) {
-        self.bytes.reserve(READ_AHEAD);
+        let is_busy = std::mem::take(&mut self.was_filled) && !self.bytes.is_empty();
+        self.bytes.reserve(if is_busy { READ_MORE } else { READ_AHEAD });
         if self.bytes.is_empty() && self.bytes.capacity() > KEPT {
             self.bytes = BytesMut::with_capacity(READ_AHEAD);
         }
@@ -51,6 +55,7 @@ impl Incoming {
     /// Records that the last `count` bytes have just arrived.
     pub fn came(&mut self, count: usize, now: Instant) {
         self.heard = now;
+        self.was_filled = self.bytes.len() == self.bytes.capacity();
         // The time that the client needs to send a frame does not count as waiting.
         if self.bytes.len() == count || std::mem::take(&mut self.is_partial) {
             self.arrived = now;
@@ -119,6 +124,17 @@ mod tests {
             drop(taken);
             incoming.make_room();
             assert!((READ_AHEAD..=KEPT + READ_AHEAD).contains(&incoming.bytes.capacity()), "{size}");
+        }
+    }
+
+    #[test]
+    fn only_a_client_that_fills_the_buffer_gets_a_larger_one() {
+        for (size, is_larger) in [(READ_AHEAD / 2, false), (READ_AHEAD, true)] {
+            let mut incoming = Incoming::new(Instant::now());
+            incoming.bytes.resize(size, 0);
+            incoming.came(size, Instant::now());
+            incoming.make_room();
+            assert_eq!(incoming.bytes.capacity() >= READ_MORE, is_larger, "{size}");
         }
     }
 

@@ -8,6 +8,9 @@ pub const LINGER: Duration = Duration::from_secs(1);
 /// How many bytes are read ahead while no requests are processed.
 pub const READ_AHEAD: usize = 4096;
 
+/// How many bytes are read at once from a client that has sent more than fits into its buffer.
+pub const READ_MORE: usize = 32 << 10;
+
 /// Responses are collected up to this size before they are written.
 pub const WRITE_SIZE: usize = 64 << 10;
 

@@ -65,7 +65,8 @@ impl Connection {
                         end = Some(Instant::now() + LINGER);
                     }
                 }
-                () = sleep_until(wake.into()) => {
+                // Most writes don't wait, and then no timer is created.
+                () = async { sleep_until(wake.into()).await } => {
                     if Instant::now() >= limit {
                         return Err(WriteError::SlowReader);
                     }

@@ -27,6 +27,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let (ours, _) = listener.accept().await.unwrap();
     let shared = Arc::new(Shared {
         mailbox: Arc::new(Mailbox::new()),
+        owner: Handle::current(),
         open: Mutex::default(),
         next: AtomicU64::new(0),
         limits: Limits { field: 1 << 20, snapshot: 1 << 20 },
@@ -34,7 +35,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
         security: Arc::default(),
     });
     let files = HistoryFiles { snapshots: "unused".into(), logs: "unused".into(), size_factor: 0.0 };
-    let runtime = tokio::runtime::Handle::current();
+    let runtime = Handle::current();
     (Quorum { shared, runtime, peers: Mutex::default(), connect_timeout: LINGER, files }, ours, theirs)
 }
 
@@ -63,7 +64,7 @@ async fn a_learner_reads_the_last_commit_after_its_write_has_failed() {
         };
         quorum.shared.serve(Channel::plain(ours), Sender::Leader, opened).await;
         let mut inputs = Vec::new();
-        quorum.shared.mailbox.take(None, 10, &mut inputs);
+        quorum.shared.mailbox.take(10, &mut inputs);
         assert!(
             matches!(&inputs[1], crate::mailbox::OwnerMessage::Input(Input::Packet { msg, .. }) if *msg == last_commit()),
             "{inputs:?}"
