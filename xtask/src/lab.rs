@@ -19,7 +19,7 @@ use crate::page::{Asset, Files, Page, base_name};
 use crate::progress::ProgressLine;
 use crate::single_file::{self, Code};
 use crate::workspace::{quick_cargo, read_text, root, target, walk};
-use crate::{fingerprint, run, setup};
+use crate::{fingerprint, import_names, run, setup};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
@@ -136,7 +136,9 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = read_text(&root().join("static/index.html"))?;
     let wasm = compile(PROFILE, COMPLETE, progress)?;
     let mut parts = Parts::read(&wasm, &page)?;
-    let (code, script) = bind(&compile(PROFILE, WITHOUT_LIVE, progress)?)?;
+    let (mut code, mut script) = bind(&compile(PROFILE, WITHOUT_LIVE, progress)?)?;
+    import_names::replace_hashes(&mut parts.code, &mut parts.script)?;
+    import_names::replace_hashes(&mut code, &mut script)?;
     let compressor = Compressor::build(progress)?;
     progress.show("compressing");
     parts.code = compressor.run(Method::Reorder, &parts.code)?;

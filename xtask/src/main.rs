@@ -7,6 +7,7 @@ mod count;
 mod demo;
 mod fingerprint;
 mod font;
+mod import_names;
 mod lab;
 mod lint;
 mod output;
