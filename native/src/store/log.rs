@@ -286,7 +286,7 @@ pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
     let file = open(path)?;
     file.set_len(end as u64).and_then(|()| file.sync_all()).map_err(FileError::new("can't truncate", path))?;
     if let Err(error) = write_seal(&file, end) {
-        warn!("{}: can't mark the end of the log as synced: {error}", path.display());
+        warn!("{}: the log is truncated and synced, but its end mark can't be written: {error}", path.display());
     }
     Ok(())
 }
