@@ -17,6 +17,10 @@ const FULL: usize = 16 * 1024;
 /// The same for its size in bytes.
 const FULL_BYTES: usize = 64 << 20;
 
+/// The size of a batch in bytes. Packets are sent between two batches, and a larger one could exceed what may wait for a
+/// peer before anything is sent.
+const BATCH_BYTES: usize = 1 << 20;
+
 /// A message for the owner thread: an input for the core, or a request `Q` for the thread itself.
 #[derive(Debug)]
 pub enum OwnerMessage<Q> {
@@ -149,26 +153,43 @@ impl<Q> Mailbox<Q> {
     /// Waits for a message until `deadline`. The other tasks of the runtime run first, even if there is no need to wait.
     /// They read the quorum connections, and a timer must not expire while the awaited packet is in the socket.
     pub async fn ready(&self, deadline: Option<Instant>) {
-        // The first pause finds the sockets that can be read. The second one, or the wait, lets their tasks run.
+        // The first yield finds the sockets that can be read. The second one, or the wait, lets their tasks run.
         yield_now().await;
         let pushed = self.ready.notified();
-        if !self.queue.lock().messages.is_empty() || deadline.is_some_and(|at| at <= Instant::now()) {
-            return yield_now().await;
-        }
+        let is_empty = self.queue.lock().messages.is_empty();
         match deadline {
+            _ if !is_empty => yield_now().await,
+            // The result only tells what ended the wait.
+            Some(at) => drop(timeout_at(at.into(), pushed).await),
             None => pushed.await,
-            // The process may have been stopped meanwhile. Then the timer and the sockets become ready together.
-            Some(at) if timeout_at(at.into(), pushed).await.is_err() => yield_now().await,
-            Some(_) => {}
+        }
+        // After the process was stopped and continued, the wait ends without a look at the sockets.
+        if deadline.is_some_and(|at| at <= Instant::now()) {
+            yield_now().await;
+            yield_now().await;
         }
     }
 
-    /// Moves up to `most` messages to `out`. Returns how many were queued.
+    /// Moves all messages to `out`.
+    pub fn take_all(&self, out: &mut Vec<OwnerMessage<Q>>) {
+        let mut left = self.queue.lock().messages.len();
+        while left > 0 {
+            let before = out.len();
+            self.take(left, out);
+            left -= out.len() - before;
+        }
+    }
+
+    /// Moves up to `most` messages to `out`, and no more after the first [`BATCH_BYTES`]. Returns how many were queued.
     pub fn take(&self, most: usize, out: &mut Vec<OwnerMessage<Q>>) -> usize {
         let mut queue = self.queue.lock();
         let (waited, was_full) = (queue.messages.len(), queue.is_full());
         let Queue { messages, bytes, taken, .. } = &mut *queue;
-        for message in messages.drain(..waited.min(most)) {
+        let (end, left_bytes) = (*taken + waited.min(most) as u64, bytes.checked_sub(BATCH_BYTES));
+        while *taken < end
+            && left_bytes.is_none_or(|left| *bytes > left)
+            && let Some(message) = messages.pop_front()
+        {
             *bytes = bytes.saturating_sub(weight(&message));
             *taken += 1;
             out.push(message);
@@ -227,6 +248,29 @@ mod tests {
         }
     }
 
+    #[tokio::test]
+    async fn packets_that_arrived_during_a_standstill_come_before_the_deadline() {
+        use std::io::Write as _;
+        use tokio::io::AsyncReadExt as _;
+        let mailbox = std::sync::Arc::new(Mailbox::new());
+        let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
+        receiver.set_nonblocking(true).unwrap();
+        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
+        tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+        let deadline = Instant::now() + Duration::from_millis(20);
+        // The thread stands still past the deadline, and another producer ends the wait.
+        let standstill = async {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            sender.write_all(&[7]).unwrap();
+            std::thread::sleep(Duration::from_millis(20));
+            mailbox.push(Input::Tick);
+        };
+        tokio::join!(biased; standstill, mailbox.ready(Some(deadline)));
+        let mut out = Vec::new();
+        mailbox.take(10, &mut out);
+        assert!(matches!(out.last(), Some(OwnerMessage::Request(7))), "{out:?}");
+    }
+
     #[test]
     fn batches_keep_their_order() {
         let mailbox: Mailbox<u32> = Mailbox::new();
@@ -264,7 +308,9 @@ mod tests {
         assert!(tokio::time::timeout(Duration::from_millis(5), mailbox.room()).await.is_err(), "no room");
         let emptied = async { mailbox.take(1, &mut Vec::new()) };
         tokio::join!(mailbox.room(), emptied);
-        mailbox.take(10, &mut Vec::new());
+        for queued in [3, 2, 1] {
+            assert_eq!(mailbox.take(10, &mut Vec::new()), queued, "each is a batch of its own");
+        }
         assert_eq!(mailbox.queue.lock().bytes, 0, "what was added is taken off again");
     }
 

@@ -120,7 +120,7 @@ impl Maintenance<'_> {
 
     /// Drops waiting reports of the storage thread. The new core would take them for reports about its own writes.
     fn forget_old_files(&mut self) {
-        self.context.owner.take(usize::MAX, self.messages);
+        self.context.owner.take_all(self.messages);
         self.messages
             .retain(|message| !matches!(message, OwnerMessage::Input(Input::Synced { .. } | Input::Compacted { .. })));
         // The other messages must not wait until the next one arrives.

@@ -17,6 +17,7 @@ use crate::shared_tree::SharedTree;
 use crate::store::thread::Storage;
 use crate::stream::Readers;
 use crate::trace_mask::{self, TraceMask};
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -32,6 +33,7 @@ use zebu_core::server::Server;
 use zebu_core::time::Now;
 use zebu_core::wire::notification::ServerState;
 use zebu_core::wire::peer::PeerMsg;
+use zebu_core::zab::history::History;
 use zebu_core::zab::sync::HistoryFault;
 
 /// How many inputs are processed before their effects are executed.
@@ -39,6 +41,10 @@ const BATCH: usize = 1024;
 
 /// How long a server of the demo waits for the lab, which would otherwise miss its first election.
 const WAIT_FOR_LAB: Duration = Duration::from_secs(1);
+
+/// How long the tasks of quorum connections run after the last batch, to send what is left. That may be the commit that
+/// names the next leader.
+const LAST_PACKETS: Duration = Duration::from_millis(20);
 
 /// Where the core's effects go.
 pub struct Outputs {
@@ -106,7 +112,7 @@ pub fn run(
     let mut messages = Vec::with_capacity(BATCH);
     let mut latency = LatencyTracker::new(clock.now());
     let mut leaderless = Leaderless::default();
-    let mut halted = carry_out(&mut fx, outputs, &mut latency);
+    let mut halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
     let mut stopped = false;
     let mut requests = Vec::new();
     while halted.is_none() && !stopped {
@@ -149,7 +155,7 @@ pub fn run(
             let mut group = context.metrics.owner.lock();
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
         }
-        halted = carry_out(&mut fx, outputs, &mut latency);
+        halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
         readers.flush(&server, now.mono);
         while let Some(request) = requests.pop().filter(|_| halted.is_none()) {
             let storage = &outputs.storage;
@@ -160,11 +166,12 @@ pub fn run(
                 recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
                 readers.close_all();
             }
-            halted = carry_out(&mut fx, outputs, &mut latency);
+            halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
         }
     }
     context.conns.close_all(&CloseReason::NotServing);
     *context.serving.lock() = None;
+    runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
     halted
 }
 
@@ -205,13 +212,13 @@ fn measure_inputs(
 }
 
 /// Executes effects. Returns the reason if the core has stopped.
-fn carry_out(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
+fn carry_out(fx: &mut Effects, history: &History, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
     let mut halted = None;
     if !fx.as_slice().is_empty() {
         if let Some(audit) = &out.audit {
             audit.observe(fx.as_slice(), &out.context.tree);
         }
-        halted = carry_out_each(fx, out, latency);
+        halted = carry_out_each(fx, history, out, latency);
         if let Some(quorum) = &out.quorum {
             quorum.flush();
         }
@@ -221,9 +228,15 @@ fn carry_out(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker) -> O
     halted
 }
 
-fn carry_out_each(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
+fn carry_out_each(
+    fx: &mut Effects,
+    history: &History,
+    out: &Outputs,
+    latency: &mut LatencyTracker,
+) -> Option<HaltReason> {
     let context = &out.context;
     let mut records = Vec::new();
+    let uncommitted = LazyCell::new(|| history.after(history.committed()).map(|entry| entry.txn.len()).sum::<usize>());
     let now = context.clock.now();
     {
         let mut group = context.metrics.owner.lock();
@@ -249,7 +262,7 @@ fn carry_out_each(fx: &mut Effects, out: &Outputs, latency: &mut LatencyTracker)
                     trace!("quorum connection {conn}: sending {}", msg.name());
                 }
                 if let Some(quorum) = &out.quorum {
-                    quorum.send(conn, msg);
+                    quorum.send(conn, msg, || *uncommitted);
                 }
             }
             Effect::ToClient { conn, msg } => {

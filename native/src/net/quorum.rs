@@ -45,7 +45,8 @@ use zebu_core::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
 use zebu_core::zab::sync::{HistoryFault, HistoryRequest};
 
 /// The most bytes that may wait for a peer. Above this limit the peer does not read, and its connection is closed. The
-/// transactions of a sync are not included.
+/// transactions of a sync are not included. Neither are writes that clients are waiting for: the limits for clients apply
+/// to those, and many large ones at once must not cost the leader its quorum.
 const QUEUE_BYTES: usize = 64 << 20;
 
 /// The size up to which messages are combined into one write.
@@ -83,6 +84,8 @@ struct Shared<Q> {
     open: Mutex<BTreeMap<ConnId, Queue>>,
     next: AtomicU64,
     limits: Limits,
+    /// `clientMemoryLimitInKb` in bytes, which limits the requests that a learner forwards.
+    client_memory: usize,
     /// How long a peer may give no sign of life. The core has shorter limits for peers that it knows.
     silence: Duration,
     security: Arc<PeerSecurity>,
@@ -151,14 +154,14 @@ enum Limit {
 }
 
 impl Limit {
-    /// Whether a message may be added to `waiting` bytes.
-    fn admits(&mut self, waiting: usize, msg: &PeerMsg) -> bool {
+    /// Whether a message may be added to `waiting` bytes. `uncommitted` computes the size of all uncommitted transactions.
+    fn admits(&mut self, waiting: usize, msg: &PeerMsg, uncommitted: impl FnOnce() -> usize) -> bool {
         match (&self, msg) {
             (_, PeerMsg::Diff { .. } | PeerMsg::Trunc { .. } | PeerMsg::Snap { .. }) => *self = Limit::History,
             // The sync ends here. What still waits is allowed in addition.
             (Limit::History, PeerMsg::NewLeader { .. }) => *self = Limit::Bytes(waiting.saturating_add(QUEUE_BYTES)),
             (Limit::History, _) => {}
-            (Limit::Bytes(most), _) => return waiting <= *most,
+            (Limit::Bytes(most), _) => return waiting <= *most || waiting - *most <= uncommitted(),
         }
         true
     }
@@ -195,6 +198,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             open: Mutex::default(),
             next: AtomicU64::new(0),
             limits: Limits { field, snapshot: snapshot_limit() },
+            client_memory: cfg.limits.memory,
             silence: core.init_time().max(core.sync_time()),
             security,
         });
@@ -250,11 +254,12 @@ impl<Q: Send + 'static> Quorum<Q> {
     }
 
     /// Queues a packet, which is sent at the latest with the next [`Quorum::flush`]. It is lost if the connection has ended.
-    pub fn send(&self, conn: ConnId, msg: PeerMsg) {
+    /// `uncommitted` computes the size of all uncommitted transactions.
+    pub fn send(&self, conn: ConnId, msg: PeerMsg, uncommitted: impl FnOnce() -> usize) {
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         let waiting = queue.backlog.bytes.load(Acquire);
-        if !queue.limit.admits(waiting, &msg) {
+        if !queue.limit.admits(waiting, &msg, uncommitted) {
             warn!(
                 "quorum connection {conn}: closing it, the other server is not reading ({} MiB are waiting to be sent)",
                 waiting >> 20
@@ -419,7 +424,10 @@ impl<Q: Send + 'static> Shared<Q> {
         let backlog = Arc::<Backlog>::default();
         let dropped = Arc::new(Notify::new());
         let awaits_peer = Arc::new(AtomicBool::new(false));
-        let limit = Limit::Bytes(QUEUE_BYTES);
+        let limit = Limit::Bytes(match other {
+            Sender::Learner => QUEUE_BYTES,
+            Sender::Leader => QUEUE_BYTES.saturating_add(self.client_memory),
+        });
         let opening = Queue {
             socket: writer.socket(),
             turn: BytesMut::new(),

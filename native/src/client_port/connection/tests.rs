@@ -80,7 +80,7 @@ fn comes(connection: &mut Connection, bytes: &[u8], at: Instant) {
 /// How many requests were submitted since the last call.
 fn submitted(context: &ServerContext) -> usize {
     let mut messages = Vec::new();
-    context.owner.take(usize::MAX, &mut messages);
+    context.owner.take_all(&mut messages);
     messages.iter().filter(|message| matches!(message, OwnerMessage::Input(Input::Submit { .. }))).count()
 }
 

@@ -10,13 +10,32 @@ fn a_syncing_learner_has_no_limit() {
         [PeerMsg::Snap { zxid, body: Bytes::new() }, PeerMsg::Diff { target: zxid }, PeerMsg::Trunc { to: zxid }]
     {
         let mut limit = Limit::Bytes(QUEUE_BYTES);
-        assert!(limit.admits(QUEUE_BYTES, &commit()) && !limit.admits(QUEUE_BYTES + 1, &commit()));
-        assert!(limit.admits(0, &head));
+        assert!(limit.admits(QUEUE_BYTES, &commit(), || 0) && !limit.admits(QUEUE_BYTES + 1, &commit(), || 0));
+        assert!(limit.admits(0, &head, || 0));
         let history = 5 * QUEUE_BYTES;
-        assert!(limit.admits(history, &commit()));
-        assert!(limit.admits(history, &PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }));
-        assert!(limit.admits(history + QUEUE_BYTES, &commit()));
-        assert!(!limit.admits(history + QUEUE_BYTES + 1, &commit()));
+        assert!(limit.admits(history, &commit(), || 0));
+        assert!(limit.admits(history, &PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }, || 0));
+        assert!(limit.admits(history + QUEUE_BYTES, &commit(), || 0));
+        assert!(!limit.admits(history + QUEUE_BYTES + 1, &commit(), || 0));
+    }
+}
+
+#[tokio::test]
+async fn writes_that_clients_wait_for_do_not_count_towards_the_limit() {
+    const MIB: usize = 1 << 20;
+    let large = Bytes::from(vec![0; MIB - 128]);
+    for (other, uncommitted, allowed) in [(Sender::Learner, 0, 64), (Sender::Learner, 9, 73), (Sender::Leader, 0, 68)] {
+        let (quorum, ours, theirs) = connected().await;
+        let opened = |conn| {
+            let accepted = (0..1000).take_while(|_| {
+                quorum.send(conn, PeerMsg::Proposal { zxid: Zxid(7), txn: large.clone() }, || uncommitted * MIB);
+                quorum.transport(conn).is_some()
+            });
+            assert_eq!(accepted.count(), allowed + 1, "{other:?}");
+            Input::Accepted { conn }
+        };
+        drop(theirs);
+        quorum.shared.serve(Channel::plain(ours), other, opened).await;
     }
 }
 
@@ -31,6 +50,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
         open: Mutex::default(),
         next: AtomicU64::new(0),
         limits: Limits { field: 1 << 20, snapshot: 1 << 20 },
+        client_memory: 4 << 20,
         silence: Duration::from_secs(60),
         security: Arc::default(),
     });
@@ -58,7 +78,7 @@ async fn a_learner_reads_the_last_commit_after_its_write_has_failed() {
         drop(leader);
         while ours.write_all(b"late").await.is_ok() {}
         let opened = |conn| {
-            quorum.send(conn, PeerMsg::Ack { zxid: Zxid(7) });
+            quorum.send(conn, PeerMsg::Ack { zxid: Zxid(7) }, || 0);
             quorum.flush();
             Input::Connected { to: ServerId(1), conn }
         };
@@ -76,8 +96,8 @@ async fn a_learner_reads_the_last_commit_after_its_write_has_failed() {
 async fn a_slow_learner_gets_the_last_commit_of_a_leader_that_stands_down() {
     let (quorum, ours, mut learner) = connected().await;
     let opened = |conn| {
-        quorum.send(conn, PeerMsg::Proposal { zxid: Zxid(7), txn: vec![0; 1 << 20].into() });
-        quorum.send(conn, last_commit());
+        quorum.send(conn, PeerMsg::Proposal { zxid: Zxid(7), txn: vec![0; 1 << 20].into() }, || 0);
+        quorum.send(conn, last_commit(), || 0);
         quorum.drop_conn(conn, &DropReason::RoleChanged);
         Input::Accepted { conn }
     };
