@@ -303,7 +303,7 @@ impl Node {
         digest::of_node(self.content(), &self.stored_stat())
     }
 
-    /// The part of the digest that covers path and data. Only for long data is it worth the memory to keep it.
+    /// The part of the digest that covers path and data. For short data it is computed again, to save memory.
     pub(crate) fn content(&self) -> u32 {
         match (self.data, &self.extra) {
             (DataPlace::Extra, Some(extra)) => extra.content,

@@ -84,8 +84,8 @@ impl Nodes {
         self.numbers.insert_unique(path_hash, number, |other| hash(at(&self.chunks, *other).path_bytes()));
     }
 
-    /// The server waits meanwhile. The table could grow by itself, but it would read the nodes in random order, which
-    /// takes several times as long.
+    /// Builds a larger table from the nodes in their order. If the table grew by itself, it would read them in random
+    /// order, and the server would have to wait longer.
     fn enlarge_table(&mut self) {
         let len = self.len();
         self.numbers = HashTable::with_capacity(len + len / 2 + 1);

@@ -31,7 +31,7 @@ class Workload(NamedTuple):
 WORKLOADS = [
     Workload("writes", "Put", 33, 16),
     Workload("reads", "Range", 33, 16),
-    Workload("writes, one at a time", "Put", 1, 1),
+    Workload("writes of 3 clients", "Put", 3, 1),
 ]
 
 
@@ -88,7 +88,7 @@ class Etcd:
 
     def rate(self, workload: Workload) -> float:
         """Operations per second. h2load doesn't see the errors of gRPC, so the results are checked here."""
-        urls = self.urls[: workload.connections]
+        urls = self.urls
         before, loads = self.revision(), []
         for number, url in enumerate(urls):
             body = self.folder / f"request{number}"

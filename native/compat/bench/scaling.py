@@ -13,7 +13,7 @@ SERVERS = (3,) if QUICK else (3, 5, 7)
 # The name of a series, its option, the values of that option, and other options.
 SERIES = [
     ("connections", "--connections", (32, 1000, 10_000), ("--in-flight", 1, "--size", 100)),
-    ("bytes of data", "--size", (100, 10_000, 500_000), ("--in-flight", 1, "--znodes", 100)),
+    ("bytes of data", "--size", (100, 10_000, 500_000), ("--in-flight", 4, "--znodes", 100)),
     ("znodes", "--znodes", (1000, 100_000, 1_000_000), ("--size", 100)),
 ]
 

@@ -21,6 +21,10 @@ use zebu_core::wire::client::{EVENT_ZXID, Response, WatcherEvent};
 /// connection's task may hold as many again.
 pub const OUTBOX_MAX: usize = 32 << 20;
 
+/// A connection is woken at once when this many bytes wait for it. Otherwise the events of one batch could exceed
+/// [`OUTBOX_MAX`] before it has had a chance to send them.
+const WAKE_BYTES: usize = 64 << 10;
+
 /// A client that hardly reads anything for this long counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -137,8 +141,8 @@ impl ConnHandle {
         self.wake.notify_one();
     }
 
-    /// Adds a message without waking the connection. Returns whether it has to be woken: not if earlier messages are
-    /// waiting, since it takes all of them at once.
+    /// Adds a message, and returns whether the caller has to wake the connection. That is so for the first waiting
+    /// message, since the connection takes all of them at once, and if the connection has to end.
     fn queue(&self, msg: Message) -> bool {
         let size = size(&msg);
         let ends = matches!(msg.content, ToClient::Close(_));
@@ -151,6 +155,9 @@ impl ConnHandle {
         }
         if outbox.bytes + size > OUTBOX_MAX {
             return !self.overrun.swap(true, Relaxed) || ends;
+        }
+        if outbox.bytes < WAKE_BYTES && outbox.bytes + size >= WAKE_BYTES {
+            self.wake.notify_one();
         }
         outbox.bytes += size;
         outbox.messages.push(msg);
@@ -446,6 +453,12 @@ mod tests {
             assert!(is_woken().await && !is_woken().await);
             assert_eq!(link.drain().len(), 2);
         }
+        while link.outbox.lock().bytes < WAKE_BYTES {
+            assert!(!is_woken().await);
+            links.queue(link.id, event());
+        }
+        assert!(is_woken().await, "much data doesn't wait for the end of the batch");
+        link.drain();
         // A connection that waits for a slow client doesn't take its messages, but it has to notice its end.
         for message in [event(), ToClient::Close(CloseReason::NotServing)] {
             links.queue(link.id, message);

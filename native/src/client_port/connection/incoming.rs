@@ -18,13 +18,15 @@ pub struct Incoming {
     is_partial: bool,
     /// Whether the last read filled the buffer, so that more bytes are probably waiting.
     was_filled: bool,
+    /// Whether the buffer was enlarged. Its capacity doesn't tell, since that shrinks with each frame.
+    is_large: bool,
 }
 
 impl Incoming {
     /// Creates the buffer of a new connection.
     pub fn new(now: Instant) -> Incoming {
         let bytes = BytesMut::with_capacity(READ_AHEAD);
-        Incoming { bytes, heard: now, arrived: now, is_partial: false, was_filled: false }
+        Incoming { bytes, heard: now, arrived: now, is_partial: false, was_filled: false, is_large: false }
     }
 
     /// Whether more may be read ahead.
@@ -36,8 +38,9 @@ impl Incoming {
     pub fn make_room(&mut self) {
         let is_busy = std::mem::take(&mut self.was_filled) && !self.bytes.is_empty();
         self.bytes.reserve(if is_busy { READ_MORE } else { READ_AHEAD });
-        if self.bytes.is_empty() && self.bytes.capacity() > KEPT {
-            self.bytes = BytesMut::with_capacity(READ_AHEAD);
+        self.is_large |= self.bytes.capacity() > KEPT;
+        if self.bytes.is_empty() && self.is_large {
+            (self.bytes, self.is_large) = (BytesMut::with_capacity(READ_AHEAD), false);
         }
     }
 
@@ -135,6 +138,10 @@ mod tests {
             incoming.came(size, Instant::now());
             incoming.make_room();
             assert_eq!(incoming.bytes.capacity() >= READ_MORE, is_larger, "{size}");
+            incoming.bytes.resize(incoming.bytes.capacity() - 2 * READ_AHEAD / 3, 0);
+            drop(incoming.bytes.split());
+            incoming.make_room();
+            assert!(!incoming.bytes.try_reclaim(KEPT + 1), "an idle connection has a small buffer");
         }
     }
 

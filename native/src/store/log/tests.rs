@@ -89,15 +89,15 @@ fn a_closed_file_is_sealed_and_has_no_unused_space() {
 fn a_file_left_by_a_crash_is_finished_once() {
     let folder = Folder::new();
     let mut writer = folder.writer(true);
-    writer.append(z(1), &txn(1, 1_000_000)).expect("written");
+    writer.append(z(1), &txn(1, 400_000)).expect("written");
     writer.sync().expect("synced");
     drop(writer);
     let (end, synced) = folder.end();
     assert_eq!(synced, Some(HEADER_SIZE));
-    assert!(folder.used() > 1_500_000, "{} bytes", folder.used());
+    assert!(folder.used() > 600_000, "{} bytes", folder.used());
     finish_old_file(&folder.log(), end, true);
     assert_eq!(folder.end(), (end, Some(end)));
-    assert!(folder.used() < 1_200_000, "{} bytes", folder.used());
+    assert!(folder.used() < 480_000, "{} bytes", folder.used());
     let bytes = std::fs::read(folder.log()).expect("read");
     finish_old_file(&folder.log(), end, true);
     assert!(std::fs::read(folder.log()).expect("read") == bytes);
