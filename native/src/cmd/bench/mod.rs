@@ -171,8 +171,9 @@ fn measure(args: &Args) -> Result<(), BenchError> {
     let targets = targets(common)?;
     let rounds = match (common.rounds, workload.only_once()) {
         (Some(rounds @ 2..), Some(why)) => {
-            let why =
-                format!("--rounds {rounds}: this benchmark runs only once on newly started servers, because {why}");
+            let why = format!(
+                "--rounds {rounds}: this benchmark needs newly started servers and runs only once, because {why}"
+            );
             return Err(BenchError::Options(why));
         }
         (_, Some(_)) => 1,
