@@ -21,8 +21,8 @@ def peak_gb(server: Server) -> float:
     return int(status.split("VmHWM:")[1].split()[0]) * 1024 / 1e9
 
 
-def restart(server: Server, source: str) -> list[Requirement]:
-    """Measures the time until the server serves clients again."""
+def restart(server: Server, source: str) -> float:
+    """Returns the seconds until the server serves clients again."""
     server.stop()
     begun = time.monotonic()
     server.start()
@@ -30,10 +30,8 @@ def restart(server: Server, source: str) -> list[Requirement]:
     took = time.monotonic() - begun
     if int(server.fields()["Node count"]) < ZNODES:
         sys.exit(f"znodes are missing after the start from {source}")
-    return [
-        Requirement(f"seconds to start from {source}", took, START_SECONDS, False),
-        Requirement(f"GB of memory to start from {source}", peak_gb(server), MEMORY_GB, False),
-    ]
+    print(f"the start from {source} took {took:.1f} s")
+    return took
 
 
 def main() -> int:
@@ -45,14 +43,18 @@ def main() -> int:
         requirements = [Requirement(f"GB of memory for {ZNODES:,} znodes", peak_gb(server), MEMORY_GB, False)]
         # With the default, a snapshot is due directly after the start.
         ensemble.configure(server, SETTINGS | {"snapCount": None})
-        requirements += restart(server, "the log")
+        # The time has no bound, since a server with the usual settings never has to replay so much.
+        restart(server, "the log")
+        requirements.append(Requirement("GB of memory to start from the log", peak_gb(server), MEMORY_GB, False))
         newest = server.zxid()
 
         def has_snapshot() -> bool:
             return (server.folder / "version-2" / f"snapshot.{newest:x}").exists()
 
         wait_for("the server has made a snapshot", has_snapshot, PATIENCE)
-        requirements += restart(server, "a snapshot")
+        took = restart(server, "a snapshot")
+        requirements.append(Requirement("seconds to start from a snapshot", took, START_SECONDS, False))
+        requirements.append(Requirement("GB of memory to start from a snapshot", peak_gb(server), MEMORY_GB, False))
     finally:
         ensemble.close()
     return summarize(requirements)
