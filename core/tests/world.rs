@@ -42,7 +42,7 @@ fn a_refused_command_names_the_reason_and_changes_nothing() {
         (Command::Kill { server: s(1) }, "server-down", "server 1 is down: restart it first"),
         (Command::Pause { server: s(1) }, "server-down", "server 1 is down: restart it first"),
         (Command::Restart { server: s(3) }, "server-runs", "server 3 is already running"),
-        (Command::Pause { server: s(2) }, "server-frozen", "server 2 is already paused"),
+        (Command::Pause { server: s(2) }, "server-frozen", "server 2 is paused: resume it first"),
         (Command::Resume { server: s(3) }, "server-not-frozen", "server 3 is not paused"),
         (Command::Cut { from: s(1), to: s(1), both }, "link-to-itself", "server 1 has no link to itself"),
         (

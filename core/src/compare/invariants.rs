@@ -198,7 +198,10 @@ impl Invariants {
         let now = u64::try_from(promised.0).unwrap_or(0);
         let before = self.promised.insert(server, now).unwrap_or(0);
         if now < before {
-            self.violate(EPOCHS_GROW, format!("server {server} had promised {before} and now promises {now}"));
+            self.violate(
+                EPOCHS_GROW,
+                format!("server {server} had promised epoch {before} and now promises epoch {now}"),
+            );
         }
     }
 

@@ -56,16 +56,16 @@ impl Timer {
     /// What happens when it expires.
     pub fn text(self) -> String {
         match self {
-            Timer::Votes(id) => format!("stops waiting for the votes of {id}"),
-            Timer::Acks(id) => format!("stops waiting for the acknowledgements of {id}"),
-            Timer::Decision(id) => format!("stops waiting for the decision of {id}"),
-            Timer::Lock(id) => format!("stops waiting for the lock that {id} needs"),
-            Timer::Collect(id) => format!("stops waiting for responses about {id}"),
+            Timer::Votes(id) => format!("stops waiting for votes on transaction {id}"),
+            Timer::Acks(id) => format!("stops waiting for ACKs for transaction {id}"),
+            Timer::Decision(id) => format!("stops waiting for the decision on transaction {id}"),
+            Timer::Lock(id) => format!("stops waiting for a lock for transaction {id}"),
+            Timer::Collect(id) => format!("stops waiting for responses about transaction {id}"),
             Timer::Retry => "tries again".into(),
             Timer::Majority => "stops waiting for the acceptors".into(),
             Timer::Tick => "sends heartbeats and checks which servers are silent".into(),
-            Timer::Phase => "stops waiting".into(),
-            Timer::Election => "hears no leader and starts an election".into(),
+            Timer::Phase => "reaches the time limit of its phase".into(),
+            Timer::Election => "hears from no leader and starts an election".into(),
             Timer::Heartbeat => "sends heartbeats".into(),
             Timer::Request(_) => "stops waiting for the commit of a request".into(),
         }

@@ -196,15 +196,15 @@ impl fmt::Display for SpecError {
                 write!(f, "unknown recipe \"{word}\"; available: {all}")
             }
             SpecError::PathMissing(kind) => write!(f, "{kind} needs a path, like: {}", kind.example()),
-            SpecError::NotAPath(word) => write!(f, "\"{word}\" is not a path: a path is like /a or /a/b"),
+            SpecError::NotAPath(word) => write!(f, "\"{word}\" is not a path for a recipe: use one like /a or /a/b"),
             SpecError::HoldMissing(word) => write!(f, "\"for\" needs a number of milliseconds, not \"{word}\""),
             SpecError::CountMissing(word) => write!(
                 f,
-                "double-barrier needs the number of clients, like: {}, not \"{word}\"",
+                "double-barrier needs the number of clients, not \"{word}\"; example: {}",
                 Kind::DoubleBarrier.example()
             ),
             SpecError::TooMuch { kind, word } => write!(f, "{kind}: unexpected argument \"{word}\""),
-            SpecError::NotAName(word) => write!(f, "\"{word}\" is not a valid name: names have no slash"),
+            SpecError::NotAName(word) => write!(f, "\"{word}\" is not a valid name: use a znode name without a slash"),
             SpecError::UnknownCommand(word) => write!(f, "unknown command \"{word}\"; available: {COMMANDS}"),
         }
     }

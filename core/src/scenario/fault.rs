@@ -233,12 +233,12 @@ impl fmt::Display for FaultAction {
             FaultAction::ForgetRules => f.write_str("remove all message rules"),
             FaultAction::FireTimer(s) => write!(f, "the next timer of {s} expires now"),
             FaultAction::StretchTimer { server, ms } => {
-                write!(f, "the next timer of {server} is noticed {ms} ms late")
+                write!(f, "the next timer of {server} expires {ms} ms late")
             }
             FaultAction::AlignTimer { server, with } => {
                 write!(f, "the next timer of {server} expires together with that of {with}")
             }
-            FaultAction::LoseTail(s) => write!(f, "{s} loses everything that is not synced when it stops next"),
+            FaultAction::LoseTail(s) => write!(f, "the disk of {s} loses unsynced data when the server next stops"),
             FaultAction::DiskFull { server, full: true } => write!(f, "fill the disk of {server}"),
             FaultAction::DiskFull { server, full: false } => write!(f, "make room on the disk of {server}"),
             FaultAction::ClockJump { server, ms } => write!(f, "the clock of {server} jumps by {ms} ms"),

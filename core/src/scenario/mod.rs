@@ -232,7 +232,7 @@ impl<'de> Deserialize<'de> for ClientName {
         let text = String::deserialize(d)?;
         match text.as_bytes() {
             [letter @ b'A'..=b'Z'] => Ok(ClientName(ClientId(u32::from(letter - b'A')))),
-            _ => Err(de::Error::custom(format!("\"{text}\" is not a client: use a letter from A to Z"))),
+            _ => Err(de::Error::custom(format!("\"{text}\" is not a client: use a capital letter from A to Z"))),
         }
     }
 }
@@ -301,8 +301,8 @@ impl core::str::FromStr for Selector {
             _ => {
                 let unknown = || {
                     format!(
-                        "invalid server selector \"{text}\": use a number, numbers like 1,2, leader, followers, \
-                         follower:1, voters, observers, up, all, minority, majority or $name"
+                        "invalid server selector \"{text}\": use an id, a list of ids (1,2), or one of leader, \
+                         followers, follower:1, voters, observers, up, all, minority, majority or $name"
                     )
                 };
                 if let Some(name) = text.strip_prefix('$') {
@@ -381,7 +381,7 @@ impl fmt::Display for Action {
                 write!(f, "partition {}", groups.iter().map(ToString::to_string).collect::<Vec<_>>().join(" | "))
             }
             Action::HealAll => f.write_str("heal all"),
-            Action::Delay { from, to, ms } => write!(f, "slow {from} to {to} by {ms} ms"),
+            Action::Delay { from, to, ms } => write!(f, "slow the link from {from} to {to} by {ms} ms"),
             Action::DiskDelay { server, ms } => write!(f, "slow the disk of {server} by {ms} ms"),
             Action::DiskFail(s) => write!(f, "fail the disk of {s}"),
             Action::Damage { server, what } => write!(f, "damage {what:?} on the disk of {server}"),

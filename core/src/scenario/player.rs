@@ -102,7 +102,7 @@ impl Facts {
             }
             Selector::Remembered(name) => match self.remembered.get(name) {
                 Some(id) => alloc::vec![*id],
-                None => return Err(format!("no server is remembered as ${name}")),
+                None => return Err(format!("no server is remembered as ${name}: add a \"remember\" step")),
             },
         };
         if found.is_empty() { Err(format!("\"{selector}\" matches no server at the moment")) } else { Ok(found) }

@@ -67,7 +67,9 @@ impl fmt::Display for ClientAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ClientAction::Run { clients, line } => write!(f, "client {} runs: {line}", letters(clients)),
-            ClientAction::Control { client, line } => write!(f, "client {} controls its recipe: {line}", client.0),
+            ClientAction::Control { client, line } => {
+                write!(f, "command for the recipe of client {}: {line}", client.0)
+            }
             ClientAction::Cut(client) => write!(f, "disconnect client {} from all servers", client.0),
             ClientAction::Heal(client) => write!(f, "reconnect client {} to all servers", client.0),
             ClientAction::Pause(client) => write!(f, "pause client {}", client.0),

@@ -76,12 +76,12 @@ impl World {
     /// The state of all servers in one line.
     pub fn summary(&self) -> String {
         let each = self.processes.iter().map(|p| match &p.server {
-            None => format!("{} down", p.id),
+            None => format!("server {} is down", p.id),
             Some(server) => {
                 let (peer, own) = (server.peer(), &server.peer().state().history);
                 let serves = if server.service().serving().is_some() { "" } else { ", not serving" };
                 format!(
-                    "{} {:?} in {:?} at {} of {}{serves}",
+                    "server {} is {:?} ({:?}), committed {}, last zxid {}{serves}",
                     p.id,
                     peer.server_state(),
                     peer.phase(),
@@ -248,7 +248,7 @@ impl World {
             }
             Due::Break { conn, message } => {
                 let c = self.net.conns.get(&conn)?;
-                (c.ends[0], format!("the connection of message {message} breaks"), false)
+                (c.ends[0], format!("message {message} is dropped and its connection breaks"), false)
             }
             Due::Dialled { conn } => {
                 let c = self.net.conns.get(&conn)?;
@@ -257,18 +257,18 @@ impl World {
             Due::GiveUp { conn, end } => {
                 let ends = self.net.conns.get(&conn)?.ends;
                 let (own, other) = (ends[usize::from(end)], ends[usize::from(1 - end)]);
-                (own, format!("{own} gives up a connection with {other}"), false)
+                (own, format!("{own}'s connection to {other} times out"), false)
             }
-            Due::Ready { server, .. } => (Place::Server(server), format!("server {server} is ready again"), false),
+            Due::Ready { server, .. } => (Place::Server(server), format!("server {server} is no longer busy"), false),
             Due::Start { server } => (Place::Server(server), format!("server {server} starts"), false),
             Due::DiskDone { server, .. } => {
                 (Place::Server(server), format!("server {server}'s disk finishes a sync"), false)
             }
             Due::CompactDone { server, upto, .. } => {
-                (Place::Server(server), format!("server {server} finishes the snapshot of {upto}"), false)
+                (Place::Server(server), format!("server {server} finishes a snapshot up to {upto}"), false)
             }
             Due::SendHistory { server, .. } => {
-                (Place::Server(server), format!("server {server} reads history for a learner from its disk"), false)
+                (Place::Server(server), format!("server {server} reads its log to update a learner"), false)
             }
             Due::ReportTouched { server, .. } => {
                 (Place::Server(server), format!("server {server} records which sessions are active"), true)
@@ -285,7 +285,7 @@ impl World {
         match reason {
             Some(Deadline::Notifications) => (format!("server {id} sends its vote again"), true),
             Some(Deadline::Finalize) => (format!("server {id} has waited long enough for a better vote"), false),
-            Some(Deadline::Join) => (format!("server {id} gives up waiting"), false),
+            Some(Deadline::Join) => (format!("server {id} times out and looks for a leader again"), false),
             Some(Deadline::Tick) => (format!("server {id} sends heartbeats and checks timeouts"), true),
             Some(Deadline::LeaderSilent) => (format!("server {id} has not heard from its leader"), false),
             Some(Deadline::Redial) => (format!("server {id} reconnects to its leader"), true),

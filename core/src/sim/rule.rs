@@ -39,22 +39,22 @@ rules! {
     LeaderIsComplete = "leader-is-complete", "a new leader's history holds every committed transaction";
     DurableBeforeAck = "durable-before-ack", "a server acknowledges only data that is durable on its disk";
     QuorumBeforeCommit = "quorum-before-commit", "a committed transaction is durable on a majority of the voters' disks";
-    CommittedStays = "committed-stays", "a committed transaction is never cut from a log or lost in a restart";
+    CommittedStays = "committed-stays", "a committed transaction is never removed from a log or lost in a restart";
     AnswerIsCommitted = "answer-is-committed", "a write that was confirmed to a client is committed";
     SameStateAtSameZxid = "same-state-at-same-zxid", "servers at the same zxid have the same tree";
     SessionOrder = "session-order", "a client gets responses in request order, and never sees the state go back";
     EphemeralsFollowSessions = "ephemerals-follow-sessions", "an ephemeral znode lives exactly as long as its session";
     WatchOnce = "watch-once", "a watch fires at most once, and before its client sees the new data";
-    Progress = "progress", "after all faults have ended, a write is committed and all servers agree in time";
+    Progress = "progress", "soon after all faults have ended, a new write is committed and all servers agree";
     NoHalt = "no-halt", "a server exits only if its disk failed";
     CodecRoundTrip = "codec-round-trip", "messages and log records are unchanged after encoding and decoding";
     AnswersAreRight = "answers-are-right", "every response matches a reference model of the tree at its zxid";
     WatchesTellAll = "watches-tell-all", "every watch reports every change once, in order, and before a response shows it";
-    RealTimeOrder = "real-time-order", "a write or a sync sees everything that any client knew before it was sent";
-    SessionsLiveOn = "sessions-live-on", "a session does not end while its client is connected and pings";
-    ObjectsHold = "objects-hold", "sequential names are unique, items of queues and sets are taken once, a counter counts every increment";
+    RealTimeOrder = "real-time-order", "a write or sync sees all that any client saw before the request was sent";
+    SessionsLiveOn = "sessions-live-on", "a session does not end while its client is connected and sends pings";
+    ObjectsHold = "objects-hold", "sequential names are unique, no item is taken twice, and no increment is lost";
     SessionsEnd = "sessions-end", "the session of a client that is gone ends within its timeout and a few ticks";
-    WaitingEnds = "waiting-ends", "a leader disconnects learners that receive nothing";
+    WaitingEnds = "waiting-ends", "a leader disconnects learners that its messages no longer reach";
     SpaceIsBounded = "space-is-bounded", "logs in memory, logs on disk and queues stay within their limits";
 }
 

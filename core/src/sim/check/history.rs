@@ -240,7 +240,7 @@ impl History {
                 None => {
                     return mismatch(
                         Rule::PrefixConsistency,
-                        format!("server {id} was at {before}, which is not committed"),
+                        format!("server {id} had committed {before}, which is not in the common history"),
                     );
                 }
             }
@@ -301,8 +301,10 @@ impl History {
     ) -> Result<(), Mismatch> {
         if let Some(placed) = self.order.get(at) {
             return if placed.zxid != zxid {
-                let why =
-                    format!("server {id} commits {zxid} where server {} has committed {}", placed.by, placed.zxid);
+                let why = format!(
+                    "server {id} commits {zxid} at the position where server {} has {}",
+                    placed.by, placed.zxid
+                );
                 mismatch(Rule::TotalOrder, why)
             } else if placed.txn != *txn {
                 let why = format!("servers {} and {id} have committed different transactions at {zxid}", placed.by);
@@ -395,7 +397,7 @@ impl History {
                     self.ephemerals.iter().filter(|(_, s)| **s == session).map(|(path, _)| path).collect();
                 let named: BTreeSet<&String> = paths.iter().flatten().collect();
                 if paths.is_some() && owned != named {
-                    let why = format!("closing session {session} deletes {named:?}, but it owns {owned:?}");
+                    let why = format!("closing session {session} deletes {named:?}, but the session owns {owned:?}");
                     return mismatch(Rule::EphemeralsFollowSessions, why);
                 }
                 self.ephemerals.retain(|_, s| *s != session);

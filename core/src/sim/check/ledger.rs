@@ -111,7 +111,11 @@ impl Ledger {
         let value = tree.get(COUNTER).map_or(0, |znode| number(znode.data_slice()));
         let possible = self.counted..=self.counted + self.unsure;
         if !possible.contains(&value) {
-            return Err(format!("the counter is {value} after {} to {} increments", possible.start(), possible.end()));
+            return Err(format!(
+                "the counter is {value}, but should be between {} and {}",
+                possible.start(),
+                possible.end()
+            ));
         }
         Ok(())
     }

@@ -72,7 +72,8 @@ impl World {
             return;
         }
         let leader = self.processes[leader].id;
-        let why = format!("leader {leader} ends session {}, though its client is connected and pings", header.session);
+        let why =
+            format!("leader {leader} ends session {}, though its client is connected and sends pings", header.session);
         self.checks.violate(Rule::SessionsLiveOn, why);
     }
 

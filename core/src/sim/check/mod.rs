@@ -304,7 +304,7 @@ impl Checks {
             let initial = self.servers[index].initial;
             if media.current != epoch || media.last() < initial {
                 let why = format!(
-                    "server {server} acknowledges epoch {epoch} up to {}, but its disk has epoch {} and ends at {}",
+                    "server {server} acknowledges epoch {epoch} up to {}, but its disk has epoch {} and a log up to {}",
                     initial,
                     media.current,
                     media.last()

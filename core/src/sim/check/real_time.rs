@@ -67,7 +67,7 @@ impl RealTime {
         self.known = self.known.max(zxid);
         match since {
             Some(known) if is_write(request) && zxid <= known => Err(format!(
-                "client {client}'s write {xid} took effect at {zxid}, but a client saw {known} before it was sent"
+                "client {client}'s write {xid} took effect at {zxid}, but a client saw {known} before the write began"
             )),
             Some(known) if !is_write(request) => {
                 asking.synced = asking.synced.max(known);

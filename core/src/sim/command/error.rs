@@ -144,7 +144,7 @@ impl fmt::Display for CommandError {
             }
             CommandError::Running(id) => write!(f, "server {id} is already running"),
             CommandError::Down(id) => write!(f, "server {id} is down: restart it first"),
-            CommandError::Paused(id) => write!(f, "server {id} is already paused"),
+            CommandError::Paused(id) => write!(f, "server {id} is paused: resume it first"),
             CommandError::NotPaused(id) => write!(f, "server {id} is not paused"),
             CommandError::LinkToItself(id) => write!(f, "server {id} has no link to itself"),
             CommandError::InTwoGroups(id) => write!(f, "server {id} is in two groups: name each server once"),
@@ -161,15 +161,16 @@ impl fmt::Display for CommandError {
             CommandError::NotHeld(_) => f.write_str("this message is not held"),
             CommandError::HeldAlready(_) => f.write_str("this message is already held: release it first"),
             CommandError::LinkCut(_) => f.write_str("the link is cut: heal it first"),
-            CommandError::NotFirst { ahead } => write!(
-                f,
-                "TCP keeps the order, and this message is not the first on its connection (messages before it: {ahead})"
-            ),
-            CommandError::NoRule(act) => write!(f, "\"{act}\" can't be applied to a future message"),
-            CommandError::TooManyRules => f.write_str("too many message rules are pending: remove them first"),
+            CommandError::NotFirst { ahead } => {
+                write!(f, "TCP keeps the order, so this message can't overtake others (messages before it: {ahead})")
+            }
+            CommandError::NoRule(act) => write!(f, "\"{act}\" only works on a message that is already in flight"),
+            CommandError::TooManyRules => {
+                f.write_str("too many rules are waiting for a message: remove them with \"forget-rules\"")
+            }
             CommandError::NoTimer(id) => write!(f, "server {id} has no running timer"),
-            CommandError::TooMuch { most } => write!(f, "the number is too large: at most {most}"),
-            CommandError::TooLittle { least } => write!(f, "the number is too small: at least {least}"),
+            CommandError::TooMuch { most } => write!(f, "the number is too large: the maximum is {most}"),
+            CommandError::TooLittle { least } => write!(f, "the number is too small: the minimum is {least}"),
             CommandError::ClientPaused(id) => write!(f, "client {id} is paused: resume it first"),
             CommandError::ClientNotPaused(id) => write!(f, "client {id} is not paused"),
             CommandError::ClientCut(id) => write!(f, "client {id} is already cut off"),
@@ -177,13 +178,13 @@ impl fmt::Display for CommandError {
             CommandError::RecipeRuns(id) => write!(f, "client {id} is already running a recipe: stop it first"),
             CommandError::NoRecipe(id) => write!(f, "client {id} isn't running a recipe: start one first"),
             CommandError::FixedMembers => {
-                f.write_str("this ensemble's configuration can't be changed: start one with reconfiguration enabled")
+                f.write_str("reconfiguration is disabled: set \"reconfig\": true in the scenario's \"world\"")
             }
             CommandError::TooManyServers { most } => {
                 write!(f, "there are already {most} servers, which is the maximum")
             }
             CommandError::Recipe(e) => e.fmt(f),
-            CommandError::NotInThisProtocol => f.write_str("this protocol doesn't support that"),
+            CommandError::NotInThisProtocol => f.write_str("this protocol doesn't support the command"),
             CommandError::OnlyWrites => f.write_str("this protocol only supports writes, like set /x A"),
             CommandError::Line(e) => e.fmt(f),
         }

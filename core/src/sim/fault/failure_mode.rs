@@ -29,9 +29,9 @@ macro_rules! failure_modes {
 }
 
 failure_modes! {
-    PowerCut = "power-cut", "all servers lose power at once; any subset of the unsynced sectors survives";
+    PowerCut = "power-cut", "all servers lose power at once; each unsynced disk sector may be kept or lost";
     DeadConnection = "dead-connection", "the network silently drops all packets of a connection, in one or both directions";
-    BusyServer = "busy-server", "a server is busy for a while with snapshots and long lists of children";
+    BusyServer = "busy-server", "a server stalls while it transfers a snapshot or lists many children";
     HungDisk = "hung-disk", "a disk hangs for longer than any timeout";
     MixedLists = "mixed-lists", "the ensemble grows by one server, and for a while some servers have the old configuration";
     LateClients = "late-clients", "servers run and fail for a while before the first client connects";

@@ -221,7 +221,7 @@ fn check_wanted(
     if brought == *wanted {
         return Ok(());
     }
-    wrong_event(format!("it sets the watches {brought:?} again, but it has {wanted:?}"))
+    wrong_event(format!("it restores the watches {brought:?}, expected {wanted:?}"))
 }
 
 impl Connection {
@@ -315,7 +315,7 @@ impl Connection {
         }
         if zxid > committed.last() && Zxid(zxid).counter() != 0 {
             let (at, last) = (Zxid(zxid), Zxid(committed.last()));
-            return wrong_answer(format!("the response to {request:?} is as of {at}, but only {last} is committed"));
+            return wrong_answer(format!("the response to {request:?} is as of {at}, but the last commit is {last}"));
         }
         match request {
             Request::SetWatches { relative, data, exist, child } => {

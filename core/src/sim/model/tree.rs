@@ -194,7 +194,7 @@ impl Tree {
             NodeKind::Ttl(ms) if time - node.mtime > ms => {}
             kind => {
                 return Err(format!(
-                    "{path} ({kind:?}) was last changed at {} and may not be deleted at {time}",
+                    "{path} ({kind:?}) was last changed at {} ms and may not be deleted at {time} ms",
                     node.mtime
                 ));
             }
