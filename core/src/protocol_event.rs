@@ -235,7 +235,8 @@ impl fmt::Display for ProtocolEvent {
                 write!(f, "removed {dropped} uncommitted transactions after {to}")
             }
             ProtocolEvent::Established { epoch, by } => {
-                write!(f, "leading epoch {epoch}: {} have its history", servers(by))
+                let verb = if by.len() == 1 { "has" } else { "have" };
+                write!(f, "leading epoch {epoch}: {} {verb} its history", servers(by))
             }
             ProtocolEvent::Proposed { zxid } => write!(f, "proposed {zxid}"),
             ProtocolEvent::Acked { zxid, by, have, need } => {

@@ -23,7 +23,10 @@ impl fmt::Display for AclTextError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             AclTextError::Form(text) => write!(f, "invalid access list entry \"{text}\": use scheme:id:perms"),
-            AclTextError::Letter(letter) => write!(f, "unknown permission \"{letter}\": use the letters cdrwa"),
+            AclTextError::Letter(letter) => write!(
+                f,
+                "unknown permission \"{letter}\": use c (create), d (delete), r (read), w (write) or a (admin)"
+            ),
         }
     }
 }

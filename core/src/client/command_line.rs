@@ -102,16 +102,16 @@ impl fmt::Display for CommandLineError {
             CommandLineError::NotAPath(word) => write!(f, "\"{word}\" is not a path: a path begins with /"),
             CommandLineError::DataMissing(op) => write!(f, "{op} needs data after the path, like: {op} /a 1"),
             CommandLineError::UnknownOption { op, option } => {
-                write!(f, "{op} has no option {option}; available: {OPERATIONS}")
+                write!(f, "{op} has no option {option}; usage: {OPERATIONS}")
             }
             CommandLineError::VersionMissing(word) if word.is_empty() => f.write_str("-v needs a version, like: -v 3"),
             CommandLineError::VersionMissing(word) => write!(f, "invalid version \"{word}\": -v needs an integer"),
             CommandLineError::LifeMissing(word) => {
-                write!(f, "invalid time to live \"{word}\": -t needs milliseconds from 1 to {}", MAX_TTL_MS)
+                write!(f, "invalid time to live \"{word}\": -t needs 1 to {} milliseconds", MAX_TTL_MS)
             }
             CommandLineError::NoSuchKind => f.write_str(
-                "these options can't be combined: a container can't be ephemeral or sequential, \
-                    and a znode with a time to live can't be ephemeral",
+                "these options can't be combined: -c (container) can't be used with -e, -s or -t, \
+                    and -t (time to live) can't be used with -e",
             ),
             CommandLineError::SchemeMissing => {
                 f.write_str("addauth needs a scheme, like: addauth digest user:password")
@@ -124,7 +124,8 @@ impl fmt::Display for CommandLineError {
             CommandLineError::NotInMulti(op) => {
                 write!(
                     f,
-                    "{op} isn't allowed here: multi takes create, set, delete and check, multiRead takes get and ls"
+                    "{op} isn't allowed here: multi takes create, set, delete and check; \
+                    multiRead takes get and ls without -w"
                 )
             }
             CommandLineError::EmptyMulti => f.write_str("multi needs operations, like: multi create /a 1 ; delete /b"),

@@ -54,9 +54,9 @@ impl fmt::Display for RequestError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             RequestError::Refused(error) => error.fmt(f),
-            RequestError::Lost => {
-                f.write_str("the connection was lost before the answer; the request may or may not have been executed")
-            }
+            RequestError::Lost => f.write_str(
+                "the connection was lost before a response arrived; the request may or may not have been executed",
+            ),
             RequestError::NotServed => f.write_str("no server could be reached; nothing was sent"),
             RequestError::Over(ending) => ClientError::Over(*ending).fmt(f),
         }
@@ -123,7 +123,7 @@ impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ConnectError::Unreachable(why) | ConnectError::Broken(why) => f.write_str(why),
-            ConnectError::NotServing => f.write_str("the server closed the connection; it may have no quorum"),
+            ConnectError::NotServing => f.write_str("the server closed the connection; that server may have no quorum"),
             ConnectError::Silent => f.write_str("the server did not answer in time"),
             ConnectError::Protocol(error) => error.fmt(f),
         }

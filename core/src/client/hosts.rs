@@ -49,11 +49,11 @@ pub enum HostError {
 impl fmt::Display for HostError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            HostError::NoHost => f.write_str("no server given: use host:port,host:port/chroot"),
+            HostError::NoHost => f.write_str("no server given: expected host:port[,host:port...][/chroot]"),
             HostError::EmptyHost(text) => write!(f, "no host before the colon in \"{text}\""),
             HostError::Port(text) => write!(f, "invalid port in \"{text}\": use a number from 1 to 65535"),
             HostError::Brackets(text) => write!(f, "invalid host \"{text}\": write an IPv6 address as [::1]:2181"),
-            HostError::Chroot(text) => write!(f, "invalid chroot \"{text}\": not a valid path"),
+            HostError::Chroot(text) => write!(f, "invalid chroot \"{text}\": expected a znode path such as /app"),
         }
     }
 }

@@ -64,8 +64,8 @@ impl fmt::Display for TextError {
 impl core::error::Error for TextError {}
 
 const SPEC: TextError = TextError(
-    "expected host:quorumPort:electionPort, optionally :participant or :observer, optionally ;clientPort or \
-     ;clientHost:clientPort (an IPv6 host in brackets, ports 1 to 65535)",
+    "expected host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]. Ports range from 1 to \
+     65535. Write an IPv6 address as [::1]",
 );
 
 impl Member {
@@ -166,7 +166,7 @@ fn port(text: &str) -> Option<u16> {
 
 fn id(text: &str) -> Result<ServerId, TextError> {
     let id = text.trim().parse().ok().filter(|id| *id >= 0);
-    id.map(ServerId).ok_or(TextError("a server id must be a number"))
+    id.map(ServerId).ok_or(TextError("a server id must be a whole number, 0 or greater"))
 }
 
 impl Hierarchy {
@@ -236,7 +236,8 @@ impl Ensemble {
                     groups.push((number.trim().parse().map_err(|_| TextError("a group id must be a number"))?, value));
                 }
                 Some(("weight", number)) => {
-                    let weight: u32 = value.parse().map_err(|_| TextError("a weight must be a number"))?;
+                    let weight: u32 =
+                        value.parse().map_err(|_| TextError("a weight must be a whole number, 0 or greater"))?;
                     weights.push((id(number)?, i64::from(weight)));
                 }
                 None if key == "version" => {
@@ -261,7 +262,7 @@ impl Ensemble {
             for server in servers.split(':') {
                 let server = id(server)?;
                 if !self.members.contains_key(&server) {
-                    return Err(TextError("a group contains an unknown server"));
+                    return Err(TextError("a group contains an unknown server (one without a server.N line)"));
                 }
                 if hierarchy.group.insert(server, *group).is_some() {
                     return Err(TextError("a server is in two groups"));
@@ -274,19 +275,19 @@ impl Ensemble {
         }
         hierarchy.group.retain(|server, _| self.is_voter(*server));
         if self.voters().any(|server| !hierarchy.group.contains_key(&server)) {
-            return Err(TextError("a voter is in no group"));
+            return Err(TextError("a voter is in no group; add its id to a group.N line"));
         }
         hierarchy.weight = self.voters().map(|server| (server, 1)).collect();
         for (server, weight) in weights {
             if !self.members.contains_key(server) {
-                return Err(TextError("a weight is given for an unknown server"));
+                return Err(TextError("a weight is given for an unknown server (one without a server.N line)"));
             }
             if self.is_voter(*server) {
                 hierarchy.weight.insert(*server, *weight);
             }
         }
         if hierarchy.groups(&BTreeSet::new()).is_empty() {
-            return Err(TextError("all weights are 0"));
+            return Err(TextError("at least one voter must have a weight above 0"));
         }
         Ok(hierarchy)
     }

@@ -21,7 +21,7 @@ pub fn encode(epoch: Epoch) -> String {
 /// If there is no number from 0 to 2⁶³ - 1. A crash during a write can leave an empty file. It must not count as epoch
 /// 0, which would break a promise.
 pub fn parse(content: &[u8]) -> Result<Epoch, DecodeError> {
-    let bad = DecodeError::new("epoch file", 0, Fault::Expected("a decimal number that is not negative"));
+    let bad = DecodeError::new("epoch file", 0, Fault::Expected("a non-negative integer"));
     let text = core::str::from_utf8(content).map_err(|_| bad.clone())?;
     let line = text.lines().next().unwrap_or_default().trim();
     match line.parse() {

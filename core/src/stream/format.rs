@@ -61,7 +61,9 @@ impl fmt::Display for FormatError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FormatError::NoStream => f.write_str("the data is not a Zebu event stream"),
-            FormatError::TooLong(length) => write!(f, "the event stream is damaged: a record has {length} bytes"),
+            FormatError::TooLong(length) => {
+                write!(f, "the event stream is damaged: a record is too long ({length} bytes)")
+            }
         }
     }
 }

@@ -156,7 +156,7 @@ impl History {
     /// # Panics
     /// If that would remove a committed entry.
     pub fn truncate(&mut self, to: Zxid) -> usize {
-        assert!(to >= self.committed, "cut at {to} below {}, which is committed", self.committed);
+        assert!(to >= self.committed, "can't truncate to {to}: {} is already committed", self.committed);
         let keep = self.position_after(to);
         let dropped = self.entries.len() - keep;
         self.size -= self.entries.range(keep..).map(Entry::size).sum::<usize>();

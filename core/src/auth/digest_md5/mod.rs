@@ -89,12 +89,12 @@ pub enum Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::TooLong(size) => write!(f, "the token has {size} bytes, at most {TOKEN_MAX} are allowed"),
+            Failure::TooLong(size) => write!(f, "the token has {size} bytes, but the limit is {TOKEN_MAX}"),
             Failure::OutOfTurn => f.write_str("unexpected token; only DIGEST-MD5 is supported"),
-            Failure::Malformed => f.write_str("the token is not a valid list of directives"),
-            Failure::Missing(name) => write!(f, "the directive {name} is missing"),
-            Failure::Repeated(name) => write!(f, "the directive {name} is given twice"),
-            Failure::Wrong(name) => write!(f, "the directive {name} has an invalid value"),
+            Failure::Malformed => f.write_str("the token is not in DIGEST-MD5 format"),
+            Failure::Missing(name) => write!(f, "the token has no \"{name}\" field"),
+            Failure::Repeated(name) => write!(f, "the token has more than one \"{name}\" field"),
+            Failure::Wrong(name) => write!(f, "the token's \"{name}\" field has an invalid value"),
             Failure::UnknownUser(user) => write!(f, "unknown user {user:?}"),
             Failure::WrongPassword(user) => write!(f, "the password of {user:?} is wrong"),
             Failure::Impostor => f.write_str("the server failed to prove that it knows the password"),
