@@ -76,13 +76,14 @@ def pids(ensemble):
     return ",".join(str(server.process.pid) for server in ensemble.servers.values())
 
 
-def bench(*arguments):
-    """Runs `zebu bench`, prints its table and returns its report."""
+def bench(*arguments, show=True):
+    """Runs `zebu bench`, prints its table if `show`, and returns its report."""
     report = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / "report.json"
     command = [os.environ["ZEBU"], "bench", *map(str, arguments), "--json", str(report)]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 0, f"{' '.join(command)} ended with {done.returncode}"
-    print(done.stdout, flush=True)
+    if show:
+        print(done.stdout, flush=True)
     return json.loads(report.read_text())
 
 

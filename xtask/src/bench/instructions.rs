@@ -1,7 +1,7 @@
 //! Counts the instructions of the core's operations with Valgrind. Unlike times, these numbers don't depend on what else
 //! the machine is doing.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
@@ -11,7 +11,7 @@ use crate::count::Count;
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
-use crate::workspace::{cargo, read_text, root};
+use crate::workspace::{read_text, root};
 use crate::{run, setup};
 
 /// The operations, each with its expected number of instructions.
@@ -31,7 +31,7 @@ const REPETITIONS: u64 = 1000;
 /// Valgrind can't be installed, or the benchmark can't be built or run.
 pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     setup::program("valgrind", "valgrind", progress)?;
-    let program = build(progress)?;
+    let program = super::build(&["--package", "zebu-core", "--bench", "instructions"], progress)?;
     let is_comparable = std::env::consts::ARCH == ARCHITECTURE;
     let mut count = Count::default();
     let mut table = format!("{:<10} {:>12} {:>12} {:>8}\n", "operation", "instructions", "expected", "change");
@@ -62,17 +62,6 @@ fn operations(text: &str) -> Result<Vec<(&str, u64)>> {
             parsed.with_context(|| format!("{EXPECTED}: expected a name and a number, found {line:?}"))
         })
         .collect()
-}
-
-/// Builds the benchmark and returns its path.
-fn build(progress: &ProgressLine) -> Result<PathBuf> {
-    let mut command = cargo();
-    command.args(["build", "--release", "--package", "zebu-core", "--bench", "instructions"]);
-    let output =
-        run::require_success(command.arg("--message-format=json-render-diagnostics"), progress, COMMAND_TIMEOUT)?;
-    let mut messages = output.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    let program = messages.find_map(|message| message["executable"].as_str().map(PathBuf::from));
-    program.context("cargo didn't report the path of the benchmark")
 }
 
 fn instructions(program: &Path, name: &str, times: u64, progress: &ProgressLine) -> Result<u64> {

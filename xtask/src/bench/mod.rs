@@ -3,15 +3,16 @@
 
 mod instructions;
 
+use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 
 use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{self, Outcome, Stage};
-use crate::workspace::root;
+use crate::workspace::{cargo, root};
 use crate::{count, run, setup};
 
 /// Selects what to measure.
@@ -39,6 +40,7 @@ const PROFILE: &[Stage] = &[Stage { name: "profile", about: "CPU time by thread 
 const STAGES: &[Stage] = &[
     Stage { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
     Stage { name: "load", about: "throughput, CPU time, creates, watches and sessions", run: load },
+    Stage { name: "limits", about: "the same for a server that does only unavoidable work", run: limits },
     Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
     Stage { name: "memory", about: "memory per znode", run: memory },
     Stage { name: "large-tree", about: "memory and start time with ten million znodes", run: large_tree },
@@ -49,6 +51,13 @@ const STAGES: &[Stage] = &[
 
 fn load(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("load", progress)
+}
+
+fn limits(progress: &ProgressLine) -> Result<Outcome> {
+    let apache = setup::apache(progress)?;
+    let bare_server = build(&["--package", "zebu", "--example", "bare_server"], progress)?;
+    let variables = [("APACHE_CLASS_PATH", &*apache.class_path), ("BARE_SERVER", &bare_server.to_string_lossy())];
+    script(&["limits.py"], &variables, progress)
 }
 
 fn gap(progress: &ProgressLine) -> Result<Outcome> {
@@ -81,6 +90,16 @@ fn etcd(progress: &ProgressLine) -> Result<Outcome> {
 fn profile(progress: &ProgressLine) -> Result<Outcome> {
     setup::program("perf", "linux-perf", progress)?;
     script(&["cpu_profile.py"], &[], progress)
+}
+
+/// Builds the program that these options of cargo select, and returns its path.
+fn build(options: &[&str], progress: &ProgressLine) -> Result<PathBuf> {
+    let mut command = cargo();
+    command.args(["build", "--release", "--message-format=json-render-diagnostics"]).args(options);
+    let output = run::require_success(&mut command, progress, COMMAND_TIMEOUT)?;
+    let mut messages = output.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let program = messages.find_map(|message| message["executable"].as_str().map(PathBuf::from));
+    program.context("cargo didn't report the path of the benchmark")
 }
 
 /// Runs one benchmark and prints its tables. Each figure with a required value counts as a test.
