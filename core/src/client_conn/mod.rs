@@ -423,10 +423,11 @@ impl ClientConn {
             return;
         }
         loop {
-            match self.queue.front() {
+            match self.queue.front_mut() {
                 Some(Pending::Read { xid, request }) => {
                     self.reading = true;
-                    out.push(ClientConnEffect::Read { xid: *xid, request: request.clone() });
+                    // From now on, the entry only keeps the read's place.
+                    out.push(ClientConnEffect::Read { xid: *xid, request: core::mem::replace(request, Request::Ping) });
                     return;
                 }
                 Some(Pending::Refused { xid, error, close }) => {

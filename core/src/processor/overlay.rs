@@ -72,6 +72,9 @@ pub(super) struct Overlay {
     order: VecDeque<Touched>,
     /// The tree's digest after the last transaction in `order`. Has no meaning if `order` is empty.
     digest: i64,
+    /// An empty list for [`Draft::undo`], so that none has to be allocated for each transaction.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    spare_undo: Vec<(Arc<str>, Option<Pending>)>,
 }
 
 impl Overlay {
@@ -145,7 +148,8 @@ impl<'a> Draft<'a> {
     pub fn begin(overlay: &'a mut Overlay, tree: &'a Tree, zxid: Zxid, time_ms: i64) -> Draft<'a> {
         overlay.drop_upto(tree.applied());
         let digest = if overlay.order.is_empty() { tree.digest() } else { overlay.digest };
-        Draft { overlay, tree, zxid, time_ms, undo: Vec::new(), digest, session: None }
+        let undo = core::mem::take(&mut overlay.spare_undo);
+        Draft { overlay, tree, zxid, time_ms, undo, digest, session: None }
     }
 
     /// The node as it will be.
@@ -259,11 +263,15 @@ impl<'a> Draft<'a> {
 
     /// Keeps the changes until the tree has them. Returns the digest.
     pub fn keep(self) -> i64 {
-        let Draft { overlay, zxid, undo, digest, session, .. } = self;
+        let Draft { overlay, zxid, mut undo, digest, session, .. } = self;
         if let Some((session, live)) = session {
             overlay.sessions.insert(session, (zxid, live));
         }
-        let paths = undo.into_iter().map(|(path, _)| path).collect();
+        let paths = undo.drain(..).map(|(path, _)| path).collect();
+        // A longer list was needed for one large multi or closeSession.
+        if undo.capacity() <= 16 {
+            overlay.spare_undo = undo;
+        }
         overlay.order.push_back(Touched { zxid, paths, session: session.map(|(session, _)| session) });
         overlay.digest = digest;
         digest

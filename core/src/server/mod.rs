@@ -17,6 +17,7 @@ mod digest_check;
 mod liveness;
 mod local;
 mod local_state;
+mod proposal_buffer;
 pub mod read_store;
 mod renamed;
 mod replies;
@@ -152,12 +153,10 @@ impl<R: ReadStore> Server<R> {
     /// Lets the service process the events of the consensus part until there are no more.
     fn finish_step(&mut self, now: Now, fx: &mut Effects) {
         loop {
-            let events = self.peer.take_events();
-            if events.is_empty() && !self.service.expire_sessions(&mut self.peer, &mut self.store, now, fx) {
-                break;
-            }
-            for event in events {
+            if let Some(event) = self.peer.next_event() {
                 self.service.on_event(&mut self.peer, &mut self.store, now, event, fx);
+            } else if !self.service.expire_sessions(&mut self.peer, &mut self.store, now, fx) {
+                break;
             }
         }
         self.service.update_read_only(&self.peer, &mut self.store, now, fx);

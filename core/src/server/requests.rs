@@ -1,6 +1,7 @@
 //! Processes client requests and the events of the consensus part.
 
 use super::local::WriteRoute;
+use super::proposal_buffer::ProposalBuffer;
 use super::read_store::ReadStore;
 use super::service::{LeaderService, OwnSync, Service, SyncFor, Waiting, close, refuse};
 use crate::collections::BTreeMap;
@@ -285,7 +286,8 @@ impl Service {
         let header = TxnHeader { session, cxid, zxid, time_ms: now.wall_ms };
         let txn = store.read(|state| lead.prep.prepare(&state.tree, header, auth, wanted));
         lead.report_quota(now, fx);
-        peer.propose(now, fx, &mut ServiceStateMachine { service: self, store, now }, zxid, txn.encode());
+        let encoded = lead.proposals.encode(&txn, lead.prep.in_flight());
+        peer.propose(now, fx, &mut ServiceStateMachine { service: self, store, now }, zxid, encoded);
     }
 
     pub(super) fn on_tick<R: ReadStore>(&mut self, peer: &mut Peer, store: &mut R, now: Now, fx: &mut Effects) {
@@ -377,6 +379,7 @@ impl Service {
             containers: ContainerScan::new(rules.containers, now.mono),
             quota_reported: BTreeMap::new(),
             syncs: VecDeque::new(),
+            proposals: ProposalBuffer::default(),
         });
         let epoch = peer.epoch();
         self.start_serving(Serving { role: ServerState::Leading, epoch, leader: self.config.id }, fx);

@@ -6,6 +6,7 @@
 
 use super::digest_check::DigestTolerance;
 use super::local_state::LocalState;
+use super::proposal_buffer::ProposalBuffer;
 use super::trigger::SnapshotTrigger;
 use crate::collections::BTreeMap;
 use crate::config::{AccessRules, Config, Ensemble, ServiceRules};
@@ -96,6 +97,8 @@ pub(super) struct LeaderService {
     pub(super) quota_reported: BTreeMap<String, Instant>,
     /// Syncs that are not answered yet, in order.
     pub(super) syncs: VecDeque<PendingSync>,
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    pub(super) proposals: ProposalBuffer,
 }
 
 impl LeaderService {

@@ -82,6 +82,16 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
         self.service.on_applied(self.store, &txn, bytes, applied.outcome, self.now, fx);
     }
 
+    // The lab's trees are small, so it does without the code.
+    #[cfg(not(target_arch = "wasm32"))]
+    fn look_ahead(&self, history: &crate::zab::history::History) {
+        let committed = history.committed();
+        if (committed.counter() as usize).is_multiple_of(crate::tree::preload::PRELOAD_COUNT) {
+            let bodies = history.after(committed).filter_map(|entry| entry.txn.get(TxnHeader::SIZE..));
+            self.store.read(|state| state.tree.preload_with_data(bodies));
+        }
+    }
+
     fn confirm_before(&mut self, zxid: Zxid, fx: &mut Effects) {
         self.service.answer_syncs_before(self.store, zxid, fx);
     }

@@ -14,6 +14,7 @@ mod loader;
 pub mod node;
 mod nodes;
 pub mod path;
+pub mod preload;
 pub mod quota;
 pub mod replay;
 mod snapshot;

@@ -111,8 +111,8 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
     stat.mtime = time_ms;
 }
 
-/// Shorter data is copied, so that a small znode doesn't keep a whole network buffer in memory.
-pub(super) const COPY_BELOW: usize = 1024;
+/// A znode copies shorter data. So shorter transactions can share a buffer, and no znode keeps that buffer in memory.
+pub const COPY_BELOW: usize = 8 << 10;
 
 /// A znode. There may be millions, so the most common kind is the smallest: persistent, with short data and without
 /// children.
@@ -359,16 +359,14 @@ impl Node {
 
     /// Sets everything that depends on the data, except `bytes`.
     fn place_data(&mut self, path: &str, data: Option<&Bytes>) {
-        if let Some(extra) = &mut self.extra {
-            extra.data = Bytes::new();
-        }
+        let old = self.extra.as_mut().map(|extra| core::mem::take(&mut extra.data)).unwrap_or_default();
         self.data = match data.map(|data| (data, u8::try_from(data.len()))) {
             None => DataPlace::Nowhere,
             Some((_, Ok(len))) => DataPlace::AfterPath(len),
             Some((data, Err(_))) => {
                 let extra = self.extra_mut();
                 extra.content = digest::of_content(path, Some(data));
-                extra.data = if data.len() < COPY_BELOW { Bytes::copy_from_slice(data) } else { data.clone() };
+                extra.data = if data.len() < COPY_BELOW { overwrite(old, data) } else { data.clone() };
                 DataPlace::Extra
             }
         };
@@ -377,6 +375,19 @@ impl Node {
     /// Sets another ACL. Returns the old key.
     pub(crate) fn put_acl(&mut self, key: i64) -> i64 {
         core::mem::replace(&mut self.acl, key)
+    }
+}
+
+/// Copies `data`. Reuses the memory of `old` if no read refers to it, and if little of it would be wasted.
+fn overwrite(old: Bytes, data: &[u8]) -> Bytes {
+    let fits = (data.len()..=data.len() + data.len() / 8).contains(&old.len()) && old.len() < COPY_BELOW;
+    match fits.then(|| old.try_into_mut()) {
+        Some(Ok(mut memory)) if memory.capacity() <= data.len() + data.len() / 8 => {
+            memory.clear();
+            memory.extend_from_slice(data);
+            memory.freeze()
+        }
+        _ => Bytes::copy_from_slice(data),
     }
 }
 
@@ -511,5 +522,21 @@ mod tests {
             child_deleted(&mut stat, Zxid(zxid));
             assert_eq!(stat.pzxid.0, expected);
         }
+    }
+
+    #[test]
+    fn data_that_a_read_refers_to_is_not_overwritten() {
+        let data = |byte, len| Bytes::from(alloc::vec![byte; len]);
+        let mut node = Node::new("/a", Some(&data(1, 1000)), 1, StatPersisted::default(), OwnerKinds::Plain);
+        let read = node.data_now();
+        node.set_data("/a", Some(&data(2, 1000)), |_| {});
+        assert_eq!((read, node.data_now()), (Some(data(1, 1000)), Some(data(2, 1000))));
+        let place = |node: &Node| node.data_slice().map(<[u8]>::as_ptr);
+        let before = place(&node);
+        node.set_data("/a", Some(&data(3, 900)), |_| {});
+        assert_eq!((place(&node), node.data_now()), (before, Some(data(3, 900))));
+        // Small steps must not add up to much wasted memory.
+        node.set_data("/a", Some(&data(4, 810)), |_| {});
+        assert_ne!(place(&node), before);
     }
 }

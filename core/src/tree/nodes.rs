@@ -39,6 +39,14 @@ impl Nodes {
         self.numbers.find(hash(path), |number| at(&self.chunks, *number).path_bytes() == path).copied()
     }
 
+    /// For each path, a node that most likely has it. Reads only the hash table.
+    pub(super) fn guess<const N: usize>(&self, paths: [Option<&[u8]>; N]) -> [Option<&Node>; N] {
+        // In separate loops, so that the processor starts all loads of one kind before it has to wait.
+        let hashes = paths.map(|path| path.map(hash));
+        let numbers = hashes.map(|hash| self.numbers.find(hash?, |_| true));
+        numbers.map(|number| Some(at(&self.chunks, *number?)))
+    }
+
     fn at_mut(&mut self, number: u32) -> &mut Node {
         &mut self.chunks[number as usize / CHUNK][number as usize % CHUNK]
     }

@@ -35,8 +35,14 @@ pub fn validate(path: &str) -> Result<(), ZkError> {
         return Ok(());
     }
     let rest = path.strip_prefix('/').ok_or(ZkError::BadArguments)?;
-    let good = |part: &str| !matches!(part, "" | "." | "..") && part.chars().all(is_allowed);
-    if rest.split('/').all(good) { Ok(()) } else { Err(ZkError::BadArguments) }
+    // Most paths are printable ASCII, which is much faster to check.
+    let is_plain = rest.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    let mut names = rest.as_bytes().split(|byte| *byte == b'/');
+    if (is_plain || rest.chars().all(is_allowed)) && names.all(|name| !matches!(name, b"" | b"." | b"..")) {
+        Ok(())
+    } else {
+        Err(ZkError::BadArguments)
+    }
 }
 
 /// The parent and the last component: `/a/b` gives `("/a", "b")`, `/a` gives `("/", "a")`, `/` gives `("/", "")`.

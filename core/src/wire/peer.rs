@@ -192,6 +192,9 @@ impl SnapFrame {
 /// The zxid in packets that don't need one.
 const NO_ZXID: Zxid = Zxid(-1);
 
+/// Where the data of a packet starts: after its type, its zxid and the length.
+const DATA_AT: usize = 16;
+
 impl LearnerInfo {
     fn encode(&self) -> [u8; 20] {
         let mut bytes = [0; 20];
@@ -218,8 +221,14 @@ impl LearnerInfo {
 
 /// Appends a packet: type, zxid, data and a null authinfo. `None` is encoded as null.
 fn put_packet(out: &mut BytesMut, kind: i32, zxid: Zxid, data: Option<&[u8]>) {
-    out.put_i32(kind);
-    out.put_i64(zxid.0);
+    // The two lengths at the end are -1: no data and no identities. Such a packet is appended in one piece.
+    let mut empty = [0xff; DATA_AT + 4];
+    empty[..4].copy_from_slice(&kind.to_be_bytes());
+    empty[4..12].copy_from_slice(&zxid.0.to_be_bytes());
+    if data.is_none() {
+        return out.put_slice(&empty);
+    }
+    out.put_slice(&empty[..12]);
     out.put_buffer(data);
     out.put_i32(-1);
 }
@@ -378,10 +387,18 @@ impl PacketDecoder {
     /// If the bytes are not a packet, or exceed a limit. The connection must be closed, because the start of the next
     /// packet is unknown.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<PeerMsg>, DecodeError> {
+        // Most packets are an ACK or a COMMIT, with neither data nor identities.
+        if let (Progress::Head, Some(packet)) = (&self.progress, buf.first_chunk::<{ DATA_AT + 4 }>())
+            && packet.ends_with(&[0xff; 8])
+            && let Some(message) = ack_or_commit(packet)
+        {
+            buf.advance(DATA_AT + 4);
+            return Ok(Some(message));
+        }
         loop {
             self.progress = match self.progress {
                 Progress::Head => match length(buf, 12, "packet's data", self.limits.field)? {
-                    Some(size) => Progress::Auth { at: 16 + size },
+                    Some(size) => Progress::Auth { at: DATA_AT + size },
                     None => return Ok(None),
                 },
                 Progress::Auth { at } => match int(buf, at) {
@@ -413,6 +430,12 @@ impl PacketDecoder {
                     if let Some(message) = buf.get(..end).and_then(ack_or_commit) {
                         buf.advance(end);
                         return Ok(Some(message));
+                    }
+                    if let Some((zxid, size)) = buf.get(..end).and_then(proposal) {
+                        buf.advance(DATA_AT);
+                        let txn = buf.split_to(size).freeze();
+                        buf.advance(end - DATA_AT - size);
+                        return Ok(Some(PeerMsg::Proposal { zxid, txn }));
                     }
                     match self.packet(buf.split_to(end).freeze())? {
                         PeerMsg::Snap { zxid, .. } => {
@@ -513,13 +536,19 @@ impl PacketDecoder {
     }
 }
 
-/// Decodes an ACK or a COMMIT. Most packets are one of these, and they need no reference to the buffer.
+/// Decodes an ACK or a COMMIT. They need no reference to the buffer.
 fn ack_or_commit(mut packet: &[u8]) -> Option<PeerMsg> {
     match (packet.try_get_i32().ok()?, Zxid(packet.try_get_i64().ok()?)) {
         (kind::ACK, zxid) => Some(PeerMsg::Ack { zxid }),
         (kind::COMMIT, zxid) => Some(PeerMsg::Commit { zxid }),
         _ => None,
     }
+}
+
+/// The zxid of a PROPOSAL and the size of its transaction. With these, it needs only one reference to the buffer.
+fn proposal(mut packet: &[u8]) -> Option<(Zxid, usize)> {
+    packet.try_get_i32().ok().filter(|kind| *kind == kind::PROPOSAL)?;
+    Some((Zxid(packet.try_get_i64().ok()?), usize::try_from(packet.try_get_i32().ok()?).ok()?))
 }
 
 /// The number at `at`. `None` if it has not arrived completely.

@@ -140,7 +140,10 @@ impl Stat {
     pub const SIZE: usize = 68;
 
     /// Appends the encoded Stat.
-    pub fn encode(&self, out: &mut impl BufMut) {
+    pub fn encode(&self, buffer: &mut impl BufMut) {
+        // In one piece, because a growing buffer checks its size for each field.
+        let mut bytes = [0; Stat::SIZE];
+        let mut out = &mut bytes[..];
         out.put_i64(self.czxid.0);
         out.put_i64(self.mzxid.0);
         out.put_i64(self.ctime);
@@ -152,6 +155,7 @@ impl Stat {
         out.put_i32(self.data_length);
         out.put_i32(self.num_children);
         out.put_i64(self.pzxid.0);
+        buffer.put_slice(&bytes);
     }
 
     /// Decodes a Stat.

@@ -410,13 +410,23 @@ impl Txn {
     pub fn encode(&self) -> Bytes {
         // Allocate the exact size. The transaction stays in memory for a while, and growing the buffer would copy the
         // data.
-        let mut out = BytesMut::with_capacity(FRAME_SIZE + self.body.encoded_len());
-        self.header.encode(self.body.type_code(), &mut out);
-        self.body.encode(&mut out);
-        if let Some(digest) = &self.digest {
-            digest.encode(&mut out);
-        }
+        let mut out = BytesMut::with_capacity(self.most_bytes());
+        self.put(&mut out);
         out.freeze()
+    }
+
+    /// An upper bound of the encoded size.
+    pub(crate) fn most_bytes(&self) -> usize {
+        FRAME_SIZE + self.body.encoded_len()
+    }
+
+    /// Appends the encoded transaction.
+    pub(crate) fn put(&self, out: &mut BytesMut) {
+        self.header.encode(self.body.type_code(), out);
+        self.body.encode(out);
+        if let Some(digest) = &self.digest {
+            digest.encode(out);
+        }
     }
 
     /// Decodes a transaction. Data are slices of `entry`.

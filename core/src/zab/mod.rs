@@ -436,6 +436,11 @@ impl Peer {
         core::mem::take(&mut self.events)
     }
 
+    /// Takes the oldest event. There is rarely more than one, and the list keeps its memory.
+    pub(crate) fn next_event(&mut self) -> Option<PeerEvent> {
+        (!self.events.is_empty()).then(|| self.events.remove(0))
+    }
+
     /// The durable state and its copy in memory.
     pub fn state(&self) -> &PeerState {
         &self.state

@@ -26,6 +26,10 @@ pub trait StateMachine {
     }
     /// Applies a committed transaction. Called once for each, in order.
     fn apply(&mut self, zxid: Zxid, txn: &Bytes, fx: &mut Effects);
+    /// The uncommitted entries of `history` will probably be applied soon. Only a hint, to load what they need.
+    fn look_ahead(&self, history: &History) {
+        let _ = history;
+    }
     /// Called while leading, before the COMMIT of `zxid` is sent. A quorum has acknowledged `zxid`, which confirms that
     /// this server was the leader when it proposed it.
     fn confirm_before(&mut self, zxid: Zxid, fx: &mut Effects) {
@@ -204,6 +208,7 @@ impl PeerState {
     pub(super) fn commit_upto(&mut self, upto: Zxid, cx: &mut StepContext<'_>) {
         while self.history.next_uncommitted().is_some_and(|e| e.zxid <= upto) {
             let Some(entry) = self.history.commit_next() else { break };
+            cx.state_machine.look_ahead(&self.history);
             cx.fx.report(|| ProtocolEvent::Committed { zxid: entry.zxid });
             cx.state_machine.apply(entry.zxid, &entry.txn, cx.fx);
             if let Ok(Some(next)) = change_in(self, cx.state_machine, entry.zxid, &entry.txn) {

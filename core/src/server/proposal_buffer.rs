@@ -1,0 +1,61 @@
+//! Encodes the proposals of a busy leader side by side. They are sent, logged, applied and dropped in this order, so the
+//! processor can load them ahead. With an allocation for each, it would wait for memory at every step.
+
+use crate::tree::node::COPY_BELOW;
+use crate::wire::txn::Txn;
+use bytes::{Bytes, BytesMut};
+
+/// The size of a buffer in bytes.
+const SIZE: usize = 64 << 10;
+
+/// With fewer transactions in flight, no new buffer is allocated.
+const BUSY: usize = 32;
+
+/// The unused part of the latest buffer. A buffer is freed with its last transaction.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ProposalBuffer(BytesMut);
+
+impl ProposalBuffer {
+    pub(super) fn encode(&mut self, txn: &Txn, in_flight: usize) -> Bytes {
+        let size = txn.most_bytes();
+        if size >= COPY_BELOW || (size > self.0.capacity() && in_flight < BUSY) {
+            return txn.encode();
+        }
+        if size > self.0.capacity() {
+            self.0 = BytesMut::with_capacity(SIZE);
+        }
+        txn.put(&mut self.0);
+        self.0.split().freeze()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::{SessionId, Zxid};
+    use crate::wire::txn::{TxnBody, TxnHeader};
+    use alloc::vec;
+
+    fn txn(size: usize) -> Txn {
+        let header = TxnHeader { session: SessionId(1), cxid: 1, zxid: Zxid(1), time_ms: 1 };
+        let data = Some(vec![size as u8; size].into());
+        Txn { header, body: TxnBody::SetData { reconfig: false, path: "/a".into(), data, version: 1 }, digest: None }
+    }
+
+    #[test]
+    fn only_short_transactions_of_a_busy_leader_share_a_buffer() {
+        for (size, in_flight, shares) in [(1000, BUSY, true), (1000, BUSY - 1, false), (COPY_BELOW, BUSY, false)] {
+            let mut buffer = ProposalBuffer::default();
+            let encoded = buffer.encode(&txn(size), in_flight);
+            assert_eq!(encoded.is_unique(), !shares, "{size} bytes, {in_flight} in flight");
+        }
+    }
+
+    #[test]
+    fn transactions_are_unchanged_across_buffers() {
+        let mut buffer = ProposalBuffer::default();
+        let sizes = (0..2 * COPY_BELOW).step_by(97);
+        let all: vec::Vec<_> = sizes.clone().map(|size| buffer.encode(&txn(size), BUSY)).collect();
+        assert!(all.into_iter().eq(sizes.map(|size| txn(size).encode())));
+    }
+}

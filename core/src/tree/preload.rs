@@ -1,0 +1,65 @@
+//! Loads znodes into the processor's cache before they are needed.
+//!
+//! Finding a znode takes several loads from memory, and each needs the result of the one before. For many znodes at once,
+//! the processor waits for the loads of the same kind together. Nothing here changes any result.
+
+use super::{Node, Tree};
+use core::hint::black_box;
+
+/// The most znodes of one call.
+pub const PRELOAD_COUNT: usize = 16;
+
+/// Longer paths are not worth a second hash.
+const LONGEST_PATH: usize = 512;
+
+/// The size of a line in the cache, in bytes.
+const LINE: usize = 64;
+
+/// How many lines of a znode's data are loaded. The processor detects longer runs by itself.
+const DATA_LINES: usize = 32;
+
+impl Tree {
+    /// Loads the znodes that these requests or bodies of transactions are about. Most of them begin with a path. Others
+    /// do no harm.
+    pub fn preload<'a>(&self, records: impl Iterator<Item = &'a [u8]>) {
+        self.preload_nodes(records);
+    }
+
+    /// Like [`Tree::preload`], and also loads their data, which is about to be overwritten.
+    pub fn preload_with_data<'a>(&self, records: impl Iterator<Item = &'a [u8]>) {
+        for data in self.preload_nodes(records).iter().filter_map(|node| (*node)?.data_slice()) {
+            let (lines, _) = data.as_chunks::<LINE>();
+            black_box(lines.iter().take(DATA_LINES).fold(0, |sum, line| sum ^ line[0]));
+        }
+    }
+
+    fn preload_nodes<'a>(&self, records: impl Iterator<Item = &'a [u8]>) -> [Option<&Node>; PRELOAD_COUNT] {
+        let mut paths = [None; PRELOAD_COUNT];
+        paths.iter_mut().zip(records).for_each(|(path, record)| *path = leading_path(record));
+        let nodes = self.nodes.guess(paths);
+        for node in nodes.iter().flatten() {
+            black_box((node.path_bytes().first().copied(), node.kind(), node.data_len()));
+        }
+        nodes
+    }
+}
+
+fn leading_path(record: &[u8]) -> Option<&[u8]> {
+    let (length, rest) = record.split_first_chunk()?;
+    rest.get(..usize::try_from(u32::from_be_bytes(*length)).ok().filter(|length| *length <= LONGEST_PATH)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_records_that_begin_with_the_path_of_a_znode_load_it() {
+        let records: [&[u8]; 6] =
+            [b"\0\0\0\x0a/zookeeper+", b"", b"\0\0\0\x0b/zookeeper", b"\xff\xff\xff\xff", b"\0\0", b"\0\0\0\x02/a"];
+        let tree = Tree::new();
+        let found = tree.preload_nodes(records.into_iter().cycle());
+        let paths = found.map(|node| node.map(Node::path));
+        assert_eq!(paths[..7], [Some("/zookeeper"), None, None, None, None, None, Some("/zookeeper")]);
+    }
+}
