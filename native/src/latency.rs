@@ -5,6 +5,7 @@ use crate::metrics::groups::OwnerMetrics;
 use crate::metrics::namespace::namespace;
 use bytes::{Buf as _, Bytes};
 use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::rc::Rc;
 use zebu_core::effect::{Effect, HaltReason, Record, Serving};
 use zebu_core::id::{ConnId, ServerId, Zxid};
 use zebu_core::input::{Input, Submission};
@@ -21,7 +22,8 @@ struct UnderWay {
     zxid: Zxid,
     /// When the leader created it, by its wall clock.
     made_ms: i64,
-    txn: Bytes,
+    /// How many entries of [`LatencyTracker::written`] belong to it.
+    operations: usize,
 }
 
 /// The latency measurements of the owner thread.
@@ -29,6 +31,9 @@ struct UnderWay {
 pub struct LatencyTracker {
     serving: Option<Serving>,
     under_way: VecDeque<UnderWay>,
+    /// The namespace and the bytes of each operation under way. They are taken from a transaction when it is stored,
+    /// while it is still in the processor's cache.
+    written: VecDeque<(Rc<str>, u64)>,
     /// Follower: transactions that it has not acknowledged yet, and when they were created. The commit may come first.
     to_acknowledge: VecDeque<(Zxid, i64)>,
     /// Since when no clients are served; at first the start of the server.
@@ -47,6 +52,7 @@ impl LatencyTracker {
         LatencyTracker {
             serving: None,
             under_way: VecDeque::new(),
+            written: VecDeque::new(),
             to_acknowledge: VecDeque::new(),
             unavailable_since: Some(now.mono),
             election_began: None,
@@ -56,7 +62,8 @@ impl LatencyTracker {
         }
     }
 
-    fn leads(&self) -> bool {
+    /// Whether this server serves clients as the leader.
+    pub fn leads(&self) -> bool {
         self.serving.is_some_and(|serving| serving.role == ServerState::Leading)
     }
 
@@ -71,6 +78,7 @@ impl LatencyTracker {
     }
 
     /// Called before an input is processed.
+    #[inline]
     pub fn input(&mut self, input: &Input, group: &mut OwnerMetrics) {
         group.observers.input(input);
         group.prep_processor_request_queued += u64::from(self.is_write(input));
@@ -93,12 +101,20 @@ impl LatencyTracker {
     }
 
     /// Called before an effect is executed.
+    #[inline]
     pub fn effect(&mut self, effect: &Effect, now: Now, group: &mut OwnerMetrics) {
         group.observers.effect(effect);
         match effect {
             Effect::Store { record: Record::Txn { zxid, txn }, .. } => self.stored(*zxid, txn, now, group),
-            Effect::Store { record: Record::Truncate { to }, .. } => self.under_way.retain(|txn| txn.zxid <= *to),
-            Effect::Store { record: Record::Install { .. }, .. } => self.under_way.clear(),
+            Effect::Store { record: Record::Truncate { to }, .. } => {
+                while let Some(txn) = self.under_way.pop_back_if(|txn| txn.zxid > *to) {
+                    self.written.truncate(self.written.len() - txn.operations);
+                }
+            }
+            Effect::Store { record: Record::Install { .. }, .. } => {
+                self.under_way.clear();
+                self.written.clear();
+            }
             Effect::Send { conn, msg } => self.sent(*conn, msg, now, group),
             Effect::Drop { conn, .. } => drop(self.syncing.remove(conn)),
             Effect::Serving(serving) => self.serves(*serving, now, group),
@@ -122,7 +138,12 @@ impl LatencyTracker {
                 self.to_acknowledge.push_back((zxid, header.time_ms));
             }
         }
-        self.under_way.push_back(UnderWay { zxid, made_ms: header.time_ms, txn: txn.clone() });
+        let before = self.written.len();
+        written(txn, |path, bytes| {
+            let name = namespace_after(self.written.back().map(|(last, _)| last), path);
+            self.written.extend(name.map(|name| (name, bytes)));
+        });
+        self.under_way.push_back(UnderWay { zxid, made_ms: header.time_ms, operations: self.written.len() - before });
     }
 
     /// A learner starts syncing.
@@ -226,8 +247,8 @@ impl LatencyTracker {
     }
 
     fn committed(&mut self, zxid: Zxid, now: Now, group: &mut OwnerMetrics) {
-        while self.under_way.front().is_some_and(|txn| txn.zxid < zxid) {
-            self.under_way.pop_front();
+        while let Some(txn) = self.under_way.pop_front_if(|txn| txn.zxid < zxid) {
+            self.written.drain(..txn.operations);
         }
         let Some(serving) = self.serving else { return };
         group.request_commit_queued += 1;
@@ -237,13 +258,13 @@ impl LatencyTracker {
         if self.under_way.front().is_none_or(|txn| txn.zxid != zxid) {
             return;
         }
-        let Some(UnderWay { made_ms, txn, .. }) = self.under_way.pop_front() else { return };
+        let Some(UnderWay { made_ms, operations, .. }) = self.under_way.pop_front() else { return };
         let took = since(made_ms, now);
         if serving.role != ServerState::Leading {
             group.commit_propagation_latency.add(took);
         }
         group.propagation_latency.add(took);
-        written(&txn, |name, bytes| group.write_per_namespace.add(name, bytes));
+        self.written.drain(..operations).for_each(|(name, bytes)| group.write_per_namespace.add(&name, bytes));
     }
 }
 
@@ -255,25 +276,34 @@ fn since(made_ms: i64, now: Now) -> u64 {
 /// The length of a transaction header: session, cxid, zxid, time, type.
 const HEADER: usize = 32;
 
-/// Calls `tell` with the namespace and the number of written bytes (path and data) of a transaction; for a multi, of each
+/// The namespace of `path`. It is often that of the last write, which is checked and allocated already.
+fn namespace_after(last: Option<&Rc<str>>, path: &[u8]) -> Option<Rc<str>> {
+    let rest = |name: &str| path.strip_prefix(b"/")?.strip_prefix(name.as_bytes());
+    match last.filter(|last| matches!(rest(last), Some([] | [b'/', ..]))) {
+        Some(last) => Some(last.clone()),
+        None => namespace(std::str::from_utf8(path).ok()?).map(Rc::from),
+    }
+}
+
+/// Calls `tell` with the path and the number of written bytes (path and data) of a transaction; for a multi, of each
 /// operation.
-fn written(txn: &Bytes, mut tell: impl FnMut(&str, u64)) {
+fn written(txn: &Bytes, mut tell: impl FnMut(&[u8], u64)) {
     let (Ok((_, kind)), Some(mut rest)) = (TxnHeader::peek(txn), txn.get(HEADER..)) else { return };
     if kind != OpCode::Multi.code() {
-        written_by(kind, rest).into_iter().for_each(|(name, bytes)| tell(name, bytes));
+        written_by(kind, rest).into_iter().for_each(|(path, bytes)| tell(path, bytes));
         return;
     }
     let members = rest.try_get_i32().unwrap_or(0);
     for _ in 0..members {
         let Ok(kind) = rest.try_get_i32() else { return };
         let Some((member, after)) = field(rest) else { return };
-        written_by(kind, member).into_iter().for_each(|(name, bytes)| tell(name, bytes));
+        written_by(kind, member).into_iter().for_each(|(path, bytes)| tell(path, bytes));
         rest = after;
     }
 }
 
 /// The same for one operation that is not a multi.
-fn written_by(kind: i32, body: &[u8]) -> Option<(&str, u64)> {
+fn written_by(kind: i32, body: &[u8]) -> Option<(&[u8], u64)> {
     let op = OpCode::from_code(kind)?;
     let (path, rest) = field(body)?;
     let data = match op {
@@ -283,8 +313,7 @@ fn written_by(kind: i32, body: &[u8]) -> Option<(&str, u64)> {
         OpCode::Delete | OpCode::DeleteContainer | OpCode::SetAcl => 0,
         _ => return None,
     };
-    let path = std::str::from_utf8(path).ok()?;
-    Some((namespace(path)?, (path.len() + data) as u64))
+    Some((path, (path.len() + data) as u64))
 }
 
 /// Splits off a length-prefixed field.
@@ -399,6 +428,34 @@ mod tests {
     }
 
     #[test]
+    fn the_last_namespace_is_reused_only_if_it_is_the_whole_name() {
+        let last = Rc::from("app");
+        for (path, name) in [("/app", Some("app")), ("/app/x", Some("app")), ("/apps", Some("apps")), ("/", None)] {
+            assert_eq!(namespace_after(Some(&last), path.as_bytes()).as_deref(), name, "{path}");
+        }
+    }
+
+    #[test]
+    fn truncated_writes_are_not_counted() {
+        let (mut line, mut group) = (LatencyTracker::new(at(0)), OwnerMetrics::default());
+        let z = |n| Zxid::new(Epoch(1), n);
+        let multi = TxnBody::Multi { txns: vec![create("/lost/a"), create("/lost/b")] };
+        for effect in [
+            store(z(1), txn(z(1), 0, create("/kept"))),
+            store(z(2), txn(z(2), 0, multi)),
+            Effect::Store { lsn: Lsn(1), record: Record::Truncate { to: z(1) } },
+            serving(ServerState::Following),
+            store(z(2), txn(z(2), 0, create("/new"))),
+            Effect::Report(ProtocolEvent::Committed { zxid: z(1) }),
+            Effect::Report(ProtocolEvent::Committed { zxid: z(2) }),
+        ] {
+            line.effect(&effect, at(0), &mut group);
+        }
+        let counted: Vec<_> = group.write_per_namespace.iter().map(|(name, bytes)| (name, bytes.sum())).collect();
+        assert_eq!((counted, line.written.len()), (vec![("kept", 9.0), ("new", 8.0)], 0));
+    }
+
+    #[test]
     fn written_bytes_are_counted_by_namespace() {
         let z = Zxid(1);
         let check = TxnBody::Check { path: "/app".into(), version: 0 };
@@ -414,7 +471,9 @@ mod tests {
         ] {
             let seen = |bytes: &Bytes| {
                 let mut seen = Vec::new();
-                written(bytes, |name, bytes| seen.push((name.to_string(), bytes)));
+                written(bytes, |path, bytes| {
+                    seen.extend(namespace_after(None, path).map(|name| (name.to_string(), bytes)))
+                });
                 seen
             };
             let bytes = txn(z, 1, body);

@@ -2,10 +2,11 @@
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
+use std::pin::Pin;
 use std::time::Instant;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
-use tokio::time::timeout_at;
+use tokio::time::{Sleep, sleep_until};
 use zebu_core::id::ServerId;
 use zebu_core::input::{Input, Submission};
 use zebu_core::wire::notification::Notification;
@@ -83,6 +84,20 @@ pub fn packet_weight(msg: &PeerMsg) -> usize {
     }
 }
 
+/// One timer for all waits. Moving it to a later time is cheap, but setting a new one takes two system calls.
+#[derive(Debug, Default)]
+pub struct Timer(Option<Pin<Box<Sleep>>>);
+
+impl Timer {
+    async fn until(&mut self, deadline: Instant) {
+        let sleep = self.0.get_or_insert_with(|| Box::pin(sleep_until(deadline.into())));
+        if sleep.deadline() != deadline.into() {
+            sleep.as_mut().reset(deadline.into());
+        }
+        sleep.await;
+    }
+}
+
 impl<Q> Mailbox<Q> {
     /// Creates an empty mailbox.
     pub fn new() -> Mailbox<Q> {
@@ -105,7 +120,10 @@ impl<Q> Mailbox<Q> {
     /// Adds several inputs without others between them.
     pub fn push_all(&self, inputs: impl IntoIterator<Item = Input>) {
         let mut queue = self.queue.lock();
-        inputs.into_iter().for_each(|input| queue.push(OwnerMessage::Input(input)));
+        let Queue { messages, bytes, .. } = &mut *queue;
+        let before = messages.len();
+        messages.extend(inputs.into_iter().map(OwnerMessage::Input));
+        *bytes += messages.range(before..).map(weight).sum::<usize>();
         drop(queue);
         self.ready.notify_waiters();
     }
@@ -152,19 +170,21 @@ impl<Q> Mailbox<Q> {
 
     /// Waits for a message until `deadline`. The other tasks of the runtime run first, even if there is no need to wait.
     /// They read the quorum connections, and a timer must not expire while the awaited packet is in the socket.
-    pub async fn ready(&self, deadline: Option<Instant>) {
-        // The first yield finds the sockets that can be read. The second one, or the wait, lets their tasks run.
-        yield_now().await;
+    pub async fn ready(&self, deadline: Option<Instant>, timer: &mut Timer) {
         let pushed = self.ready.notified();
         let is_empty = self.queue.lock().messages.is_empty();
         match deadline {
-            _ if !is_empty => yield_now().await,
-            // The result only tells what ended the wait.
-            Some(at) => drop(timeout_at(at.into(), pushed).await),
+            _ if !is_empty => {}
+            Some(at) => tokio::select! {
+                biased;
+                () = pushed => {}
+                () = timer.until(at) => {}
+            },
             None => pushed.await,
         }
         // After the process was stopped and continued, the wait ends without a look at the sockets.
-        if deadline.is_some_and(|at| at <= Instant::now()) {
+        if !is_empty || deadline.is_some_and(|at| at <= Instant::now()) {
+            // The first yield finds the sockets that can be read. The second one lets their tasks run.
             yield_now().await;
             yield_now().await;
         }
@@ -185,6 +205,12 @@ impl<Q> Mailbox<Q> {
         let mut queue = self.queue.lock();
         let (waited, was_full) = (queue.messages.len(), queue.is_full());
         let Queue { messages, bytes, taken, .. } = &mut *queue;
+        if out.is_empty() && !was_full && waited <= most && *bytes <= BATCH_BYTES && messages.capacity() <= 2 * most {
+            // The usual case needs no copy.
+            *out = std::mem::replace(messages, std::mem::take(out).into()).into();
+            (*bytes, *taken) = (0, *taken + waited as u64);
+            return waited;
+        }
         let (end, left_bytes) = (*taken + waited.min(most) as u64, bytes.checked_sub(BATCH_BYTES));
         while *taken < end
             && left_bytes.is_none_or(|left| *bytes > left)
@@ -210,7 +236,7 @@ mod tests {
     async fn the_wait_ends_with_a_message_or_at_the_deadline() {
         let mailbox: Mailbox<u32> = Mailbox::new();
         let deadline = Instant::now() + Duration::from_millis(5);
-        mailbox.ready(Some(deadline)).await;
+        mailbox.ready(Some(deadline), &mut Timer::default()).await;
         assert!(Instant::now() >= deadline);
         let later = async {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -218,7 +244,7 @@ mod tests {
         };
         let (queued, ()) = tokio::join!(
             async {
-                mailbox.ready(None).await;
+                mailbox.ready(None, &mut Timer::default()).await;
                 mailbox.take(10, &mut Vec::new())
             },
             later
@@ -241,7 +267,7 @@ mod tests {
             if !is_due {
                 mailbox.push(Input::Tick);
             }
-            mailbox.ready(is_due.then(Instant::now)).await;
+            mailbox.ready(is_due.then(Instant::now), &mut Timer::default()).await;
             let mut out = Vec::new();
             mailbox.take(10, &mut out);
             assert!(matches!(out.last(), Some(OwnerMessage::Request(7))), "{out:?}");
@@ -265,7 +291,8 @@ mod tests {
             std::thread::sleep(Duration::from_millis(20));
             mailbox.push(Input::Tick);
         };
-        tokio::join!(biased; standstill, mailbox.ready(Some(deadline)));
+        let mut timer = Timer::default();
+        tokio::join!(biased; standstill, mailbox.ready(Some(deadline), &mut timer));
         let mut out = Vec::new();
         mailbox.take(10, &mut out);
         assert!(matches!(out.last(), Some(OwnerMessage::Request(7))), "{out:?}");

@@ -7,7 +7,7 @@ use crate::context::{OwnerRequest, ServerContext, role};
 use crate::cut_links::CutLinks;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
-use crate::mailbox::OwnerMessage;
+use crate::mailbox::{OwnerMessage, Timer};
 use crate::maintenance::Maintenance;
 use crate::metrics::Metrics;
 use crate::net::election::Election;
@@ -27,12 +27,13 @@ use tracing::{debug, info, trace, warn};
 use zebu_core::config::Membership;
 use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
 use zebu_core::id::ServerId;
-use zebu_core::input::Input;
+use zebu_core::input::{Input, Submission};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::server::Server;
+use zebu_core::server::{ReadStore as _, Server};
 use zebu_core::time::Now;
+use zebu_core::tree::preload::PRELOAD_COUNT;
 use zebu_core::wire::notification::ServerState;
-use zebu_core::wire::peer::PeerMsg;
+use zebu_core::wire::peer::{Forwarded, PeerMsg};
 use zebu_core::zab::history::History;
 use zebu_core::zab::sync::HistoryFault;
 
@@ -115,10 +116,11 @@ pub fn run(
     let mut halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
     let mut stopped = false;
     let mut requests = Vec::new();
+    let mut timer = Timer::default();
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
-        runtime.block_on(context.owner.ready(wake_at.map(|at| clock.std_instant(at))));
+        runtime.block_on(context.owner.ready(wake_at.map(|at| clock.std_instant(at)), &mut timer));
         let waiting = context.owner.take(BATCH, &mut messages);
         if let Some(cut_links) = &mut cut_links {
             cut_links.apply(&mut messages);
@@ -126,7 +128,11 @@ pub fn run(
         let now = clock.now();
         let mut prepared = Vec::new();
         measure_inputs(&messages, waiting, &mut latency, &context.metrics);
-        for message in messages.drain(..) {
+        let mut batch = messages.drain(..);
+        while let Some(message) = batch.next() {
+            if batch.len() % PRELOAD_COUNT == PRELOAD_COUNT - 1 && latency.leads() {
+                preload(&context.tree, batch.as_slice());
+            }
             match message {
                 OwnerMessage::Input(input) => {
                     if let Input::Compacted { upto } = input {
@@ -144,6 +150,7 @@ pub fn run(
                 OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
             }
         }
+        drop(batch);
         if deadline.is_some_and(|at| at <= now.mono) {
             step(&mut server, now, Input::Tick, &mut fx, &mut recorder, &mut readers);
         }
@@ -191,6 +198,21 @@ fn step(
     let earlier = fx.as_slice().len();
     server.step(now, input, fx);
     readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
+}
+
+/// Loads the znodes that the leader needs for the next few of these messages.
+fn preload(tree: &SharedTree, messages: &[OwnerMessage<OwnerRequest>]) {
+    let writes = messages.iter().take(PRELOAD_COUNT).filter_map(|message| match message {
+        OwnerMessage::Input(
+            Input::Submit { request: Submission::Write { body, .. }, .. }
+            | Input::Packet { msg: PeerMsg::Request(Forwarded { body, .. }), .. },
+        ) => Some(&body[..]),
+        OwnerMessage::Input(_) | OwnerMessage::Request(_) => None,
+    });
+    let mut writes = writes.peekable();
+    if writes.peek().is_some() {
+        tree.read(|state| state.tree.preload(writes));
+    }
 }
 
 fn measure_inputs(

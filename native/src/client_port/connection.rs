@@ -4,6 +4,7 @@ mod incoming;
 mod kerberos;
 mod read_allowance;
 mod sizes;
+mod spare;
 mod steps;
 pub mod stream;
 #[cfg(test)]
@@ -258,6 +259,7 @@ impl Connection {
 
     /// Processes messages and frames until there is enough to write.
     fn process(&mut self) {
+        spare::borrow(&mut self.out);
         self.execute_steps();
         while self.closing.is_none()
             && self.out.len() < WRITE_SIZE
@@ -276,6 +278,9 @@ impl Connection {
         }
         if !self.submits.is_empty() {
             self.context.owner.push_all(self.submits.drain(..));
+        }
+        if self.out.is_empty() {
+            spare::give_back(&mut self.out);
         }
         self.count();
         self.metrics.flush(&self.handle, &self.context.metrics);
@@ -412,13 +417,25 @@ impl Connection {
         if op.is_some_and(|op| matches!(op, OpCode::Auth | OpCode::Sasl)) {
             self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
         }
-        self.add_steps(effects);
+        self.start_steps(effects);
         self.execute_steps();
+    }
+
+    /// Like [`Connection::add_steps`], but executes a single effect at once if it is next anyway. That is the usual case.
+    fn start_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
+        let is_next = effects.len() == 1 && self.steps.is_empty() && self.closing.is_none();
+        let only = effects.pop_if(|_| is_next);
+        self.add_steps(effects);
+        if let Some(effect) = only {
+            self.carry_out(effect);
+        }
     }
 
     /// Queues the link's effects, and keeps the list for the next ones unless it is long.
     fn add_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
-        self.steps.extend(effects.drain(..));
+        if !effects.is_empty() {
+            self.steps.extend(effects.drain(..));
+        }
         if effects.capacity() <= EFFECTS_KEPT {
             self.effects = effects;
         }
@@ -517,7 +534,7 @@ impl Connection {
             self.handle.set_session(session);
             self.handle.heard();
         }
-        self.add_steps(effects);
+        self.start_steps(effects);
     }
 
     fn read(&mut self, xid: i32, request: &Request) {

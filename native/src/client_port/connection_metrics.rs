@@ -42,7 +42,8 @@ pub struct ConnectionMetrics {
     answered: Vec<InFlight>,
     /// The outstanding requests that were submitted to the server.
     submitted: VecDeque<Submitted>,
-    written: Vec<u64>,
+    /// When the answered writes arrived.
+    written: Vec<Instant>,
     waited: Vec<u64>,
     /// How long throttled frames waited.
     throttled_for: Vec<u64>,
@@ -160,7 +161,7 @@ impl ConnectionMetrics {
     pub fn replied(&mut self, outcome: &Outcome) -> Option<usize> {
         match self.submitted.pop_front()? {
             Submitted::Write { at } => {
-                self.written.push(micros(at, Instant::now()));
+                self.written.push(at);
                 None
             }
             Submitted::Read { namespace } => {
@@ -236,7 +237,7 @@ impl ConnectionMetrics {
             group.auth_failed += std::mem::take(&mut self.auth_failed);
             group.throttled_ops += std::mem::take(&mut self.throttled);
             group.response_sizes.absorb(self.sizes);
-            self.written.drain(..).for_each(|us| group.write_commitproc_time_ms.add(us));
+            self.written.drain(..).for_each(|at| group.write_commitproc_time_ms.add(micros(at, now)));
             self.waited.drain(..).for_each(|us| group.read_commitproc_time_ms.add(us));
             let at_once = self.received.saturating_sub(self.throttled_for.len() as u64);
             group.request_throttle_queue_time_ms.add_times(0, at_once);

@@ -7,8 +7,9 @@ const NAME_MAX: usize = 256;
 pub fn namespace(path: &str) -> Option<&str> {
     let name = path.strip_prefix('/')?;
     let name = name.get(..name.bytes().position(|byte| byte == b'/').unwrap_or(name.len()))?;
-    let is_valid = !name.is_empty() && name.len() <= NAME_MAX && !name.chars().any(char::is_control);
-    is_valid.then_some(name)
+    // Most names are printable ASCII, which is much faster to check.
+    let is_printable = || name.bytes().all(|byte| matches!(byte, b' '..=b'~')) || !name.chars().any(char::is_control);
+    ((1..=NAME_MAX).contains(&name.len()) && is_printable()).then_some(name)
 }
 
 #[cfg(test)]

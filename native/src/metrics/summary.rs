@@ -36,14 +36,17 @@ pub struct Summary {
     sum: u64,
     min: u64,
     max: u64,
-    values: Histogram<u64>,
+    /// The latest value, and how often it was added in a row. These are not in `earlier` yet. Most values of a batch are
+    /// equal, and the histogram is rarely in the processor's cache.
+    latest: (u64, u64),
+    earlier: Histogram<u64>,
 }
 
 impl Summary {
     fn new(unit: Unit, detail: Detail) -> Summary {
         // This fails only for precisions above 5 digits.
-        let values = Histogram::new(DIGITS).expect("2 digits are possible");
-        Summary { unit, detail, sum: 0, min: u64::MAX, max: 0, values }
+        let earlier = Histogram::new(DIGITS).expect("2 digits are possible");
+        Summary { unit, detail, sum: 0, min: u64::MAX, max: 0, latest: (0, 0), earlier }
     }
 
     /// A distribution of numbers.
@@ -74,8 +77,11 @@ impl Summary {
         self.sum = self.sum.saturating_add(value.saturating_mul(times));
         self.min = self.min.min(value);
         self.max = self.max.max(value);
-        // The histogram grows as needed, so this can't fail in practice.
-        let _ = self.values.record_n(value, times);
+        if self.latest.0 == value {
+            self.latest.1 += times;
+        } else {
+            record(&mut self.earlier, std::mem::replace(&mut self.latest, (value, times)));
+        }
     }
 
     /// Adds a time.
@@ -89,7 +95,8 @@ impl Summary {
         self.min = self.min.min(other.min);
         self.max = self.max.max(other.max);
         // This fails only for histograms of fixed size.
-        let _ = self.values.add(&other.values);
+        let _ = self.earlier.add(&other.earlier);
+        record(&mut self.earlier, other.latest);
     }
 
     /// Which quantiles are reported.
@@ -99,7 +106,7 @@ impl Summary {
 
     /// The number of values.
     pub fn count(&self) -> u64 {
-        self.values.len()
+        self.earlier.len() + self.latest.1
     }
 
     /// The sum of all values.
@@ -125,7 +132,11 @@ impl Summary {
     /// The quantile `q` (0 to 1); `None` if there are no values.
     pub fn quantile(&self, q: f64) -> Option<f64> {
         // The histogram is approximate, but the smallest and largest values are exact.
-        (self.count() > 0).then(|| self.in_unit(self.values.value_at_quantile(q).clamp(self.min, self.max)))
+        (self.count() > 0).then(|| {
+            let mut all = self.earlier.clone();
+            record(&mut all, self.latest);
+            self.in_unit(all.value_at_quantile(q).clamp(self.min, self.max))
+        })
     }
 
     fn in_unit(&self, value: u64) -> f64 {
@@ -133,6 +144,13 @@ impl Summary {
             Unit::Plain => value as f64,
             Unit::Time => value as f64 / 1000.0,
         }
+    }
+}
+
+fn record(histogram: &mut Histogram<u64>, (value, times): (u64, u64)) {
+    if times > 0 {
+        // The histogram grows as needed, so this can't fail in practice.
+        let _ = histogram.record_n(value, times);
     }
 }
 

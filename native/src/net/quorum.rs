@@ -41,6 +41,7 @@ use zebu_core::disk::txn_log::MAX_ENTRY;
 use zebu_core::effect::DropReason;
 use zebu_core::id::{ConnId, ServerId};
 use zebu_core::input::Input;
+use zebu_core::tree::node::COPY_BELOW;
 use zebu_core::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
 use zebu_core::zab::sync::{HistoryFault, HistoryRequest};
 
@@ -54,6 +55,9 @@ const WRITE_BYTES: usize = 256 << 10;
 
 /// The buffer size for received packets.
 const READ_BYTES: usize = 128 << 10;
+
+/// A peer that has sent this many bytes at once is busy.
+const BUSY_BYTES: usize = 16 << 10;
 
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
@@ -490,9 +494,17 @@ impl<Q: Send + 'static> Shared<Q> {
                 is_first = false;
                 expect_message(&buf).map_err(|e| e.to_string())?;
             }
+            let is_busy = buf.len() >= BUSY_BYTES;
             let malformed = loop {
                 match decoder.next(&mut buf) {
-                    Ok(Some(msg)) => packets.push(Input::Packet { conn, msg: detached(msg) }),
+                    Ok(Some(mut msg)) => {
+                        detach(&mut msg, is_busy);
+                        if matches!(msg, PeerMsg::Snap { .. }) {
+                            // Later packets must not keep the snapshot's buffer in memory.
+                            buf = BytesMut::from(&buf[..]);
+                        }
+                        packets.push(Input::Packet { conn, msg });
+                    }
                     Ok(None) => break None,
                     Err(e) => break Some(e.to_string()),
                 }
@@ -523,15 +535,16 @@ impl<Q: Send + 'static> Shared<Q> {
     }
 }
 
-/// Copies a transaction out of the receive buffer. It stays in memory for long and would keep the whole buffer alive.
-fn detached(msg: PeerMsg) -> PeerMsg {
+/// Copies a transaction out of the receive buffer. It stays in memory for long and would keep the whole buffer alive. A
+/// short transaction of a busy leader is not copied: its neighbours stay as long as it does, and the tree copies its data.
+fn detach(msg: &mut PeerMsg, is_busy: bool) {
     match msg {
-        PeerMsg::Proposal { zxid, txn } => PeerMsg::Proposal { zxid, txn: Bytes::copy_from_slice(&txn) },
-        PeerMsg::Inform { zxid, txn } => PeerMsg::Inform { zxid, txn: Bytes::copy_from_slice(&txn) },
-        PeerMsg::InformAndActivate { zxid, designated, txn } => {
-            PeerMsg::InformAndActivate { zxid, designated, txn: Bytes::copy_from_slice(&txn) }
+        PeerMsg::Proposal { txn, .. } | PeerMsg::Inform { txn, .. } | PeerMsg::InformAndActivate { txn, .. }
+            if !is_busy || txn.len() >= COPY_BELOW =>
+        {
+            *txn = Bytes::copy_from_slice(txn);
         }
-        msg => msg,
+        _ => {}
     }
 }
 

@@ -4,10 +4,10 @@ pub mod source;
 #[cfg(test)]
 mod tests;
 
-use super::log_file::{self, LogFile};
+use super::log_file::{self, LogFile, Pending};
 use crate::entropy;
 use crate::files::{self, FileError, ReadAhead};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::FileExt as _;
@@ -47,7 +47,7 @@ pub struct LogWriter {
     force_sync: bool,
     warn_above: Duration,
     file: Option<OpenLog>,
-    buffer: BytesMut,
+    buffer: Pending,
     zeros: Vec<u8>,
 }
 
@@ -75,7 +75,7 @@ struct OpenLog {
 impl LogWriter {
     /// Creates a writer. It creates a file with the first record.
     pub fn new(dir: &Path, step: u64, limit: u64, force_sync: bool, warn_above: Duration) -> LogWriter {
-        let (dir, buffer, zeros) = (dir.to_path_buf(), BytesMut::with_capacity(WRITE_SIZE), vec![0; ZEROS]);
+        let (dir, buffer, zeros) = (dir.to_path_buf(), Pending::with_capacity(WRITE_SIZE), vec![0; ZEROS]);
         LogWriter { dir, step, limit, force_sync, warn_above, file: None, buffer, zeros }
     }
 
@@ -90,7 +90,7 @@ impl LogWriter {
             self.begin(zxid)?;
         }
         let Some(log) = &mut self.file else { return Ok(()) };
-        log.encoder.put(txn, &mut self.buffer);
+        log.encoder.put(txn, self.buffer.out());
         if self.buffer.len() >= WRITE_SIZE { self.write_out() } else { Ok(()) }
     }
 
@@ -111,7 +111,7 @@ impl LogWriter {
         } else {
             None
         };
-        let encoder = LogEncoder::begin(random, &mut self.buffer);
+        let encoder = LogEncoder::begin(random, self.buffer.out());
         let size = HEADER_SIZE as u64;
         let (new, unsynced, sealed) = (true, true, false);
         self.file =
@@ -121,7 +121,7 @@ impl LogWriter {
 
     fn write_out(&mut self) -> Result<(), FileError> {
         let Some(log) = &mut self.file else { return Ok(()) };
-        if self.buffer.is_empty() {
+        if self.buffer.len() == 0 {
             return Ok(());
         }
         // The header is written before any padding, as in Apache's server.
@@ -136,7 +136,7 @@ impl LogWriter {
         log.usual_write = (7 * log.usual_write + self.buffer.len()) / 8;
         let ahead = end.clamp(FIRST_ZEROS as u64, ZEROS as u64);
         let zeros_to = log.size.min(end.saturating_add(ahead));
-        let result = log.file.append(&self.buffer, log.position).and_then(|()| {
+        let result = log.file.append_pending(&mut self.buffer, log.position).and_then(|()| {
             // Only when half of the zeros are used up, so that few writes are delayed.
             let from = log.zeroed.max(end);
             if log.usual_write >= LARGE_WRITE || zeros_to <= from || from - end > ahead / 2 {
@@ -149,7 +149,7 @@ impl LogWriter {
         log.position = end;
         log.unsynced = true;
         log.sealed = false;
-        self.buffer.clear();
+        log.file.align(&mut self.buffer);
         Ok(())
     }
 

@@ -2,6 +2,7 @@
 //! once, so a copy in the cache would only cost time. Snapshots are written this way too: otherwise the log's next sync
 //! would wait until a hundred megabytes of cached snapshot are on disk.
 
+use bytes::BytesMut;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use std::fs::{File, OpenOptions};
@@ -20,6 +21,36 @@ const BUFFER: usize = 256 << 10;
 pub struct LogFile {
     file: File,
     direct: Option<Direct>,
+}
+
+/// Bytes that are collected for one write.
+#[derive(Debug)]
+pub struct Pending {
+    memory: BytesMut,
+    /// Where they start in `memory`. What comes before them is room for the written part of the file's last block.
+    start: usize,
+}
+
+impl Pending {
+    /// Has room for `size` bytes.
+    pub fn with_capacity(size: usize) -> Pending {
+        Pending { memory: BytesMut::with_capacity(size + 3 * BLOCK), start: 0 }
+    }
+
+    /// The buffer to append to.
+    pub fn out(&mut self) -> &mut BytesMut {
+        &mut self.memory
+    }
+
+    /// The number of collected bytes.
+    pub fn len(&self) -> usize {
+        self.memory.len() - self.start
+    }
+
+    /// Drops the collected bytes.
+    pub fn clear(&mut self) {
+        self.memory.truncate(self.start);
+    }
 }
 
 /// The same file opened with `O_DIRECT`.
@@ -64,6 +95,21 @@ impl Direct {
             left = rest;
         }
         Ok(())
+    }
+
+    /// Like [`Direct::append`] for `memory[start..]`, but without a copy. `None` if it is not aligned for that.
+    fn append_in_place(&mut self, memory: &mut BytesMut, start: usize, position: u64) -> Option<io::Result<()>> {
+        let first = start.checked_sub(self.tail).filter(|first| (memory.as_ptr().addr() + first) % BLOCK == 0)?;
+        let (end, whole) = (memory.len(), first + (memory.len() - first).next_multiple_of(BLOCK));
+        let last_block = self.buffer.get_mut(self.start..self.start + BLOCK).filter(|_| whole <= memory.capacity())?;
+        memory[first..start].copy_from_slice(&last_block[..self.tail]);
+        memory.resize(whole, 0);
+        let result = self.file.write_all_at(&memory[first..], position - self.tail as u64);
+        memory.truncate(end);
+        Some(result.map(|()| {
+            self.tail = (end - first) % BLOCK;
+            last_block[..self.tail].copy_from_slice(&memory[end - self.tail..]);
+        }))
     }
 
     /// Writes `bytes` at `position`, the end of the last write. The next write overwrites them.
@@ -114,12 +160,32 @@ impl LogFile {
     pub fn append(&mut self, bytes: &[u8], position: u64) -> io::Result<()> {
         if let Some(direct) = &mut self.direct {
             match direct.append(bytes, position) {
-                // The file system does not support it after all, or needs larger blocks.
-                Err(error) if Errno::from_raw(error.raw_os_error().unwrap_or(0)) == Errno::EINVAL => self.direct = None,
+                Err(error) if is_unsupported(&error) => self.direct = None,
                 result => return result,
             }
         }
         self.file.write_all_at(bytes, position)
+    }
+
+    /// Empties `pending`, and places its start so that [`LogFile::append_pending`] needs no copy.
+    pub fn align(&self, pending: &mut Pending) {
+        let aligned = (BLOCK - pending.memory.as_ptr().addr() % BLOCK) % BLOCK;
+        pending.start = self.direct.as_ref().map_or(0, |direct| aligned + direct.tail);
+        pending.memory.resize(pending.start, 0);
+    }
+
+    /// Like [`LogFile::append`].
+    ///
+    /// # Errors
+    /// It can't be written.
+    pub fn append_pending(&mut self, pending: &mut Pending, position: u64) -> io::Result<()> {
+        let Pending { memory, start } = pending;
+        match self.direct.as_mut().and_then(|direct| direct.append_in_place(memory, *start, position)) {
+            Some(Err(error)) if is_unsupported(&error) => self.direct = None,
+            Some(result) => return result,
+            None => {}
+        }
+        self.append(&memory[*start..], position)
     }
 
     /// Writes a few bytes at `position`, the end of the last write. The next write must be at least as long and
@@ -185,6 +251,11 @@ impl LogFile {
     }
 }
 
+/// Whether the file system does not support `O_DIRECT` after all, or needs larger blocks.
+fn is_unsupported(error: &io::Error) -> bool {
+    error.raw_os_error() == Some(Errno::EINVAL as i32)
+}
+
 /// Like [`LogFile::release`], for a file that was written by an earlier run.
 ///
 /// # Errors
@@ -231,8 +302,11 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let sizes =
             [16, 1, BLOCK - 17, BLOCK, 5, 3 * BLOCK - 5, BUFFER, 1, BUFFER + 7, 2 * BUFFER + BLOCK, 100, BLOCK - 1];
-        for past_cache in [false, true] {
-            let path = dir.path().join(format!("log.{past_cache}"));
+        for (past_cache, room) in
+            [(false, None), (true, None), (false, Some(0)), (true, Some(0)), (true, Some(3 * BUFFER))]
+        {
+            let path = dir.path().join(format!("log.{past_cache}.{room:?}"));
+            let mut pending = room.map(Pending::with_capacity);
             let mut file = LogFile::create(&path, past_cache).expect("made");
             assert!(LogFile::create(&path, past_cache).is_err(), "it is there");
             file.enlarge((4 * BUFFER + 8 * BLOCK) as u64 + 16).expect("buffer");
@@ -240,7 +314,14 @@ mod tests {
             for (n, size) in (1u8..).zip(sizes) {
                 let piece: Vec<u8> = (0..size).map(|i| (i % 251) as u8 ^ n).collect();
                 file.write_ahead(&[9; 8][..size.min(8)], expected.len() as u64).expect("written");
-                file.append(&piece, expected.len() as u64).expect("written");
+                match &mut pending {
+                    Some(pending) => {
+                        file.align(pending);
+                        pending.out().extend_from_slice(&piece);
+                        file.append_pending(pending, expected.len() as u64).expect("written");
+                    }
+                    None => file.append(&piece, expected.len() as u64).expect("written"),
+                }
                 expected.extend_from_slice(&piece);
                 let from = zeroed.max(expected.len() as u64);
                 zeroed = from + 3 * BLOCK as u64 + 5;

@@ -14,5 +14,5 @@ pub const READ_MORE: usize = 32 << 10;
 /// Responses are collected up to this size before they are written.
 pub const WRITE_SIZE: usize = 64 << 10;
 
-/// The largest buffer that an idle connection keeps for reading and for writing. There may be many connections.
+/// The largest buffer that an idle connection keeps for reading. There may be many connections.
 pub const KEPT: usize = 16 << 10;

@@ -1,9 +1,8 @@
 //! Sends responses to a client that may read slowly, and keeps receiving meanwhile.
 
-use super::Connection;
-use super::sizes::{KEPT, LINGER, WRITE_SIZE};
+use super::sizes::{LINGER, WRITE_SIZE};
 use super::stream::{Moved, Stream, WriteError, poll_move};
-use bytes::BytesMut;
+use super::{Connection, spare};
 use std::future::poll_fn;
 use std::time::{Duration, Instant};
 use tokio::time::sleep_until;
@@ -77,8 +76,8 @@ impl Connection {
             }
         }
         self.out.clear();
-        if self.out.capacity() > KEPT && self.steps.is_empty() {
-            self.out = BytesMut::new();
+        if self.steps.is_empty() {
+            spare::give_back(&mut self.out);
         }
         if woken {
             self.take_messages();
