@@ -22,7 +22,7 @@ struct UnderWay {
     zxid: Zxid,
     /// When the leader created it, by its wall clock.
     made_ms: i64,
-    /// How many entries of [`LatencyTracker::written`] belong to it.
+    /// How many entries of [`LatencyTracker::operations`] belong to it.
     operations: usize,
 }
 
@@ -32,8 +32,8 @@ pub struct LatencyTracker {
     serving: Option<Serving>,
     under_way: VecDeque<UnderWay>,
     /// The namespace and the bytes of each operation under way. They are taken from a transaction when it is stored,
-    /// while it is still in the processor's cache.
-    written: VecDeque<(Rc<str>, u64)>,
+    /// while it is still in the CPU's cache.
+    operations: VecDeque<(Rc<str>, u64)>,
     /// Follower: transactions that it has not acknowledged yet, and when they were created. The commit may come first.
     to_acknowledge: VecDeque<(Zxid, i64)>,
     /// Since when no clients are served; at first the start of the server.
@@ -52,7 +52,7 @@ impl LatencyTracker {
         LatencyTracker {
             serving: None,
             under_way: VecDeque::new(),
-            written: VecDeque::new(),
+            operations: VecDeque::new(),
             to_acknowledge: VecDeque::new(),
             unavailable_since: Some(now.mono),
             election_began: None,
@@ -62,8 +62,7 @@ impl LatencyTracker {
         }
     }
 
-    /// Whether this server serves clients as the leader.
-    pub fn leads(&self) -> bool {
+    fn leads(&self) -> bool {
         self.serving.is_some_and(|serving| serving.role == ServerState::Leading)
     }
 
@@ -108,12 +107,12 @@ impl LatencyTracker {
             Effect::Store { record: Record::Txn { zxid, txn }, .. } => self.stored(*zxid, txn, now, group),
             Effect::Store { record: Record::Truncate { to }, .. } => {
                 while let Some(txn) = self.under_way.pop_back_if(|txn| txn.zxid > *to) {
-                    self.written.truncate(self.written.len() - txn.operations);
+                    self.operations.truncate(self.operations.len() - txn.operations);
                 }
             }
             Effect::Store { record: Record::Install { .. }, .. } => {
                 self.under_way.clear();
-                self.written.clear();
+                self.operations.clear();
             }
             Effect::Send { conn, msg } => self.sent(*conn, msg, now, group),
             Effect::Drop { conn, .. } => drop(self.syncing.remove(conn)),
@@ -138,12 +137,16 @@ impl LatencyTracker {
                 self.to_acknowledge.push_back((zxid, header.time_ms));
             }
         }
-        let before = self.written.len();
+        let before = self.operations.len();
         written(txn, |path, bytes| {
-            let name = namespace_after(self.written.back().map(|(last, _)| last), path);
-            self.written.extend(name.map(|name| (name, bytes)));
+            let name = reuse_namespace(self.operations.back().map(|(last, _)| last), path);
+            self.operations.extend(name.map(|name| (name, bytes)));
         });
-        self.under_way.push_back(UnderWay { zxid, made_ms: header.time_ms, operations: self.written.len() - before });
+        self.under_way.push_back(UnderWay {
+            zxid,
+            made_ms: header.time_ms,
+            operations: self.operations.len() - before,
+        });
     }
 
     /// A learner starts syncing.
@@ -248,7 +251,7 @@ impl LatencyTracker {
 
     fn committed(&mut self, zxid: Zxid, now: Now, group: &mut OwnerMetrics) {
         while let Some(txn) = self.under_way.pop_front_if(|txn| txn.zxid < zxid) {
-            self.written.drain(..txn.operations);
+            self.operations.drain(..txn.operations);
         }
         let Some(serving) = self.serving else { return };
         group.request_commit_queued += 1;
@@ -264,7 +267,7 @@ impl LatencyTracker {
             group.commit_propagation_latency.add(took);
         }
         group.propagation_latency.add(took);
-        self.written.drain(..operations).for_each(|(name, bytes)| group.write_per_namespace.add(&name, bytes));
+        self.operations.drain(..operations).for_each(|(name, bytes)| group.write_per_namespace.add(&name, bytes));
     }
 }
 
@@ -277,7 +280,7 @@ fn since(made_ms: i64, now: Now) -> u64 {
 const HEADER: usize = 32;
 
 /// The namespace of `path`. It is often that of the last write, which is checked and allocated already.
-fn namespace_after(last: Option<&Rc<str>>, path: &[u8]) -> Option<Rc<str>> {
+fn reuse_namespace(last: Option<&Rc<str>>, path: &[u8]) -> Option<Rc<str>> {
     let rest = |name: &str| path.strip_prefix(b"/")?.strip_prefix(name.as_bytes());
     match last.filter(|last| matches!(rest(last), Some([] | [b'/', ..]))) {
         Some(last) => Some(last.clone()),
@@ -431,7 +434,7 @@ mod tests {
     fn the_last_namespace_is_reused_only_if_it_is_the_whole_name() {
         let last = Rc::from("app");
         for (path, name) in [("/app", Some("app")), ("/app/x", Some("app")), ("/apps", Some("apps")), ("/", None)] {
-            assert_eq!(namespace_after(Some(&last), path.as_bytes()).as_deref(), name, "{path}");
+            assert_eq!(reuse_namespace(Some(&last), path.as_bytes()).as_deref(), name, "{path}");
         }
     }
 
@@ -452,7 +455,7 @@ mod tests {
             line.effect(&effect, at(0), &mut group);
         }
         let counted: Vec<_> = group.write_per_namespace.iter().map(|(name, bytes)| (name, bytes.sum())).collect();
-        assert_eq!((counted, line.written.len()), (vec![("kept", 9.0), ("new", 8.0)], 0));
+        assert_eq!((counted, line.operations.len()), (vec![("kept", 9.0), ("new", 8.0)], 0));
     }
 
     #[test]
@@ -472,7 +475,7 @@ mod tests {
             let seen = |bytes: &Bytes| {
                 let mut seen = Vec::new();
                 written(bytes, |path, bytes| {
-                    seen.extend(namespace_after(None, path).map(|name| (name.to_string(), bytes)))
+                    seen.extend(reuse_namespace(None, path).map(|name| (name.to_string(), bytes)))
                 });
                 seen
             };

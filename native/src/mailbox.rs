@@ -84,6 +84,12 @@ pub fn packet_weight(msg: &PeerMsg) -> usize {
     }
 }
 
+/// The first yield finds the sockets that can be read. The second one lets their tasks run.
+async fn read_sockets() {
+    yield_now().await;
+    yield_now().await;
+}
+
 /// One timer for all waits. Moving it to a later time is cheap, but setting a new one takes two system calls.
 #[derive(Debug, Default)]
 pub struct Timer(Option<Pin<Box<Sleep>>>);
@@ -168,13 +174,14 @@ impl<Q> Mailbox<Q> {
         }
     }
 
-    /// Waits for a message until `deadline`. The other tasks of the runtime run first, even if there is no need to wait.
-    /// They read the quorum connections, and a timer must not expire while the awaited packet is in the socket.
+    /// Waits for a message until `deadline`. The other tasks of the runtime read the quorum connections. They also run if
+    /// there is no need to wait, and again if the deadline has passed: a timer must not expire while the awaited packet is
+    /// in the socket.
     pub async fn ready(&self, deadline: Option<Instant>, timer: &mut Timer) {
         let pushed = self.ready.notified();
         let is_empty = self.queue.lock().messages.is_empty();
         match deadline {
-            _ if !is_empty => {}
+            _ if !is_empty => read_sockets().await,
             Some(at) => tokio::select! {
                 biased;
                 () = pushed => {}
@@ -182,11 +189,9 @@ impl<Q> Mailbox<Q> {
             },
             None => pushed.await,
         }
-        // After the process was stopped and continued, the wait ends without a look at the sockets.
-        if !is_empty || deadline.is_some_and(|at| at <= Instant::now()) {
-            // The first yield finds the sockets that can be read. The second one lets their tasks run.
-            yield_now().await;
-            yield_now().await;
+        // The process may have been stopped and continued since the last look at the sockets.
+        if deadline.is_some_and(|at| at <= Instant::now()) {
+            read_sockets().await;
         }
     }
 
@@ -205,7 +210,7 @@ impl<Q> Mailbox<Q> {
         let mut queue = self.queue.lock();
         let (waited, was_full) = (queue.messages.len(), queue.is_full());
         let Queue { messages, bytes, taken, .. } = &mut *queue;
-        if out.is_empty() && !was_full && waited <= most && *bytes <= BATCH_BYTES && messages.capacity() <= 2 * most {
+        if out.is_empty() && !was_full && waited <= most && *bytes <= BATCH_BYTES {
             // The usual case needs no copy.
             *out = std::mem::replace(messages, std::mem::take(out).into()).into();
             (*bytes, *taken) = (0, *taken + waited as u64);
@@ -290,6 +295,29 @@ mod tests {
             sender.write_all(&[7]).unwrap();
             std::thread::sleep(Duration::from_millis(20));
             mailbox.push(Input::Tick);
+        };
+        let mut timer = Timer::default();
+        tokio::join!(biased; standstill, mailbox.ready(Some(deadline), &mut timer));
+        let mut out = Vec::new();
+        mailbox.take(10, &mut out);
+        assert!(matches!(out.last(), Some(OwnerMessage::Request(7))), "{out:?}");
+    }
+
+    #[tokio::test]
+    async fn a_standstill_while_sockets_are_read_is_noticed() {
+        use std::io::Write as _;
+        use tokio::io::AsyncReadExt as _;
+        let mailbox = std::sync::Arc::new(Mailbox::new());
+        let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
+        receiver.set_nonblocking(true).unwrap();
+        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
+        tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+        mailbox.push(Input::Tick);
+        let deadline = Instant::now() + Duration::from_millis(20);
+        let standstill = async {
+            yield_now().await;
+            sender.write_all(&[7]).unwrap();
+            std::thread::sleep(Duration::from_millis(20));
         };
         let mut timer = Timer::default();
         tokio::join!(biased; standstill, mailbox.ready(Some(deadline), &mut timer));

@@ -130,7 +130,8 @@ pub fn run(
         measure_inputs(&messages, waiting, &mut latency, &context.metrics);
         let mut batch = messages.drain(..);
         while let Some(message) = batch.next() {
-            if batch.len() % PRELOAD_COUNT == PRELOAD_COUNT - 1 && latency.leads() {
+            // Once for each full group of messages, so never in a small batch.
+            if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT) && server.peer().server_state() == ServerState::Leading {
                 preload(&context.tree, batch.as_slice());
             }
             match message {

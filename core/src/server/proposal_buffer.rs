@@ -1,5 +1,5 @@
-//! Encodes the proposals of a busy leader side by side. They are sent, logged, applied and dropped in this order, so the
-//! processor can load them ahead. With an allocation for each, it would wait for memory at every step.
+//! Encodes the proposals of a busy leader side by side. They are always read one after the other, so the CPU can load
+//! them ahead. With an allocation for each, it would wait for memory at every step.
 
 use crate::tree::node::COPY_BELOW;
 use crate::wire::txn::Txn;

@@ -14,6 +14,7 @@ mod loader;
 pub mod node;
 mod nodes;
 pub mod path;
+#[doc(hidden)]
 pub mod preload;
 pub mod quota;
 pub mod replay;

@@ -112,6 +112,7 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
 }
 
 /// A znode copies shorter data. So shorter transactions can share a buffer, and no znode keeps that buffer in memory.
+#[doc(hidden)]
 pub const COPY_BELOW: usize = 8 << 10;
 
 /// A znode. There may be millions, so the most common kind is the smallest: persistent, with short data and without

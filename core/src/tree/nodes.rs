@@ -39,9 +39,9 @@ impl Nodes {
         self.numbers.find(hash(path), |number| at(&self.chunks, *number).path_bytes() == path).copied()
     }
 
-    /// For each path, a node that most likely has it. Reads only the hash table.
+    /// For each path, a node that most likely has it. It may be another one, since only the hash table is read.
     pub(super) fn guess<const N: usize>(&self, paths: [Option<&[u8]>; N]) -> [Option<&Node>; N] {
-        // In separate loops, so that the processor starts all loads of one kind before it has to wait.
+        // In separate loops, so that the CPU starts all loads of one kind before it has to wait.
         let hashes = paths.map(|path| path.map(hash));
         let numbers = hashes.map(|hash| self.numbers.find(hash?, |_| true));
         numbers.map(|number| Some(at(&self.chunks, *number?)))

@@ -1,7 +1,7 @@
-//! Loads znodes into the processor's cache before they are needed.
+//! Loads znodes into the CPU's cache before they are needed.
 //!
 //! Finding a znode takes several loads from memory, and each needs the result of the one before. For many znodes at once,
-//! the processor waits for the loads of the same kind together. Nothing here changes any result.
+//! the CPU waits for the loads of the same kind together. Nothing here changes any result.
 
 use super::{Node, Tree};
 use core::hint::black_box;
@@ -15,7 +15,7 @@ const LONGEST_PATH: usize = 512;
 /// The size of a line in the cache, in bytes.
 const LINE: usize = 64;
 
-/// How many lines of a znode's data are loaded. The processor detects longer runs by itself.
+/// How many lines of a znode's data are loaded. The CPU detects longer runs by itself.
 const DATA_LINES: usize = 32;
 
 impl Tree {

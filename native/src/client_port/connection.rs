@@ -604,6 +604,7 @@ impl Connection {
     /// Sends the remaining bytes, then waits a moment for the client to close the connection. Closing a connection with
     /// unread bytes would reset it and could discard the response.
     async fn finish(&mut self, mut stream: impl Stream) {
+        spare::shrink(&mut self.out);
         let ending = async {
             send(&mut stream, &self.out).await?;
             stream.shutdown().await?;

@@ -42,8 +42,9 @@ pub struct ConnectionMetrics {
     answered: Vec<InFlight>,
     /// The outstanding requests that were submitted to the server.
     submitted: VecDeque<Submitted>,
-    /// When the answered writes arrived.
-    written: Vec<Instant>,
+    written: Vec<u64>,
+    /// When the first of `written` was answered. The others came with it.
+    written_at: Option<Instant>,
     waited: Vec<u64>,
     /// How long throttled frames waited.
     throttled_for: Vec<u64>,
@@ -73,6 +74,7 @@ impl ConnectionMetrics {
             answered: Vec::new(),
             submitted: VecDeque::new(),
             written: Vec::new(),
+            written_at: None,
             waited: Vec::new(),
             throttled_for: Vec::new(),
             received: 0,
@@ -161,7 +163,7 @@ impl ConnectionMetrics {
     pub fn replied(&mut self, outcome: &Outcome) -> Option<usize> {
         match self.submitted.pop_front()? {
             Submitted::Write { at } => {
-                self.written.push(at);
+                self.written.push(micros(at, *self.written_at.get_or_insert_with(Instant::now)));
                 None
             }
             Submitted::Read { namespace } => {
@@ -237,7 +239,7 @@ impl ConnectionMetrics {
             group.auth_failed += std::mem::take(&mut self.auth_failed);
             group.throttled_ops += std::mem::take(&mut self.throttled);
             group.response_sizes.absorb(self.sizes);
-            self.written.drain(..).for_each(|at| group.write_commitproc_time_ms.add(micros(at, now)));
+            self.written.drain(..).for_each(|us| group.write_commitproc_time_ms.add(us));
             self.waited.drain(..).for_each(|us| group.read_commitproc_time_ms.add(us));
             let at_once = self.received.saturating_sub(self.throttled_for.len() as u64);
             group.request_throttle_queue_time_ms.add_times(0, at_once);
@@ -275,6 +277,7 @@ impl ConnectionMetrics {
             }
         });
         self.names.clear();
+        self.written_at = None;
         handle.stats.received.fetch_add(self.received, Relaxed);
         handle.stats.sent.fetch_add(self.sent, Relaxed);
         if let Some(summed) = summed {

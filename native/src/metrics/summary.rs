@@ -37,7 +37,7 @@ pub struct Summary {
     min: u64,
     max: u64,
     /// The latest value, and how often it was added in a row. These are not in `earlier` yet. Most values of a batch are
-    /// equal, and the histogram is rarely in the processor's cache.
+    /// equal, and the histogram is rarely in the CPU's cache.
     latest: (u64, u64),
     earlier: Histogram<u64>,
 }

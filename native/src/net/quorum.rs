@@ -9,6 +9,7 @@
 
 mod history;
 mod log_stream;
+mod retention;
 mod snapshot_body;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,7 @@ use crate::metrics::observers::Transport;
 use bytes::{Buf as _, Bytes, BytesMut};
 use history::HistoryFiles;
 use parking_lot::Mutex;
+use retention::Retention;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -41,7 +43,6 @@ use zebu_core::disk::txn_log::MAX_ENTRY;
 use zebu_core::effect::DropReason;
 use zebu_core::id::{ConnId, ServerId};
 use zebu_core::input::Input;
-use zebu_core::tree::node::COPY_BELOW;
 use zebu_core::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
 use zebu_core::zab::sync::{HistoryFault, HistoryRequest};
 
@@ -55,9 +56,6 @@ const WRITE_BYTES: usize = 256 << 10;
 
 /// The buffer size for received packets.
 const READ_BYTES: usize = 128 << 10;
-
-/// A peer that has sent this many bytes at once is busy.
-const BUSY_BYTES: usize = 16 << 10;
 
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
@@ -487,29 +485,22 @@ impl<Q: Send + 'static> Shared<Q> {
         mut decoder: PacketDecoder,
     ) -> Result<(), String> {
         let mut is_first = true;
-        let mut packets = Vec::new();
+        let (mut packets, mut retention) = (Vec::new(), Retention::default());
         let mut reported = Instant::now();
         loop {
             if is_first && !buf.is_empty() {
                 is_first = false;
                 expect_message(&buf).map_err(|e| e.to_string())?;
             }
-            let is_busy = buf.len() >= BUSY_BYTES;
             let malformed = loop {
                 match decoder.next(&mut buf) {
-                    Ok(Some(mut msg)) => {
-                        detach(&mut msg, is_busy);
-                        if matches!(msg, PeerMsg::Snap { .. }) {
-                            // Later packets must not keep the snapshot's buffer in memory.
-                            buf = BytesMut::from(&buf[..]);
-                        }
-                        packets.push(Input::Packet { conn, msg });
-                    }
+                    Ok(Some(msg)) => packets.push(Input::Packet { conn, msg }),
                     Ok(None) => break None,
                     Err(e) => break Some(e.to_string()),
                 }
             };
             if !packets.is_empty() {
+                retention.detach(&mut packets, &mut buf);
                 self.mailbox.push_all(packets.drain(..));
                 self.mailbox.room().await;
                 reported = Instant::now();
@@ -532,19 +523,6 @@ impl<Q: Send + 'static> Shared<Q> {
                 Err(e) => return Err(e.to_string()),
             }
         }
-    }
-}
-
-/// Copies a transaction out of the receive buffer. It stays in memory for long and would keep the whole buffer alive. A
-/// short transaction of a busy leader is not copied: its neighbours stay as long as it does, and the tree copies its data.
-fn detach(msg: &mut PeerMsg, is_busy: bool) {
-    match msg {
-        PeerMsg::Proposal { txn, .. } | PeerMsg::Inform { txn, .. } | PeerMsg::InformAndActivate { txn, .. }
-            if !is_busy || txn.len() >= COPY_BELOW =>
-        {
-            *txn = Bytes::copy_from_slice(txn);
-        }
-        _ => {}
     }
 }
 

@@ -149,7 +149,7 @@ impl LogWriter {
         log.position = end;
         log.unsynced = true;
         log.sealed = false;
-        log.file.align(&mut self.buffer);
+        log.file.reset_pending(&mut self.buffer);
         Ok(())
     }
 

@@ -32,12 +32,12 @@ pub struct Pending {
 }
 
 impl Pending {
-    /// Has room for `size` bytes.
+    /// Has room for `size` bytes, and for a block each to align them, to go before them, and to pad them.
     pub fn with_capacity(size: usize) -> Pending {
         Pending { memory: BytesMut::with_capacity(size + 3 * BLOCK), start: 0 }
     }
 
-    /// The buffer to append to.
+    /// The buffer, which may only be appended to.
     pub fn out(&mut self) -> &mut BytesMut {
         &mut self.memory
     }
@@ -97,9 +97,11 @@ impl Direct {
         Ok(())
     }
 
-    /// Like [`Direct::append`] for `memory[start..]`, but without a copy. `None` if it is not aligned for that.
+    /// Like [`Direct::append`] for `memory[start..]`, but without a copy. `None` if it is not aligned, or has no room for
+    /// the padding.
     fn append_in_place(&mut self, memory: &mut BytesMut, start: usize, position: u64) -> Option<io::Result<()>> {
-        let first = start.checked_sub(self.tail).filter(|first| (memory.as_ptr().addr() + first) % BLOCK == 0)?;
+        let first =
+            start.checked_sub(self.tail).filter(|first| (memory.as_ptr().addr() + first).is_multiple_of(BLOCK))?;
         let (end, whole) = (memory.len(), first + (memory.len() - first).next_multiple_of(BLOCK));
         let last_block = self.buffer.get_mut(self.start..self.start + BLOCK).filter(|_| whole <= memory.capacity())?;
         memory[first..start].copy_from_slice(&last_block[..self.tail]);
@@ -168,7 +170,7 @@ impl LogFile {
     }
 
     /// Empties `pending`, and places its start so that [`LogFile::append_pending`] needs no copy.
-    pub fn align(&self, pending: &mut Pending) {
+    pub fn reset_pending(&self, pending: &mut Pending) {
         let aligned = (BLOCK - pending.memory.as_ptr().addr() % BLOCK) % BLOCK;
         pending.start = self.direct.as_ref().map_or(0, |direct| aligned + direct.tail);
         pending.memory.resize(pending.start, 0);
@@ -273,6 +275,7 @@ pub fn release(file: &File, end: u64) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use bytes::BufMut as _;
     use std::os::unix::fs::MetadataExt as _;
 
     #[test]
@@ -296,6 +299,26 @@ mod tests {
         }
     }
 
+    #[test]
+    fn pending_bytes_are_placed_so_that_they_need_no_copy() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("log");
+        // Without O_DIRECT, so that the test runs on every file system.
+        let mut file = LogFile::create(&path, false).expect("made");
+        file.direct =
+            Some(Direct { file: file.file.try_clone().expect("open"), buffer: vec![0; BLOCK], start: 0, tail: 0 });
+        let (mut pending, mut position) = (Pending::with_capacity(BUFFER), 0);
+        for size in [16, BLOCK, BUFFER, 1] {
+            file.reset_pending(&mut pending);
+            pending.out().put_bytes(7, size);
+            let direct = file.direct.as_mut().expect("set above");
+            direct.append_in_place(&mut pending.memory, pending.start, position).expect("in place").expect("written");
+            position += size as u64;
+        }
+        let bytes = std::fs::read(&path).expect("read");
+        assert_eq!(bytes.iter().take_while(|byte| **byte == 7).count() as u64, position);
+    }
+
     /// The file has the bytes of all pieces in order, followed by zeros.
     #[test]
     fn pieces_of_any_size_follow_one_another() {
@@ -316,7 +339,7 @@ mod tests {
                 file.write_ahead(&[9; 8][..size.min(8)], expected.len() as u64).expect("written");
                 match &mut pending {
                     Some(pending) => {
-                        file.align(pending);
+                        file.reset_pending(pending);
                         pending.out().extend_from_slice(&piece);
                         file.append_pending(pending, expected.len() as u64).expect("written");
                     }

@@ -29,9 +29,16 @@ impl Connection {
             let wake = self.steps.listing().map_or(limit, |_| self.look_at.min(limit));
             let is_heard = !is_over && self.incoming.has_room();
             let mut ahead = Some(&mut self.incoming.bytes).filter(|_| is_heard);
+            let moving = poll_fn(|cx| {
+                let moved = poll_move(stream, &self.out, &mut written, ahead.as_deref_mut(), cx);
+                if moved.is_pending() {
+                    spare::shrink(&mut self.out);
+                }
+                moved
+            });
             tokio::select! {
                 biased;
-                moved = poll_fn(|cx| poll_move(stream, &self.out, &mut written, ahead.as_deref_mut(), cx)) => match moved? {
+                moved = moving => match moved? {
                     Moved::Sent => break,
                     Moved::Written => {
                         since = Instant::now();

@@ -1,0 +1,79 @@
+//! Decides which received transactions are copied out of the receive buffer.
+//!
+//! A transaction stays in memory for long, and as a slice it keeps the whole buffer alive. That wastes nothing if the
+//! buffer is full of short transactions: they are dropped at about the same time, and the tree copies their data. All
+//! others are copied.
+
+use bytes::{Bytes, BytesMut};
+use zebu_core::input::Input;
+use zebu_core::tree::node::COPY_BELOW;
+use zebu_core::wire::peer::PeerMsg;
+
+/// The transactions of one read stay in the buffer if they have at least this many bytes.
+const SHARED_FROM: usize = 16 << 10;
+
+/// What is known about the receive buffer of a connection.
+#[derive(Debug, Default)]
+pub struct Retention {
+    /// Whether the buffer has held a long transaction, and may have grown for it.
+    is_enlarged: bool,
+}
+
+impl Retention {
+    /// Looks at the packets that were just taken from `buffer`.
+    pub fn detach(&mut self, packets: &mut [Input], buffer: &mut BytesMut) {
+        let (total, longest) =
+            transactions(packets).fold((0, 0), |(sum, max), txn| (sum + txn.len(), txn.len().max(max)));
+        let is_long = longest >= COPY_BELOW;
+        let is_dense = total >= SHARED_FROM && !is_long;
+        let has_snapshot = packets.iter().any(|input| matches!(input, Input::Packet { msg: PeerMsg::Snap { .. }, .. }));
+        if !is_dense || self.is_enlarged || has_snapshot {
+            transactions(packets).for_each(|txn| *txn = Bytes::copy_from_slice(txn));
+        }
+        self.is_enlarged |= is_long;
+        if has_snapshot || (is_dense && self.is_enlarged) {
+            (*buffer, self.is_enlarged) = (BytesMut::from(&buffer[..]), false);
+        }
+    }
+}
+
+fn transactions(packets: &mut [Input]) -> impl Iterator<Item = &mut Bytes> {
+    packets.iter_mut().filter_map(|input| match input {
+        Input::Packet {
+            msg: PeerMsg::Proposal { txn, .. } | PeerMsg::Inform { txn, .. } | PeerMsg::InformAndActivate { txn, .. },
+            ..
+        } => Some(txn),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::id::{ConnId, Zxid};
+
+    /// Receives proposals of these sizes and the start of another packet. Returns whether they stay in the buffer, and
+    /// whether the buffer was replaced.
+    fn receive(retention: &mut Retention, sizes: &[usize]) -> (bool, bool) {
+        let mut buffer = BytesMut::zeroed(sizes.iter().sum());
+        buffer.extend_from_slice(b"next");
+        let proposal = |size: &usize| PeerMsg::Proposal { zxid: Zxid(1), txn: buffer.split_to(*size).freeze() };
+        let mut packets: Vec<_> =
+            sizes.iter().map(proposal).map(|msg| Input::Packet { conn: ConnId(1), msg }).collect();
+        let place = buffer.as_ptr();
+        retention.detach(&mut packets, &mut buffer);
+        assert_eq!(&buffer[..], b"next");
+        assert!(transactions(&mut packets).map(|txn| txn.len()).eq(sizes.iter().copied()));
+        (transactions(&mut packets).any(|txn| !txn.is_unique()), buffer.as_ptr() != place)
+    }
+
+    #[test]
+    fn only_many_short_transactions_stay_in_a_buffer_of_the_usual_size() {
+        let (mut retention, many) = (Retention::default(), [1024; 16]);
+        assert_eq!(receive(&mut retention, &many[1..]), (false, false));
+        assert_eq!(receive(&mut retention, &many), (true, false));
+        assert_eq!(receive(&mut retention, &[&many[..], &[COPY_BELOW]].concat()), (false, false));
+        assert_eq!(receive(&mut retention, &many), (false, true), "the buffer may have grown");
+        assert_eq!(receive(&mut retention, &many), (true, false));
+    }
+}
