@@ -6,16 +6,17 @@ The bare server (`bare_server/`) does only the work that no server can avoid. BA
 import contextlib
 import os
 import pathlib
+import random
 import statistics
 import subprocess
 from collections.abc import Iterator
 from typing import NamedTuple
 
 import floor
-from bench import QUICK, ROUNDS, SECONDS, Pair, bench, hosts, median  # before ensemble, because it extends the path
+from bench import QUICK, ROUNDS, SECONDS, Pair, bench, median  # before ensemble, because it extends the path
 
 # isort: split
-from ensemble import end_with_parent, free_ports
+from ensemble import Ensemble, end_with_parent, free_ports
 
 
 class Workload(NamedTuple):
@@ -31,7 +32,7 @@ def mix(name: str, reads: int) -> Workload:
 
 
 CREATES = Workload(
-    "creates", ("create", "--connections", 1, "--duration", SECONDS, "--warm-up", 0), "throughput", "create p99"
+    "creates, deletes", ("create", "--connections", 1, "--duration", SECONDS, "--warm-up", 0), "throughput", "create p99"
 )
 WORKLOADS = [
     mix("writes", 0),
@@ -39,7 +40,7 @@ WORKLOADS = [
     mix("half reads", 50),
     mix("90 % reads", 90),
     CREATES,
-    Workload("watch events", ("watch", "--watchers", 1000, "--changes", 10), "events", "change to event p99"),
+    Workload("watch events", ("watch", "--watchers", 1000, "--changes", 50), "events", "change to event p99"),
     Workload("sessions", ("sessions", "--duration", SECONDS), "sessions opened and closed", "open a session p99"),
 ]
 # Each is faster for some workloads.
@@ -48,7 +49,7 @@ BARE_OPTIONS = {"bare": [], "bare, log thread": ["--log-thread"]}
 
 @contextlib.contextmanager
 def bare_servers(folder: pathlib.Path, options: list[str]) -> Iterator[str]:
-    """Runs three bare servers and yields their addresses. The leader comes last, as with the other systems."""
+    """Runs three bare servers and yields their addresses. The leader comes last."""
     folder.mkdir()
     quorum_port, *ports = free_ports(4)
     processes: list[subprocess.Popen[bytes]] = []
@@ -73,13 +74,22 @@ def bare_servers(folder: pathlib.Path, options: list[str]) -> Iterator[str]:
             process.wait()
 
 
+def leader_last(ensemble: Ensemble) -> str:
+    """The addresses of the servers. The same clients are then connected to the leader in all systems."""
+    servers = sorted(ensemble.servers.values(), key=lambda server: server.mode() == "leader")
+    return ",".join(server.address for server in servers)
+
+
 def measure(workload: Workload, systems: dict[str, str], metrics: list[str]) -> dict[tuple[str, str], list[float]]:
-    """The value of each round, by system and metric."""
+    """The value of each round, by system and metric. An additional first round warms the systems up."""
     values: dict[tuple[str, str], list[float]] = {}
-    for number in range(ROUNDS):
-        for name, addresses in list(systems.items())[:: -1 if number % 2 else 1]:
+    for number in range(ROUNDS + 1):
+        # In changing order, since a system may still be busy while the next one is measured.
+        for name, addresses in random.Random(number).sample(list(systems.items()), len(systems)):
             report = bench(*workload.arguments, "-s", addresses, "--name", name, show=False)
-            for metric in metrics:
+            if errors := report["targets"][0]["rounds"][0]["errors"]:
+                raise SystemExit(f"{name} refused requests of the workload {workload.name}: {errors}")
+            for metric in metrics if number else []:
                 values.setdefault((name, metric), []).append(median(report, name, metric))
     return values
 
@@ -91,9 +101,11 @@ def median_ratio(ones: list[float], others: list[float]) -> float:
 def print_row(workload: Workload, values: dict[tuple[str, str], list[float]]) -> None:
     best = max(BARE_OPTIONS, key=lambda name: statistics.median(values[name, workload.rate]))
     zebu, bare, apache = (values[name, workload.rate] for name in ("zebu", best, "apache"))
-    p99 = min(median_ratio(values[name, workload.p99], values["apache", workload.p99]) for name in BARE_OPTIONS)
+    p99 = median_ratio(values[best, workload.p99], values["apache", workload.p99])
     rates = "".join(f"{statistics.median(rounds):11,.0f}" for rounds in (zebu, bare, apache))
-    print(f"{workload.name:14}{rates}{median_ratio(zebu, bare):12.2f}{median_ratio(bare, apache):14.1f}{p99:14.2f}")
+    ratios = f"{median_ratio(zebu, bare):12.2f}{median_ratio(bare, apache):14.1f}{p99:14.2f}"
+    each = sorted(one / other for one, other in zip(bare, apache, strict=True))
+    print(f"{workload.name:17}{rates}{ratios}   {best}, {each[0]:.1f} to {each[-1]:.1f}")
 
 
 def print_creates(values: dict[tuple[str, str], list[float]], folder: pathlib.Path) -> None:
@@ -104,13 +116,13 @@ def print_creates(values: dict[tuple[str, str], list[float]], folder: pathlib.Pa
 
 def main() -> None:
     with Pair() as pair, contextlib.ExitStack() as stack:
-        systems = {"zebu": hosts(pair.zebu), "apache": hosts(pair.apache)}
+        systems = {"zebu": leader_last(pair.zebu), "apache": leader_last(pair.apache)}
         for number, (name, options) in enumerate(BARE_OPTIONS.items()):
             systems[name] = stack.enter_context(bare_servers(pair.zebu.folder / f"bare{number}", options))
         for reads in (0, 100):
             bench("mix", "--reads", reads, "--duration", 3 if QUICK else 30, "-s", systems["apache"], show=False)
         rates = f"{'zebu':>11}{'bare':>11}{'apache':>11}"
-        print(f"{'per second':14}{rates}{'zebu/bare':>12}{'bare/apache':>14}{'p99 of that':>14}")
+        print(f"{'per second':17}{rates}{'zebu/bare':>12}{'bare/apache':>14}{'p99 of that':>14}   variant, all rounds")
         for workload in WORKLOADS:
             metrics = [workload.rate, workload.p99, *(["create p50"] if workload is CREATES else [])]
             values = measure(workload, systems, metrics)

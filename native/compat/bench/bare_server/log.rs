@@ -44,7 +44,6 @@ impl Disk {
             self.position = 0;
         }
         self.file.write_all_at(&batch.memory[batch.start..][..length], self.position as u64)?;
-        self.file.sync_data()?;
         self.position += length;
         shared.synced.store(batch.upto, Ordering::Release);
         Ok(())
@@ -71,8 +70,13 @@ impl Log {
         let filled = File::create_new(path)?;
         filled.write_all_at(&vec![0; FILE_SIZE], 0)?;
         filled.sync_all()?;
-        // Not every file system supports O_DIRECT.
-        let file = OpenOptions::new().write(true).custom_flags(OFlag::O_DIRECT.bits()).open(path).unwrap_or(filled);
+        // With O_DSYNC, each write is durable when it returns.
+        let open =
+            |flags: OFlag| OpenOptions::new().write(true).custom_flags((flags | OFlag::O_DSYNC).bits()).open(path);
+        let file = open(OFlag::O_DIRECT).or_else(|error| {
+            eprintln!("using the page cache for {}, which is slower than O_DIRECT: {error}", path.display());
+            open(OFlag::empty())
+        })?;
         let disk = Disk { file, position: 0 };
         let shared = Arc::new(Shared {
             waiting: Mutex::new(Batch::new()),
@@ -97,6 +101,10 @@ impl Log {
         &self.shared.done
     }
 
+    pub fn has_thread(&self) -> bool {
+        self.disk.is_none()
+    }
+
     /// The number of durable records.
     pub fn synced(&self) -> u64 {
         self.shared.synced.load(Ordering::Acquire)
@@ -104,9 +112,14 @@ impl Log {
 
     pub fn append(&mut self, record: &[u8]) -> io::Result<()> {
         let checksum = adler32(record).to_be_bytes();
+        while self.shared.waiting.lock().length > BATCH_SIZE / 2 {
+            // The other two servers commit without this one, so only this limits its batch.
+            self.submit()?;
+            std::thread::yield_now();
+        }
         let batch = &mut *self.shared.waiting.lock();
         let free = &mut batch.memory[batch.start + batch.length..batch.start + BATCH_SIZE];
-        let place = free.get_mut(..4 + record.len()).ok_or_else(|| io::Error::other("too many writes at once"))?;
+        let place = free.get_mut(..4 + record.len()).ok_or_else(|| io::Error::other("a write is too large"))?;
         place[..4].copy_from_slice(&checksum);
         place[4..].copy_from_slice(record);
         self.appended += 1;

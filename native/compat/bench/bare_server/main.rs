@@ -14,6 +14,9 @@ use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::PathBuf;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// One of three servers. The leader must be started first.
 #[derive(Parser)]
 struct Args {
@@ -35,7 +38,7 @@ fn main() -> io::Result<()> {
     let args = Args::parse();
     let quorum_address = (Ipv4Addr::LOCALHOST, args.quorum_port);
     let log = log::Log::create(&args.log, args.log_thread)?;
-    let peers = if args.id == server::LEADER {
+    let peers: Vec<_> = if args.id == server::LEADER {
         let listener = TcpListener::bind(quorum_address)?;
         println!("waiting for the followers");
         listener.incoming().take(2).collect::<io::Result<_>>()?
@@ -45,6 +48,10 @@ fn main() -> io::Result<()> {
     let clients = TcpListener::bind((Ipv4Addr::LOCALHOST, args.client_port))?;
     // The benchmark of watches opens a thousand connections at once.
     socket2::SockRef::from(&clients).listen(4096)?;
+    // Accepted connections inherit this option.
+    socket2::SockRef::from(&clients).set_tcp_nodelay(true)?;
+    clients.set_nonblocking(true)?;
+    peers.iter().try_for_each(|peer| peer.set_nodelay(true))?;
     let mut server = server::Server::new(args.id, clients, peers, log)?;
     println!("serving clients");
     loop {

@@ -31,6 +31,7 @@ const SUCCESS: [u8; 12] = [0; 12];
 struct Client {
     socket: Socket,
     has_session: bool,
+    is_closed: bool,
     /// Requests in order: `None` for a write, or a read that waits for the writes before it.
     waiting: VecDeque<Option<Vec<u8>>>,
 }
@@ -127,19 +128,26 @@ impl Server {
         for event in &events[..count] {
             match event.data() {
                 peer @ ..LISTENER => self.read_peer(peer as usize, &mut buffer)?,
-                LISTENER => self.accept()?,
+                LISTENER => self.accept(&mut buffer)?,
                 SYNCED => {}
                 client => self.read_client(client, &mut buffer)?,
             }
         }
         self.read_buffer = buffer;
-        self.send()?;
-        self.log.submit()?;
-        self.send()
+        self.send_to_peers()?;
+        if self.log.has_thread() {
+            self.log.submit()?;
+        } else {
+            self.send_to_clients();
+            self.log.submit()?;
+            self.send_to_peers()?;
+        }
+        self.send_to_clients();
+        Ok(())
     }
 
-    /// Acknowledges or commits what is durable now, and writes to all sockets.
-    fn send(&mut self) -> io::Result<()> {
+    /// Acknowledges or commits what is durable now, and writes to the other servers.
+    fn send_to_peers(&mut self) -> io::Result<()> {
         let synced = self.log.synced();
         if self.id == LEADER {
             let mut durable = [synced, self.acked[0], self.acked[1]];
@@ -156,25 +164,37 @@ impl Server {
         for peer in &mut self.peers {
             self.must_retry |= !peer.flush()?;
         }
-        self.to_flush.dedup();
-        for token in std::mem::take(&mut self.to_flush) {
-            match self.clients.get_mut(&token).map(|client| client.socket.flush()) {
-                None | Some(Ok(true)) => {}
-                Some(Ok(false)) => self.to_flush.push(token),
-                // The client has gone.
-                Some(Err(_)) => drop(self.clients.remove(&token)),
-            }
-        }
-        self.must_retry |= !self.to_flush.is_empty();
         Ok(())
     }
 
-    fn accept(&mut self) -> io::Result<()> {
-        let socket = Socket::new(self.listener.accept()?.0)?;
-        self.last_token += 1;
-        self.epoll.add(&socket.stream, EpollEvent::new(EpollFlags::EPOLLIN, self.last_token))?;
-        self.clients.insert(self.last_token, Client { socket, has_session: false, waiting: VecDeque::new() });
-        Ok(())
+    fn send_to_clients(&mut self) {
+        self.to_flush.dedup();
+        self.to_flush.retain(|token| {
+            let Some(client) = self.clients.get_mut(token) else { return false };
+            match client.socket.flush() {
+                Ok(false) => return true,
+                Ok(true) if !client.is_closed => {}
+                // An error means that the client has gone.
+                Ok(true) | Err(_) => drop(self.clients.remove(token)),
+            }
+            false
+        });
+        self.must_retry |= !self.to_flush.is_empty();
+    }
+
+    /// Accepts all waiting connections, and reads their handshakes into the current batch.
+    fn accept(&mut self, buffer: &mut [u8]) -> io::Result<()> {
+        loop {
+            let socket = match self.listener.accept() {
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
+                accepted => Socket::new(accepted?.0)?,
+            };
+            self.last_token += 1;
+            self.epoll.add(&socket.stream, EpollEvent::new(EpollFlags::EPOLLIN, self.last_token))?;
+            let client = Client { socket, has_session: false, is_closed: false, waiting: VecDeque::new() };
+            self.clients.insert(self.last_token, client);
+            self.read_client(self.last_token, buffer)?;
+        }
     }
 
     fn read_peer(&mut self, peer: usize, buffer: &mut [u8]) -> io::Result<()> {
@@ -276,6 +296,7 @@ impl Server {
             client.socket.put(&[&granted.frame()[4..]]);
             return Ok(());
         }
+        client.is_closed = request.op == Some(OpCode::CloseSession);
         match request.op {
             Some(OpCode::Create) => client.socket.put(&[request.xid, &SUCCESS, &length(request.path), request.path]),
             Some(OpCode::SetData) => client.socket.put(&[request.xid, &SUCCESS, &STAT]),

@@ -13,7 +13,6 @@ pub struct Socket {
 
 impl Socket {
     pub fn new(stream: TcpStream) -> io::Result<Socket> {
-        stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
         Ok(Socket { stream, partial: Vec::new(), out: Vec::new() })
     }
