@@ -283,7 +283,7 @@ fn members(r: &mut Reader, allowed: fn(OpCode) -> bool, what: &'static str) -> R
     let mut ops = Vec::new();
     while let Some((op, at)) = multi_member(r)? {
         let op = OpCode::from_code(op).filter(|op| allowed(*op));
-        let op = op.ok_or(DecodeError::new("multi member's type", at, Fault::Expected(what)))?;
+        let op = op.ok_or(DecodeError::new("type of a multi operation", at, Fault::Expected(what)))?;
         ops.push(Request::read(op, r)?);
     }
     Ok(ops)
@@ -332,8 +332,8 @@ pub(super) fn put_multi_header((type_code, done, err): (i32, bool, i32), out: &m
 /// The type and position of the next operation in a multi. `None` at the end.
 pub(super) fn multi_member(r: &mut Reader) -> Result<Option<(i32, usize)>, DecodeError> {
     let at = r.position();
-    let type_code = r.int("multi member's type")?;
-    let done = r.boolean("multi member's done")?;
-    r.int("multi member's err")?;
+    let type_code = r.int("type of a multi operation")?;
+    let done = r.boolean("done flag of a multi operation")?;
+    r.int("error code of a multi operation")?;
     Ok(if done { None } else { Some((type_code, at)) })
 }
