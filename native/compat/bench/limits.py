@@ -32,7 +32,10 @@ def mix(name: str, reads: int) -> Workload:
 
 
 CREATES = Workload(
-    "creates, deletes", ("create", "--connections", 1, "--duration", SECONDS, "--warm-up", 0), "throughput", "create p99"
+    "creates, deletes",
+    ("create", "--connections", 1, "--duration", SECONDS, "--warm-up", 0),
+    "throughput",
+    "create p99",
 )
 WORKLOADS = [
     mix("writes", 0),
