@@ -235,7 +235,21 @@ impl<Q> Mailbox<Q> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::io::Write as _;
+    use std::os::unix::net::UnixStream;
+    use std::sync::Arc;
     use std::time::Duration;
+    use tokio::io::AsyncReadExt as _;
+
+    /// A mailbox, and a socket whose first byte a task passes to it as a request.
+    fn mailbox_with_socket() -> (Arc<Mailbox<u8>>, UnixStream) {
+        let mailbox = Arc::new(Mailbox::new());
+        let (sender, receiver) = UnixStream::pair().unwrap();
+        receiver.set_nonblocking(true).unwrap();
+        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
+        tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+        (mailbox, sender)
+    }
 
     #[tokio::test]
     async fn the_wait_ends_with_a_message_or_at_the_deadline() {
@@ -259,14 +273,8 @@ mod tests {
 
     #[tokio::test]
     async fn sockets_are_read_even_if_there_is_no_need_to_wait() {
-        use std::io::Write as _;
-        use tokio::io::AsyncReadExt as _;
         for is_due in [false, true] {
-            let mailbox = std::sync::Arc::new(Mailbox::new());
-            let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
-            receiver.set_nonblocking(true).unwrap();
-            let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
-            tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+            let (mailbox, mut sender) = mailbox_with_socket();
             yield_now().await;
             sender.write_all(&[7]).unwrap();
             if !is_due {
@@ -281,13 +289,7 @@ mod tests {
 
     #[tokio::test]
     async fn packets_that_arrived_during_a_standstill_come_before_the_deadline() {
-        use std::io::Write as _;
-        use tokio::io::AsyncReadExt as _;
-        let mailbox = std::sync::Arc::new(Mailbox::new());
-        let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
-        receiver.set_nonblocking(true).unwrap();
-        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
-        tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+        let (mailbox, mut sender) = mailbox_with_socket();
         let deadline = Instant::now() + Duration::from_millis(20);
         // The thread stands still past the deadline, and another producer ends the wait.
         let standstill = async {
@@ -305,13 +307,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_standstill_while_sockets_are_read_is_noticed() {
-        use std::io::Write as _;
-        use tokio::io::AsyncReadExt as _;
-        let mailbox = std::sync::Arc::new(Mailbox::new());
-        let (mut sender, receiver) = std::os::unix::net::UnixStream::pair().unwrap();
-        receiver.set_nonblocking(true).unwrap();
-        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
-        tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
+        let (mailbox, mut sender) = mailbox_with_socket();
         mailbox.push(Input::Tick);
         let deadline = Instant::now() + Duration::from_millis(20);
         let standstill = async {

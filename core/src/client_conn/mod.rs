@@ -96,7 +96,7 @@ enum Pending {
     Submitted { xid: i32, closes: bool, is_read: bool },
     /// It is submitted once the reads before it are answered or submitted.
     Held { xid: i32, closes: bool, submission: Box<Submission> },
-    /// It is answered from the data tree in its turn. While the driver does that, `request` is only a placeholder.
+    /// It is answered from the data tree in its turn. `request` then moves to the driver, and a ping replaces it.
     Read { xid: i32, request: Request },
     /// It is answered with this error in its turn. The connection may then be closed.
     Refused { xid: i32, error: ZkError, close: Option<CloseReason> },
