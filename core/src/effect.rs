@@ -272,8 +272,13 @@ impl Effects {
     /// Adds a protocol event. It is only created if it is wanted.
     pub fn report(&mut self, event: impl FnOnce() -> ProtocolEvent) {
         if !self.quiet {
-            self.list.push(Effect::Report(event()));
+            self.push_with(|| Effect::Report(event()));
         }
+    }
+
+    /// Adds an effect, and builds it in its place. [`Effects::push`] copies as many bytes as the largest kind has.
+    pub(crate) fn push_with(&mut self, effect: impl FnOnce() -> Effect) {
+        self.list.extend(core::iter::once_with(effect));
     }
 
     #[deprecated(note = "renamed to `report`")]

@@ -395,6 +395,21 @@ impl ClientConn {
     }
 
     fn on_reply(&mut self, xid: i32, zxid: Zxid, outcome: &Outcome, out: &mut Vec<ClientConnEffect>) {
+        self.on_reply_with(xid, zxid, outcome, out, |out| {
+            out.push(ClientConnEffect::Write(reply_frame(xid, zxid, outcome)));
+        });
+    }
+
+    /// Like [`ClientConn::on_server`] with a [`ToClient::Reply`], for a driver that encodes the reply itself. `send` is
+    /// called if the reply is to be sent, after the effects that are in the list by then.
+    pub fn on_reply_with(
+        &mut self,
+        xid: i32,
+        zxid: Zxid,
+        outcome: &Outcome,
+        out: &mut Vec<ClientConnEffect>,
+        send: impl FnOnce(&mut Vec<ClientConnEffect>),
+    ) {
         let Some(&Pending::Submitted { xid: waiting, closes, is_read }) = self.queue.front() else { return };
         if waiting != xid {
             return;
@@ -406,7 +421,7 @@ impl ClientConn {
         self.queue.pop_front();
         self.last_zxid = zxid;
         self.pipeline.send_events_upto(zxid, out);
-        out.push(ClientConnEffect::Write(reply_frame(xid, zxid, outcome)));
+        send(out);
         if is_read {
             self.pipeline.read_answered(out);
         }

@@ -12,6 +12,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+
+/// A longer list was needed for one large multi or closeSession, and is not kept.
+const SPARE_LENGTH: usize = 16;
+
+/// The most lists of paths that are kept.
+const SPARE_LISTS: usize = 1024;
 
 /// The properties of a znode that are needed to prepare transactions.
 #[derive(Clone, Debug)]
@@ -29,15 +36,15 @@ pub(super) struct ChangeRecord {
 
 impl ChangeRecord {
     fn of(tree: &Tree, node: &Node) -> ChangeRecord {
-        let (stat, content) = (node.stored_stat(), node.content());
+        let (content, digest) = node.digests();
         ChangeRecord {
-            stat,
+            stat: node.stored_stat(),
             children: node.children().len(),
             acl: tree.acls().list(node.acl_key()),
             kind: node.kind(),
             length: node.data_len(),
             content,
-            digest: digest::of_node(content, &stat),
+            digest,
         }
     }
 }
@@ -48,6 +55,16 @@ impl ChangeRecord {
 struct Pending {
     zxid: Zxid,
     node: Option<ChangeRecord>,
+}
+
+impl Pending {
+    /// The session, if the znode is ephemeral.
+    fn owner(&self) -> Option<SessionId> {
+        match self.node.as_ref()?.kind {
+            NodeKind::Ephemeral(session) => Some(session),
+            _ => None,
+        }
+    }
 }
 
 /// The znodes and the session that one transaction changes.
@@ -75,17 +92,27 @@ pub(super) struct Overlay {
     /// An empty list for [`Draft::undo`], so that none has to be allocated for each transaction.
     #[cfg_attr(feature = "checkpoint", serde(skip))]
     spare_undo: Vec<(Arc<str>, Option<Pending>)>,
+    /// The same for [`Touched::paths`].
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    spare_paths: Vec<Vec<Arc<str>>>,
 }
 
 impl Overlay {
     /// Drops the changes that the tree has by now.
     pub fn drop_upto(&mut self, zxid: Zxid) {
         while self.order.front().is_some_and(|touched| touched.zxid <= zxid) {
-            let Some(touched) = self.order.pop_front() else { return };
-            for path in &touched.paths {
-                if self.nodes.get(path).is_some_and(|pending| pending.zxid == touched.zxid) {
-                    self.replace(path.clone(), None);
+            let Some(mut touched) = self.order.pop_front() else { return };
+            for path in touched.paths.drain(..) {
+                if let Entry::Occupied(entry) = self.nodes.entry(path)
+                    && entry.get().zxid == touched.zxid
+                    && let (path, pending) = entry.remove_entry()
+                    && let Some(session) = pending.owner()
+                {
+                    self.owned.remove(&(session, path));
                 }
+            }
+            if touched.paths.capacity() <= SPARE_LENGTH && self.spare_paths.len() < SPARE_LISTS {
+                self.spare_paths.push(touched.paths);
             }
             if let Some(session) = touched.session
                 && self.sessions.get(&session).is_some_and(|(since, _)| *since == touched.zxid)
@@ -109,10 +136,7 @@ impl Overlay {
     }
 
     fn replace(&mut self, path: Arc<str>, pending: Option<Pending>) -> Option<Pending> {
-        let owner = |pending: &Option<Pending>| match pending.as_ref()?.node.as_ref()?.kind {
-            NodeKind::Ephemeral(session) => Some(session),
-            _ => None,
-        };
+        let owner = |pending: &Option<Pending>| pending.as_ref()?.owner();
         let now = owner(&pending);
         let old = match pending {
             Some(pending) => self.nodes.insert(path.clone(), pending),
@@ -267,9 +291,9 @@ impl<'a> Draft<'a> {
         if let Some((session, live)) = session {
             overlay.sessions.insert(session, (zxid, live));
         }
-        let paths = undo.drain(..).map(|(path, _)| path).collect();
-        // A longer list was needed for one large multi or closeSession.
-        if undo.capacity() <= 16 {
+        let mut paths = overlay.spare_paths.pop().unwrap_or_default();
+        paths.extend(undo.drain(..).map(|(path, _)| path));
+        if undo.capacity() <= SPARE_LENGTH {
             overlay.spare_undo = undo;
         }
         overlay.order.push_back(Touched { zxid, paths, session: session.map(|(session, _)| session) });

@@ -127,6 +127,16 @@ impl ReadState {
     /// Applies a committed transaction, and appends the watch events that it fires to `fired`, in order.
     pub fn apply(&mut self, txn: &Txn, fired: &mut Vec<(ClientConnId, WatcherEvent)>) -> Applied {
         let applied = self.tree.apply(txn);
+        self.fire(applied, fired)
+    }
+
+    /// Like [`ReadState::apply`], but may leave out changes that nobody watches.
+    pub(crate) fn apply_watched(&mut self, txn: &Txn, fired: &mut Vec<(ClientConnId, WatcherEvent)>) -> Applied {
+        let applied = self.tree.apply_for(txn, &|path| self.watches.may_fire(path));
+        self.fire(applied, fired)
+    }
+
+    fn fire(&mut self, applied: Applied, fired: &mut Vec<(ClientConnId, WatcherEvent)>) -> Applied {
         if !self.watches.is_empty() {
             let rules = self.tree.rules();
             applied.changes.iter().for_each(|change| self.watches.fire(rules, change, fired));

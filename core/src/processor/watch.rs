@@ -159,6 +159,11 @@ impl WatchRegistry {
         &self.tables[watch as usize]
     }
 
+    /// False if no change of `path` can fire a watch.
+    pub(super) fn may_fire(&self, path: &str) -> bool {
+        !self.table(Watch::Recursive).is_empty() || self.tables.iter().any(|table| table.contains_key(path))
+    }
+
     /// Sets a watch of `conn` on `path`. The znode doesn't have to exist, and the path doesn't have to be valid.
     /// Setting the same watch again has no effect.
     pub fn add(&mut self, conn: ClientConnId, path: &str, watch: Watch) {

@@ -5,6 +5,7 @@
 //! never lowered, and also if the child already exists or is already gone. The ACL of a create is registered before
 //! checking whether the node exists. Missing nodes are ignored, because the transaction that deleted them follows.
 
+use super::acl::AclTable;
 use super::node::{self, Node, NodeKind};
 use super::{Change, Tree, path};
 use crate::error::ZkError;
@@ -28,13 +29,36 @@ pub struct Applied {
     pub diverged: bool,
 }
 
+/// Collects the changes of a transaction.
+struct Changes<'a> {
+    /// Whether changes of this path are needed.
+    is_wanted: &'a dyn Fn(&str) -> bool,
+    list: Vec<Change>,
+}
+
+impl Changes<'_> {
+    /// The change, if it is needed. `acl` is a key of `acls`.
+    fn of(&self, kind: EventKind, path: &str, acls: &AclTable, acl: i64) -> Option<Change> {
+        (self.is_wanted)(path).then(|| Change { kind, path: path.into(), acl: acls.list(acl) })
+    }
+
+    fn add(&mut self, change: Option<Change>) {
+        self.list.extend(change);
+    }
+}
+
 impl Tree {
     /// Applies a committed transaction. Transactions must be applied in order, each once. A replay may also contain
     /// transactions whose effects are already in the tree.
     ///
     /// [`Tree::applied`] changes last, so that a reader who sees the zxid also sees all effects.
     pub fn apply(&mut self, txn: &Txn) -> Applied {
-        let mut changes = Vec::new();
+        self.apply_for(txn, &|_| true)
+    }
+
+    /// Like [`Tree::apply`], but lists only the changes of paths for which `is_wanted` is true.
+    pub(crate) fn apply_for(&mut self, txn: &Txn, is_wanted: &dyn Fn(&str) -> bool) -> Applied {
+        let mut changes = Changes { is_wanted, list: Vec::new() };
         let outcome = match &txn.body {
             TxnBody::Multi { txns } => self.apply_multi(&txn.header, txns, &mut changes),
             body => self.apply_one(&txn.header, body, &mut changes),
@@ -42,10 +66,10 @@ impl Tree {
         let diverged = txn.digest.is_some_and(|d| d.version == super::digest::VERSION && d.tree != self.digest);
         self.applied = self.applied.max(txn.header.zxid);
         self.digests.note(txn.header.zxid, self.digest);
-        Applied { outcome, changes, diverged }
+        Applied { outcome, changes: changes.list, diverged }
     }
 
-    fn apply_multi(&mut self, header: &TxnHeader, txns: &[TxnBody], changes: &mut Vec<Change>) -> Outcome {
+    fn apply_multi(&mut self, header: &TxnHeader, txns: &[TxnBody], changes: &mut Changes<'_>) -> Outcome {
         let is_error = |body: &&TxnBody| matches!(body, TxnBody::Error { .. });
         if txns.iter().any(|body| is_error(&body)) {
             // The operations before the failed one are logged with their own types, but they were not carried out
@@ -67,7 +91,7 @@ impl Tree {
         Ok(Response::Multi(results.collect()))
     }
 
-    fn apply_one(&mut self, header: &TxnHeader, body: &TxnBody, changes: &mut Vec<Change>) -> Outcome {
+    fn apply_one(&mut self, header: &TxnHeader, body: &TxnBody, changes: &mut Changes<'_>) -> Outcome {
         match body {
             TxnBody::Create { v2, path, data, acl, ephemeral, parent_cversion } => {
                 let kind = if *ephemeral { NodeKind::Ephemeral(header.session) } else { NodeKind::Persistent };
@@ -109,18 +133,14 @@ impl Tree {
         acl: &[Acl],
         kind: NodeKind,
         parent_cversion: i32,
-        changes: &mut Vec<Change>,
+        changes: &mut Changes<'_>,
     ) -> Outcome {
         let (parent_path, name) = path::split(path).ok_or(ZkError::BadArguments)?;
         if name.is_empty() {
             return Err(ZkError::BadArguments);
         }
         let parent = self.nodes.get_mut(parent_path).ok_or(ZkError::NoNode)?;
-        let parent_change = Change {
-            kind: EventKind::ChildrenChanged,
-            path: parent_path.into(),
-            acl: self.acls.list(parent.acl_key()),
-        };
+        let parent_change = changes.of(EventKind::ChildrenChanged, parent_path, &self.acls, parent.acl_key());
         let is_new = parent.children_mut().insert(name);
         let moved = parent.update_stat(|stat| node::child_created(stat, parent_cversion, header.zxid));
         self.move_digest(parent_path, moved);
@@ -143,24 +163,20 @@ impl Tree {
         if matches!(node.kind(), NodeKind::Ttl(_)) {
             self.ttl_counts.created += 1;
         }
-        changes.push(Change { kind: EventKind::Created, path: path.into(), acl: self.acls.list(acl) });
-        changes.push(parent_change);
+        changes.add(changes.of(EventKind::Created, path, &self.acls, acl));
+        changes.add(parent_change);
         self.insert(path, node);
         self.look_at_quota(path);
         Ok(Response::PathStat(path.into(), stat))
     }
 
-    fn delete(&mut self, header: &TxnHeader, path: &str, changes: &mut Vec<Change>) -> Outcome {
+    fn delete(&mut self, header: &TxnHeader, path: &str, changes: &mut Changes<'_>) -> Outcome {
         let (parent_path, name) = path::split(path).ok_or(ZkError::BadArguments)?;
         let parent = self.nodes.get_mut(parent_path).ok_or(ZkError::NoNode)?;
         if name.is_empty() {
             return Err(ZkError::BadArguments);
         }
-        let parent_change = Change {
-            kind: EventKind::ChildrenChanged,
-            path: parent_path.into(),
-            acl: self.acls.list(parent.acl_key()),
-        };
+        let parent_change = changes.of(EventKind::ChildrenChanged, parent_path, &self.acls, parent.acl_key());
         let was_there = parent.children_mut().remove(name);
         let moved = parent.update_stat(|stat| node::child_deleted(stat, header.zxid));
         self.move_digest(parent_path, moved);
@@ -168,7 +184,7 @@ impl Tree {
             return Err(ZkError::NoNode);
         }
         if let Some(node) = self.remove(path) {
-            changes.push(Change { kind: EventKind::Deleted, path: path.into(), acl: self.acls.list(node.acl_key()) });
+            changes.add(changes.of(EventKind::Deleted, path, &self.acls, node.acl_key()));
             self.acls.release(node.acl_key());
             if matches!(node.kind(), NodeKind::Ttl(_)) {
                 self.ttl_counts.deleted += 1;
@@ -177,7 +193,7 @@ impl Tree {
                 self.remove_below(path, &node);
             }
         }
-        changes.push(parent_change);
+        changes.add(parent_change);
         Ok(Response::Empty)
     }
 
@@ -203,11 +219,11 @@ impl Tree {
         data: Option<&Bytes>,
         version: i32,
         reconfig: bool,
-        changes: &mut Vec<Change>,
+        changes: &mut Changes<'_>,
     ) -> Outcome {
         let key = path::key(path);
         let node = self.nodes.get_mut(key).ok_or(ZkError::NoNode)?;
-        changes.push(Change { kind: EventKind::DataChanged, path: key.into(), acl: self.acls.list(node.acl_key()) });
+        changes.add(changes.of(EventKind::DataChanged, key, &self.acls, node.acl_key()));
         let new_len = super::len_of(data);
         let old_len = node.data_len() as u64;
         let moved = node.set_data(key, data, |stat| node::data_set(stat, version, header.zxid, header.time_ms));
@@ -234,7 +250,7 @@ impl Tree {
         Ok(Response::Stat(stat))
     }
 
-    fn close_session(&mut self, header: &TxnHeader, paths: &[String], changes: &mut Vec<Change>) {
+    fn close_session(&mut self, header: &TxnHeader, paths: &[String], changes: &mut Changes<'_>) {
         for path in paths {
             // In a replay, the node may already be gone.
             let _ = self.delete(header, path, changes);

@@ -153,6 +153,8 @@ struct Extra {
     data: Bytes,
     /// [`digest::of_content`] of the path and this data.
     content: u32,
+    /// [`Node::digest`], if the data is here.
+    digest: u32,
     pzxid: Zxid,
     cversion: i32,
     aversion: i32,
@@ -177,6 +179,9 @@ impl Node {
         };
         node.place_data(path, data);
         node.put_stat(&stat);
+        if let (DataPlace::Extra, Some(extra)) = (node.data, &mut node.extra) {
+            extra.digest = digest::of_node(extra.content, &stat);
+        }
         node
     }
 
@@ -214,6 +219,11 @@ impl Node {
             DataPlace::Nowhere | DataPlace::AfterPath(_) => self.data_slice().map(Bytes::copy_from_slice),
             DataPlace::Extra => self.extra.as_ref().map(|extra| extra.data.clone()),
         }
+    }
+
+    /// Loads the counter that [`Node::data_now`] changes into the CPU's cache.
+    pub(super) fn preload_counter(&self) {
+        core::hint::black_box(self.extra.as_ref().map(|extra| extra.data.is_unique()));
     }
 
     /// The length of the data; 0 for null.
@@ -301,7 +311,16 @@ impl Node {
 
     /// Its part of the tree's digest.
     pub fn digest(&self) -> u32 {
-        digest::of_node(self.content(), &self.stored_stat())
+        self.digests().1
+    }
+
+    /// [`Node::content`] and [`Node::digest`].
+    pub(crate) fn digests(&self) -> (u32, u32) {
+        if let (DataPlace::Extra, Some(extra)) = (self.data, &self.extra) {
+            return (extra.content, extra.digest);
+        }
+        let content = self.content();
+        (content, digest::of_node(content, &self.stored_stat()))
     }
 
     /// The part of the digest that covers path and data. For short data it is computed again, to save memory.
@@ -319,17 +338,20 @@ impl Node {
 
     /// Changes the Stat. Returns the change of the digest.
     pub(crate) fn update_stat(&mut self, change: impl FnOnce(&mut StatPersisted)) -> i64 {
-        let content = self.content();
-        self.change_stat(content, content, change)
+        let (content, before) = self.digests();
+        self.change_stat(before, content, change)
     }
 
-    /// Changes the Stat. Returns the change of the digest, given [`Node::content`] before and now.
-    fn change_stat(&mut self, old_content: u32, content: u32, change: impl FnOnce(&mut StatPersisted)) -> i64 {
+    /// Changes the Stat. Returns the change of the digest, given the digest before and [`Node::content`] now.
+    fn change_stat(&mut self, before: u32, content: u32, change: impl FnOnce(&mut StatPersisted)) -> i64 {
         let mut stat = self.stored_stat();
-        let before = digest::of_node(old_content, &stat);
         change(&mut stat);
         self.put_stat(&stat);
-        i64::from(digest::of_node(content, &stat)) - i64::from(before)
+        let digest = digest::of_node(content, &stat);
+        if let Some(extra) = &mut self.extra {
+            extra.digest = digest;
+        }
+        i64::from(digest) - i64::from(before)
     }
 
     fn put_stat(&mut self, stat: &StatPersisted) {
@@ -349,13 +371,13 @@ impl Node {
         data: Option<&Bytes>,
         change: impl FnOnce(&mut StatPersisted),
     ) -> i64 {
-        let (old_content, short) = (self.content(), short(data));
+        let (before, short) = (self.digest(), short(data));
         match self.bytes.get_mut(path.len()..).filter(|old| old.len() == short.len()) {
             Some(old) => old.copy_from_slice(short),
             None => self.bytes = [path.as_bytes(), short].concat().into(),
         }
         self.place_data(path, data);
-        self.change_stat(old_content, self.content(), change)
+        self.change_stat(before, self.content(), change)
     }
 
     /// Sets everything that depends on the data, except `bytes`.

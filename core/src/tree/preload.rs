@@ -25,9 +25,11 @@ impl Tree {
         self.preload_nodes(records);
     }
 
-    /// Like [`Tree::preload`], and also loads their data, which is about to be overwritten.
+    /// Like [`Tree::preload`], and also loads their data, which is about to be read or overwritten.
     pub fn preload_with_data<'a>(&self, records: impl Iterator<Item = &'a [u8]>) {
-        for data in self.preload_nodes(records).iter().filter_map(|node| (*node)?.data_slice()) {
+        let nodes = self.preload_nodes(records);
+        nodes.iter().flatten().for_each(|node| node.preload_counter());
+        for data in nodes.iter().filter_map(|node| (*node)?.data_slice()) {
             let (lines, _) = data.as_chunks::<LINE>();
             black_box(lines.iter().take(DATA_LINES).fold(0, |sum, line| sum ^ line[0]));
         }

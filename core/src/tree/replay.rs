@@ -84,7 +84,7 @@ impl Replay {
             let Some((oldest, entry)) = self.tail.pop_front() else { break };
             self.tail_volume.remove(entry.len());
             self.applied.add(entry.len());
-            self.tree.apply(&oldest);
+            self.tree.apply_for(&oldest, &|_| false);
         }
         self.tail_volume.add(entry.len());
         self.tail.push_back((txn, entry));

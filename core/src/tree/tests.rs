@@ -447,3 +447,32 @@ fn the_servers_own_subtree_has_no_quota() {
         assert!(text.is_some_and(|text| !text.starts_with(b"count")), "as it was written");
     }
 }
+
+#[test]
+fn only_wanted_changes_are_listed_and_the_tree_is_the_same() {
+    let multi =
+        txn(1, TxnBody::Multi { txns: vec![create("/a", 1), set("/a", "y", 1), create("/a/b", 1), delete("/a/b")] });
+    let mut whole = Tree::new();
+    let all = whole.apply(&multi);
+    for wanted in ["/", "/a", "/a/b", "/other"] {
+        let mut tree = Tree::new();
+        let applied = tree.apply_for(&multi, &|path| path == wanted);
+        let expected: Vec<_> = changes(&all).into_iter().filter(|(_, path)| *path == wanted).collect();
+        assert_eq!((changes(&applied), &applied.outcome), (expected, &all.outcome), "{wanted}");
+        assert_eq!(listing(&tree), listing(&whole), "{wanted}");
+    }
+}
+
+#[test]
+fn the_digest_of_a_znode_with_long_data_follows_each_change() {
+    let mut tree = Tree::new();
+    let long =
+        |byte| TxnBody::SetData { reconfig: false, path: "/a".into(), data: Some(vec![byte; 300].into()), version: 1 };
+    let set_acl = TxnBody::SetAcl { path: "/a".into(), acl: Acl::open(), version: 1 };
+    let bodies =
+        [create("/a", 1), long(1), create("/a/b", 1), set_acl, long(2), delete("/a/b"), set("/a", "", 2), long(3)];
+    for (zxid, body) in (1..).zip(bodies.into_iter().chain([delete("/a")])) {
+        assert!(tree.apply(&txn(zxid, body)).outcome.is_ok());
+        check_sums(&tree);
+    }
+}

@@ -228,9 +228,11 @@ impl History {
 
     fn position_after(&self, zxid: Zxid) -> usize {
         // This runs several times for each commit. Within an epoch, the position follows from the zxid.
-        let guess = self.first().and_then(|first| usize::try_from(zxid.0.checked_sub(first.0)?).ok());
-        if let Some(index) = guess.filter(|index| self.entries.get(*index).is_some_and(|e| e.zxid == zxid)) {
-            return index + 1;
+        let since_base = |zxid: Zxid| usize::try_from(zxid.0.checked_sub(self.base.0)?).ok();
+        if let Some(position) = since_base(zxid)
+            && since_base(self.last()) == Some(self.entries.len())
+        {
+            return position.min(self.entries.len());
         }
         self.entries.partition_point(|e| e.zxid <= zxid)
     }
@@ -258,6 +260,18 @@ mod tests {
         assert_eq!(h.truncate(z(1, 2)), 1);
         assert_eq!(h.last(), z(1, 2));
         assert!(std::panic::catch_unwind(move || h.truncate(Zxid::ZERO)).is_err());
+    }
+
+    #[test]
+    fn entries_are_found_within_and_across_epochs() {
+        for zxids in [&[][..], &[z(1, 6), z(1, 7)], &[z(1, 6), z(2, 1), z(2, 2)], &[z(2, 1)]] {
+            let history = History::new(z(1, 5), zxids.iter().map(|zxid| (*zxid, Bytes::new())));
+            for zxid in (0..4).flat_map(|epoch| (0..9).map(move |counter| z(epoch, counter))) {
+                let later = zxids.iter().copied().filter(|other| *other > zxid);
+                assert!(history.after(zxid).map(|entry| entry.zxid).eq(later), "{zxid} in {zxids:?}");
+                assert_eq!(history.get(zxid).is_some(), zxids.contains(&zxid), "{zxid} in {zxids:?}");
+            }
+        }
     }
 
     #[test]

@@ -133,7 +133,7 @@ pub struct StepContext<'a> {
 
 impl StepContext<'_> {
     pub(super) fn send(&mut self, conn: ConnId, msg: PeerMsg) {
-        self.fx.push(Effect::Send { conn, msg });
+        self.fx.push_with(|| Effect::Send { conn, msg });
     }
 
     pub(super) fn drop_conn(&mut self, conn: ConnId, why: DropReason) {
@@ -169,7 +169,7 @@ impl PeerState {
 
     pub(super) fn store(&mut self, record: Record, fx: &mut Effects) -> Lsn {
         self.last_lsn = Lsn(self.last_lsn.0 + 1);
-        fx.push(Effect::Store { lsn: self.last_lsn, record });
+        fx.push_with(|| Effect::Store { lsn: self.last_lsn, record });
         self.last_lsn
     }
 

@@ -172,3 +172,18 @@ fn events_share_their_path() {
     assert_eq!(fired.len(), 1000);
     assert!(fired.iter().all(|(_, event)| Arc::ptr_eq(&event.path, &change.path)));
 }
+
+#[test]
+fn a_change_that_fires_a_watch_is_never_ruled_out() {
+    for watch in ALL {
+        let mut watches = WatchRegistry::new();
+        assert!(!watches.may_fire("/a"));
+        watches.add(ClientConnId(1), "/a", watch);
+        for path in ["/", "/a", "/a/b", "/ab"] {
+            let fires = |kind| !fire(&mut watches.clone(), &change(kind, path)).is_empty();
+            let may_fire = watches.may_fire(path);
+            assert!(may_fire || ![Created, DataChanged, Deleted, ChildrenChanged].into_iter().any(fires), "{path}");
+            assert_eq!(may_fire, path == "/a" || watch == Recursive, "{watch:?} {path}");
+        }
+    }
+}
