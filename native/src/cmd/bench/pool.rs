@@ -68,6 +68,8 @@ impl Connection {
 pub struct Pool {
     epoll: Epoll,
     timer: TimerFd,
+    /// When the timer expires, if it was set.
+    timer_at: Option<Instant>,
     connections: Vec<Option<Connection>>,
     scratch: Vec<u8>,
     pings_checked: Instant,
@@ -91,7 +93,7 @@ impl Pool {
             .map_err(BenchError::system("wait for a timer"))?;
         let ping = request_frame(xid::PING, &Request::Ping);
         let (connections, scratch) = (Vec::new(), vec![0; READ_SIZE]);
-        Ok(Pool { epoll, timer, connections, scratch, pings_checked: Instant::now(), ping })
+        Ok(Pool { epoll, timer, timer_at: None, connections, scratch, pings_checked: Instant::now(), ping })
     }
 
     /// Opens `count` sessions, spread over the target's servers, and waits until all are open.
@@ -185,14 +187,17 @@ impl Pool {
             self.ping_silent(now)?;
         }
         let look = self.pings_checked + PING_CHECK_INTERVAL;
-        let wait = until.map_or(look, |until| until.min(look)).saturating_duration_since(now);
+        let wake_at = until.map_or(look, |until| until.min(look));
+        let wait = wake_at.saturating_duration_since(now);
         let timeout = if wait.is_zero() {
             EpollTimeout::ZERO
         } else {
             // The timeouts of epoll are whole milliseconds, which is too coarse for an open loop.
-            self.timer
-                .set(Expiration::OneShot(TimeSpec::from_duration(wait)), TimerSetTimeFlags::empty())
-                .map_err(BenchError::system("set a timer"))?;
+            if self.timer_at.replace(wake_at) != Some(wake_at) {
+                self.timer
+                    .set(Expiration::OneShot(TimeSpec::from_duration(wait)), TimerSetTimeFlags::empty())
+                    .map_err(BenchError::system("set a timer"))?;
+            }
             EpollTimeout::NONE
         };
         let mut events = [EpollEvent::empty(); 256];
