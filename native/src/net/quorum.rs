@@ -1,7 +1,7 @@
 //! The quorum port: packets between the leader and the learners, in order within a connection.
 //!
 //! The owner thread reads and writes packets itself, because waking another thread costs more than that. It writes all
-//! packets of a connection in one call at the end of each batch. If the socket does not accept everything, a task sends
+//! packets of a connection in one call at the end of each batch, or earlier if they are many. If the socket does not accept everything, a task sends
 //! the rest, and also all later packets until it has finished. Handshakes and connections with TLS stay on the threads of
 //! the peers, so that the owner thread never encrypts.
 //!
@@ -53,6 +53,10 @@ const QUEUE_BYTES: usize = 64 << 20;
 
 /// The size up to which messages are combined into one write.
 const WRITE_BYTES: usize = 256 << 10;
+
+/// A batch's messages are written at once when they reach this size. So they are still in the CPU's cache, and a large
+/// batch doesn't need the writer task.
+const EARLY_WRITE_BYTES: usize = 96 << 10;
 
 /// The buffer size for received packets.
 const READ_BYTES: usize = 128 << 10;
@@ -275,6 +279,9 @@ impl<Q: Send + 'static> Quorum<Q> {
         if waiting == 0 && queue.turn.len() + weight(&msg) <= WRITE_BYTES {
             msg.encode(&mut queue.turn);
             queue.packets_in_turn += 1;
+            if queue.turn.len() >= EARLY_WRITE_BYTES {
+                queue.write_turn();
+            }
         } else {
             queue.hand_over_turn();
             queue.hand_over(Outgoing::Message(msg));
@@ -316,15 +323,7 @@ impl<Q: Send + 'static> Quorum<Q> {
 
     /// Sends all queued packets.
     pub fn flush(&self) {
-        for queue in self.shared.open.lock().values_mut().filter(|queue| !queue.turn.is_empty()) {
-            // The writer task finds the same error and reports it.
-            let written = queue.socket.as_ref().map_or(0, |socket| socket.try_write(&queue.turn).unwrap_or(0));
-            queue.turn.advance(written);
-            queue.hand_over_turn();
-            // Reuses the buffer.
-            queue.turn.clear();
-            queue.turn.reserve(TURN_BYTES);
-        }
+        self.shared.open.lock().values_mut().filter(|queue| !queue.turn.is_empty()).for_each(Queue::write_turn);
     }
 
     /// Closes a connection after its queued messages.
@@ -345,6 +344,18 @@ impl<Q: Send + 'static> Quorum<Q> {
 }
 
 impl Queue {
+    /// Writes the messages of the current batch. The writer task gets what the socket doesn't accept.
+    fn write_turn(&mut self) {
+        // The writer task finds the same error and reports it.
+        let written = self.socket.as_ref().map_or(0, |socket| socket.try_write(&self.turn).unwrap_or(0));
+        self.turn.advance(written);
+        self.hand_over_turn();
+        // Begins at the start of the buffer again, unless the writer task has a part of it.
+        if !self.turn.try_reclaim(self.turn.capacity() + 1) {
+            self.turn.reserve(TURN_BYTES);
+        }
+    }
+
     /// Gives a message to the writer task.
     fn hand_over(&self, outgoing: Outgoing) {
         self.backlog.bytes.fetch_add(outgoing.weight(), Relaxed);

@@ -112,3 +112,27 @@ async fn a_slow_learner_gets_the_last_commit_of_a_leader_that_stands_down() {
     let ((), received) = tokio::join!(quorum.shared.serve(Channel::plain(ours), Sender::Learner, opened), learning);
     assert!(received.ends_with(&encoded(&last_commit())));
 }
+
+#[tokio::test]
+async fn the_packets_of_a_large_batch_arrive_in_order() {
+    let proposal = |n: i64| PeerMsg::Proposal { zxid: Zxid(n), txn: vec![n as u8; 1000].into() };
+    // Fewer than one write, a few writes, and more than the socket accepts.
+    for count in [10, 300, 20_000] {
+        let (quorum, ours, mut learner) = connected().await;
+        ours.writable().await.unwrap();
+        let opened = |conn| {
+            (0..count).for_each(|n| quorum.send(conn, proposal(n), || 0));
+            assert!(quorum.shared.open.lock()[&conn].turn.len() < EARLY_WRITE_BYTES);
+            quorum.flush();
+            quorum.drop_conn(conn, &DropReason::Silent);
+            Input::Accepted { conn }
+        };
+        let mut received = Vec::new();
+        let ((), read) = tokio::join!(
+            quorum.shared.serve(Channel::plain(ours), Sender::Learner, opened),
+            learner.read_to_end(&mut received)
+        );
+        read.unwrap();
+        assert!(received.into_iter().eq((0..count).flat_map(|n| encoded(&proposal(n)))), "{count}");
+    }
+}
