@@ -126,7 +126,7 @@ pub fn run(
             cut_links.apply(&mut messages);
         }
         let now = clock.now();
-        let mut prepared = Vec::new();
+        let (mut prepared, mut last_ended) = (Vec::new(), None);
         measure_inputs(&messages, waiting, &mut latency, &context.metrics);
         let mut batch = messages.drain(..);
         while let Some(message) = batch.next() {
@@ -139,9 +139,10 @@ pub fn run(
                     if let Input::Compacted { upto } = input {
                         context.last_snapshot.written(upto);
                     }
-                    let begun = latency.is_write(&input).then(Instant::now);
+                    let begun = latency.is_write(&input).then(|| last_ended.unwrap_or_else(Instant::now));
                     step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
-                    prepared.extend(begun.map(|begun| begun.elapsed()));
+                    last_ended = begun.map(|_| Instant::now());
+                    prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
                 }
                 OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
                     context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));

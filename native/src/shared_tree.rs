@@ -5,6 +5,7 @@ use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
 use crate::net::client_conns::{ClientConns, ConnHandle, Message};
 use parking_lot::{RwLock, RwLockReadGuard};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 use zebu_core::id::{ClientConnId, Zxid};
@@ -40,7 +41,7 @@ impl SharedTree {
         requester: Requester<'_>,
         request: &Request,
         outbox: &ConnHandle,
-        messages: &mut impl Extend<Message>,
+        messages: &mut VecDeque<Message>,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         if let Request::GetAllChildrenNumber { path } = request {
             return self.count(requester, path, outbox, messages);
@@ -49,13 +50,13 @@ impl SharedTree {
         if !changes_watches(request) {
             let state = self.state.read();
             if let Some(found) = state.find_shared(requester, request) {
-                messages.extend(outbox.drain());
+                outbox.drain_into(messages);
                 return (state.tree.applied(), Vec::new(), found);
             }
         }
         let mut state = self.state.write();
         let (events, found) = state.find(requester, request);
-        messages.extend(outbox.drain());
+        outbox.drain_into(messages);
         (state.tree.applied(), events, found)
     }
 
@@ -66,7 +67,7 @@ impl SharedTree {
         requester: Requester<'_>,
         path: &str,
         outbox: &ConnHandle,
-        messages: &mut impl Extend<Message>,
+        messages: &mut VecDeque<Message>,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         let mut state = self.state.read();
         let mut count = state.count(requester, path);
@@ -77,7 +78,7 @@ impl SharedTree {
                 Err(error) => break Err(*error),
             }
         };
-        messages.extend(outbox.drain());
+        outbox.drain_into(messages);
         (state.tree.applied(), Vec::new(), Found::Outcome(outcome))
     }
 

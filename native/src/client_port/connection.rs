@@ -39,6 +39,8 @@ use zebu_core::error::ZkError;
 use zebu_core::id::{ClientConnId, Zxid};
 use zebu_core::input::{Input, Submission};
 use zebu_core::processor::read::{Found, Requester};
+use zebu_core::server::ReadStore as _;
+use zebu_core::tree::preload::PRELOAD_COUNT;
 use zebu_core::wire::client::{Listing, Request, put_reply, reply_frame};
 use zebu_core::wire::op::OpCode;
 
@@ -50,6 +52,9 @@ const PENDING_BYTES_MAX: usize = 16 << 20;
 
 /// The longest list of effects that a connection keeps for reuse.
 const EFFECTS_KEPT: usize = 4;
+
+/// With fewer reads in a row, loading their znodes together gains nothing.
+const PRELOAD_FROM: usize = 3;
 
 /// The state of a connection's task.
 pub struct Connection {
@@ -261,12 +266,17 @@ impl Connection {
     fn process(&mut self) {
         spare::borrow(&mut self.out);
         self.execute_steps();
+        let (mut frames, mut preloaded) = (0, 0);
         while self.closing.is_none()
             && self.out.len() < WRITE_SIZE
             && self.steps.is_empty()
             && self.may_read()
             && self.announce()
         {
+            if frames == preloaded && self.link.pending() == 0 {
+                preloaded += self.preload();
+            }
+            frames += 1;
             match self.incoming.take(self.context.cfg.max_buffer) {
                 Ok(None) => break,
                 Ok(Some((frame, _))) if frame.is_empty() => {
@@ -284,6 +294,16 @@ impl Connection {
         }
         self.count();
         self.metrics.flush(&self.handle, &self.context.metrics);
+    }
+
+    /// Loads the znodes of the getData requests that come next, and returns their number.
+    fn preload(&self) -> usize {
+        let reads = || self.incoming.next_bodies(OpCode::GetData).take(PRELOAD_COUNT);
+        let count = reads().count();
+        if count >= PRELOAD_FROM {
+            self.context.tree.read(|state| state.tree.preload_with_data(reads()));
+        }
+        count
     }
 
     fn traces(&self, kind: Kind) -> bool {
@@ -313,9 +333,7 @@ impl Connection {
 
     /// Takes the messages from the server.
     fn take_messages(&mut self) {
-        let said = self.handle.drain();
-        self.inbox_bytes += said.iter().map(size).sum::<usize>();
-        self.inbox.extend(said);
+        self.inbox_bytes += self.handle.drain_into(&mut self.inbox);
     }
 
     /// Reports how much memory this connection uses, and since when its client has hardly read anything.
@@ -526,7 +544,20 @@ impl Connection {
             return;
         }
         let mut effects = std::mem::take(&mut self.effects);
-        msg.deliver(&mut self.link, &mut effects);
+        match &msg.content {
+            ToClient::Reply { xid, zxid, outcome } if self.steps.is_empty() => {
+                self.link.on_reply_with(*xid, *zxid, outcome, &mut effects, |earlier| {
+                    if earlier.is_empty() {
+                        let start = self.out.len();
+                        put_reply(&mut self.out, *xid, *zxid, outcome);
+                        self.metrics.wrote(&self.out[start..]);
+                    } else {
+                        earlier.push(ClientConnEffect::Write(reply_frame(*xid, *zxid, outcome)));
+                    }
+                });
+            }
+            _ => msg.deliver(&mut self.link, &mut effects),
+        }
         self.metrics.completed_to(self.link.pending());
         if let Some(session) = self.link.session().filter(|_| connects) {
             let timeout = i64::from(self.link.session_timeout_ms().unwrap_or(0));
@@ -541,11 +572,11 @@ impl Connection {
         let Some(session) = self.link.session() else { return };
         let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
         self.metrics.reads();
-        let mut messages = std::mem::take(&mut self.inbox);
-        let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut messages);
+        let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut self.inbox);
         let mut effects = std::mem::take(&mut self.effects);
         // Changes that the response shows may have fired watches of this client. It gets their events first.
-        for msg in messages {
+        for _ in 0..self.inbox.len() {
+            let Some(msg) = self.inbox.pop_front() else { break };
             match msg.content {
                 ToClient::Event(_) => msg.deliver(&mut self.link, &mut effects),
                 _ => self.inbox.push_back(msg),

@@ -5,7 +5,7 @@ use super::memory::{Memory, Pressure, Share};
 use bytes::Bytes;
 use foldhash::fast::RandomState;
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -24,6 +24,9 @@ pub const OUTBOX_MAX: usize = 32 << 20;
 /// A connection is woken at once when this many bytes wait for it. Otherwise the events of one batch could exceed
 /// [`OUTBOX_MAX`] before it has had a chance to send them.
 const WAKE_BYTES: usize = 64 << 10;
+
+/// The longest empty list of messages that is kept for a connection.
+const MESSAGES_KEPT: usize = 32;
 
 /// A client that hardly reads anything for this long counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -73,7 +76,7 @@ impl From<ToClient> for Message {
 /// The messages that wait for a connection.
 #[derive(Debug, Default)]
 struct Outbox {
-    messages: Vec<Message>,
+    messages: VecDeque<Message>,
     bytes: usize,
     /// Bytes that the connection's task holds in addition.
     held: usize,
@@ -92,7 +95,7 @@ impl Outbox {
     }
 
     fn close(&mut self, memory: &Memory) {
-        (self.is_closed, self.messages, self.bytes) = (true, Vec::new(), 0);
+        (self.is_closed, self.messages, self.bytes) = (true, VecDeque::new(), 0);
         self.count(memory);
     }
 }
@@ -118,6 +121,8 @@ pub struct ConnHandle {
     /// Whether it uses TLS.
     pub transport: Transport,
     outbox: Mutex<Outbox>,
+    /// False if the outbox is empty. Changed only while it is locked.
+    has_messages: AtomicBool,
     memory: Arc<Memory>,
     wake: Notify,
     overrun: AtomicBool,
@@ -160,17 +165,38 @@ impl ConnHandle {
             self.wake.notify_one();
         }
         outbox.bytes += size;
-        outbox.messages.push(msg);
+        outbox.messages.push_back(msg);
+        self.has_messages.store(true, Relaxed);
         outbox.count(&self.memory);
         outbox.messages.len() == 1 || ends
     }
 
     /// Takes all waiting messages.
-    pub fn drain(&self) -> Vec<Message> {
+    pub fn drain(&self) -> VecDeque<Message> {
+        let mut messages = VecDeque::new();
+        self.drain_into(&mut messages);
+        messages
+    }
+
+    /// Appends all waiting messages to `inbox`, and returns their size in bytes.
+    pub fn drain_into(&self, inbox: &mut VecDeque<Message>) -> usize {
+        // Whoever has to see a message was woken after it was queued, or has taken the tree's lock since.
+        if !self.has_messages.load(Relaxed) {
+            return 0;
+        }
         let mut outbox = self.outbox.lock();
-        outbox.bytes = 0;
+        self.has_messages.store(false, Relaxed);
+        if inbox.is_empty() {
+            // The two lists take turns, so that none has to be allocated.
+            let spare = std::mem::take(inbox);
+            let spare = if spare.capacity() <= MESSAGES_KEPT { spare } else { VecDeque::new() };
+            *inbox = std::mem::replace(&mut outbox.messages, spare);
+        } else {
+            inbox.extend(std::mem::take(&mut outbox.messages));
+        }
+        let bytes = std::mem::take(&mut outbox.bytes);
         outbox.count(&self.memory);
-        std::mem::take(&mut outbox.messages)
+        bytes
     }
 
     /// Reports how many bytes the connection's task holds, and since when the client has hardly read anything.
@@ -251,6 +277,7 @@ impl ClientConns {
             remote,
             transport,
             outbox: Mutex::default(),
+            has_messages: AtomicBool::new(false),
             memory: self.memory.clone(),
             wake: Notify::new(),
             overrun: AtomicBool::new(false),
@@ -391,6 +418,22 @@ mod tests {
         assert!(!links.queue(a.id, event()), "it is gone");
         links.close_all(&CloseReason::NotServing);
         assert_eq!((a.drain().len(), b.drain().len(), links.len()), (0, 1, 1));
+    }
+
+    #[test]
+    fn messages_follow_those_in_the_inbox_and_long_lists_are_not_kept() {
+        let links = ClientConns::default();
+        let link = links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        let reply = |xid| ToClient::Reply { xid, zxid: Zxid(1), outcome: Ok(Response::Empty) };
+        let mut inbox = VecDeque::new();
+        for xids in [0..100, 100..102, 102..102] {
+            xids.clone().for_each(|xid| link.push(reply(xid)));
+            assert_eq!(link.drain_into(&mut inbox), xids.len() * size_of::<Message>());
+        }
+        assert!(inbox.drain(..).map(|msg| msg.content).eq((0..102).map(reply)));
+        link.push(event());
+        link.drain_into(&mut inbox);
+        assert!(inbox.capacity().max(link.outbox.lock().messages.capacity()) <= MESSAGES_KEPT);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use bytes::{Bytes, BytesMut};
 use std::time::Instant;
 use zebu_core::wire::frame::split_frame;
 use zebu_core::wire::jute::DecodeError;
+use zebu_core::wire::op::OpCode;
 
 /// The receive buffer of a connection.
 pub struct Incoming {
@@ -46,13 +47,23 @@ impl Incoming {
 
     /// The number of complete frames.
     pub fn frames(&self) -> u64 {
-        let (mut rest, mut count) = (&self.bytes[..], 0);
-        while let Some((length, after)) = rest.split_first_chunk::<4>()
-            && let Some(after) = usize::try_from(i32::from_be_bytes(*length)).ok().and_then(|size| after.get(size..))
-        {
-            (rest, count) = (after, count + 1);
-        }
-        count
+        self.complete().count() as u64
+    }
+
+    /// The bodies of the next complete requests, as long as they have this operation.
+    pub fn next_bodies(&self, op: OpCode) -> impl Iterator<Item = &[u8]> {
+        self.complete().map_while(move |frame| frame.get(size_of::<i32>()..)?.strip_prefix(&op.code().to_be_bytes()))
+    }
+
+    /// The complete frames, without their lengths.
+    fn complete(&self) -> impl Iterator<Item = &[u8]> {
+        let mut rest = &self.bytes[..];
+        std::iter::from_fn(move || {
+            let (length, after) = rest.split_first_chunk::<4>()?;
+            let frame;
+            (frame, rest) = after.split_at_checked(usize::try_from(i32::from_be_bytes(*length)).ok()?)?;
+            Some(frame)
+        })
     }
 
     /// Records that the last `count` bytes have just arrived.
@@ -158,6 +169,17 @@ mod tests {
             let mut incoming = Incoming::new(Instant::now());
             incoming.bytes.extend_from_slice(bytes);
             assert_eq!(incoming.frames(), count, "{bytes:?}");
+        }
+    }
+
+    #[test]
+    fn the_next_bodies_end_at_another_operation_or_a_broken_frame() {
+        const GET: &[u8] = b"\0\0\0\x09\0\0\0\x01\0\0\0\x04a";
+        const SET: &[u8] = b"\0\0\0\x09\0\0\0\x01\0\0\0\x05b";
+        for end in [&b""[..], &GET[..12], &[SET, GET].concat(), b"\0\0\0\x01a", b"\xff\xff\xff\xff"] {
+            let mut incoming = Incoming::new(Instant::now());
+            incoming.bytes.extend_from_slice(&[GET, GET, end].concat());
+            assert!(incoming.next_bodies(OpCode::GetData).eq([b"a", b"a"]), "{end:?}");
         }
     }
 
