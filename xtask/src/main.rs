@@ -13,6 +13,8 @@ mod lint;
 mod output;
 mod package;
 mod page;
+mod pgo;
+mod ports;
 mod progress;
 mod references;
 mod run;
@@ -58,7 +60,7 @@ enum Command {
         options: Vec<String>,
     },
     /// Build an archive and a Debian package with the program, its manual pages and a systemd unit.
-    Package,
+    Package(package::Args),
     /// Regenerate the lab's Chinese fonts. Run this when a test reports missing characters.
     Font,
     /// Install the test tools and run all tests.
@@ -69,7 +71,7 @@ enum Command {
     Compat(stage::Args),
     /// Benchmark three Zebu servers against three Apache ZooKeeper servers.
     ///
-    /// To measure a binary other than the release build, set ZEBU to its path.
+    /// Measures the program that `cargo xtask package` builds. To measure another one, set ZEBU to its path.
     Bench(bench::Args),
 }
 
@@ -83,7 +85,7 @@ fn main() -> ExitCode {
             say!("{lab}");
             ExitCode::SUCCESS
         }),
-        Command::Package => package::build().map(|packages| {
+        Command::Package(args) => package::build(&args).map(|packages| {
             packages.iter().for_each(|path| say!("{}", path.display()));
             ExitCode::SUCCESS
         }),

@@ -14,8 +14,8 @@ use anyhow::{Context, Result, bail};
 use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
-use crate::workspace::{read_text, root, target};
-use crate::{demo, lab, run, setup, third_party};
+use crate::workspace::{empty, read_text, root, target};
+use crate::{demo, lab, pgo, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -42,14 +42,28 @@ Licences of the libraries that it contains: /usr/share/doc/zebu/licenses-of-libr
 /// The oldest C library with which a program works that needs nothing newer.
 const OLDEST_GLIBC: (u32, u32) = (2, 17);
 
+/// Options of `cargo xtask package`.
+#[derive(Debug, clap::Args)]
+#[group(id = "package")]
+pub struct Args {
+    /// Package the plain release build, without profile-guided optimisation. It builds sooner, but runs slower.
+    #[arg(long)]
+    no_pgo: bool,
+}
+
 /// Builds the packages and returns their paths.
 ///
 /// # Errors
 /// A tool is missing or fails, or a file can't be written.
-pub fn build() -> Result<Vec<PathBuf>> {
+pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
     let progress = ProgressLine::start("package");
     lab::build_with(&progress)?;
-    let packages = build_with(&progress)?;
+    let zebu = if args.no_pgo {
+        demo::release_binary(&progress)?
+    } else {
+        pgo::binary(&progress).context("profile-guided optimisation failed; `--no-pgo` builds packages without it")?
+    };
+    let packages = build_with(zebu, &progress)?;
     let has_debian = packages.iter().any(|path| path.extension().is_some_and(|extension| extension == "deb"));
     progress.finish(if has_debian {
         "built"
@@ -64,7 +78,10 @@ pub fn build() -> Result<Vec<PathBuf>> {
 /// # Errors
 /// As [`build`].
 pub fn test(progress: &ProgressLine) -> Result<Outcome> {
-    let packages = build_with(progress)?;
+    // The two builds for profile-guided optimisation would take too long, so only their training is tested.
+    let zebu = demo::release_binary(progress)?;
+    pgo::training::run(&zebu, &target().join("test-data/training"), progress)?;
+    let packages = build_with(zebu, progress)?;
     let mut count = Count::default();
     for package in packages {
         let dir = empty(&target().join("package/scratch/unpacked"))?;
@@ -91,9 +108,9 @@ pub fn test(progress: &ProgressLine) -> Result<Outcome> {
     Ok(Outcome { count, output: String::new() })
 }
 
-fn build_with(progress: &ProgressLine) -> Result<Vec<PathBuf>> {
+fn build_with(zebu: PathBuf, progress: &ProgressLine) -> Result<Vec<PathBuf>> {
     let out = empty(&target().join("package"))?;
-    let files = Files::collect(demo::release_binary(progress)?, progress)?;
+    let files = Files::collect(zebu, progress)?;
     let mut packages = vec![archive(&files, &out, progress)?];
     if setup::on_path("dpkg-deb").is_some() {
         packages.push(debian(&files, &out, progress)?);
@@ -237,15 +254,6 @@ fn required_glibc(program: &[u8]) -> (u32, u32) {
         Some((numbers.next()??, numbers.next()??))
     });
     versions.fold(OLDEST_GLIBC, Ord::max)
-}
-
-/// A new folder in place of an old one.
-fn empty(dir: &Path) -> Result<PathBuf> {
-    if dir.exists() {
-        fs::remove_dir_all(dir).with_context(|| format!("can't remove the old folder {}", dir.display()))?;
-    }
-    fs::create_dir_all(dir).with_context(|| format!("can't create the folder {}", dir.display()))?;
-    Ok(dir.to_owned())
 }
 
 fn copy(from: &Path, to: &Path, mode: u32) -> Result<()> {

@@ -91,6 +91,23 @@ impl Running {
         let hint = hint(&finished.output).map(|hint| format!("\n{hint}")).unwrap_or_default();
         bail!("{}\n`{}` failed{hint}", finished.output.trim_end(), self.command_line)
     }
+
+    /// Whether the command is known to have ended.
+    pub fn has_ended(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(_)))
+    }
+
+    /// Sends the command SIGTERM, and waits for it.
+    ///
+    /// # Errors
+    /// As [`require_success`].
+    pub fn terminate(mut self, progress: &ProgressLine, limit: Duration) -> Result<()> {
+        if !self.has_ended() {
+            // The standard library can only send SIGKILL, and not every system has the program `kill`.
+            require_success(Command::new("sh").arg("-c").arg(format!("kill {}", self.child.id())), progress, limit)?;
+        }
+        self.require_success(progress, limit).map(drop)
+    }
 }
 
 impl Drop for Running {
@@ -219,6 +236,16 @@ mod tests {
         let finished = capture(&mut shell(script), &progress, TIMEOUT).unwrap();
         assert_eq!(finished.output, "   Compiling yew\nend\n");
         assert_eq!(activity_in("    Building [==>   ] 57/210: serde, syn"), Some("57/210: serde, syn"));
+    }
+
+    #[test]
+    fn a_terminated_command_ends_by_itself() {
+        for (code, succeeds) in [(0, true), (3, false)] {
+            let script = format!("trap 'exit {code}' TERM; echo ready; while :; do sleep 0.01; done");
+            let mut running = Running::start(&mut shell(&script)).unwrap();
+            assert_eq!((running.lines.recv().unwrap().as_str(), running.has_ended()), ("ready", false));
+            assert_eq!(running.terminate(&ProgressLine::start("test"), TIMEOUT).is_ok(), succeeds);
+        }
     }
 
     #[test]

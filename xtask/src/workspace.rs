@@ -38,6 +38,15 @@ pub fn read_text(path: &Path) -> Result<String> {
     std::fs::read_to_string(path).with_context(|| format!("can't read {}", path.display()))
 }
 
+/// Creates an empty folder, in place of an existing one.
+pub fn empty(dir: &Path) -> Result<PathBuf> {
+    if dir.exists() {
+        std::fs::remove_dir_all(dir).with_context(|| format!("can't remove the old folder {}", dir.display()))?;
+    }
+    std::fs::create_dir_all(dir).with_context(|| format!("can't create the folder {}", dir.display()))?;
+    Ok(dir.to_owned())
+}
+
 /// The paths of all files that belong to the repository, and of new files that aren't ignored.
 pub fn files() -> Result<Vec<String>> {
     let mut git = Command::new("git");

@@ -8,12 +8,12 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context as _, Result};
 
-use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu};
+use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu_or};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{self, Outcome, Stage};
 use crate::workspace::{cargo, root};
-use crate::{count, run, setup};
+use crate::{count, pgo, run, setup};
 
 /// Selects what to measure.
 #[derive(Debug, clap::Args)]
@@ -112,7 +112,7 @@ fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLin
     let dir = test_dir("bench")?;
     let mut command = Command::new(setup::python(progress)?);
     command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
-    command.envs(variables.iter().copied()).env("ZEBU", zebu(progress)?);
+    command.envs(variables.iter().copied()).env("ZEBU", zebu_or(pgo::binary, progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -15,6 +14,7 @@ use super::report::{self, Report};
 use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::count::Count;
 use crate::output::say;
+use crate::ports;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{read_text, root, target};
@@ -216,7 +216,7 @@ impl Suite {
         command.env("PYTHONPATH", &here).env("COMPAT_REPORT", &written).env("TMPDIR", dir);
         command.env("ZOOKEEPER_VERSION", "3.8.0").env_remove("CI");
         command.env("ZOOKEEPER_OBSERVER_START_ID", ensemble.first_observer.to_string());
-        command.env("ZOOKEEPER_PORT_OFFSET", free_ports()?.to_string());
+        command.env("ZOOKEEPER_PORT_OFFSET", ports::free_range()?.to_string());
         match system {
             System::Apache(apache) => {
                 command.env("ZOOKEEPER_CLASSPATH", &apache.class_path);
@@ -237,18 +237,6 @@ impl Suite {
             Err(error) => bail!("{}\n{error:#}", finished.output.trim_end()),
         }
     }
-}
-
-/// The first of 100 free ports in a row, below the range that the system assigns itself. Concurrent runs start their
-/// search at different ports.
-fn free_ports() -> Result<u16> {
-    const PORTS: u16 = 100;
-    const RANGES: u16 = 120;
-    let begin = (std::process::id() % u32::from(RANGES)) as u16;
-    (0..RANGES)
-        .map(|n| 18_000 + (begin + n) % RANGES * PORTS)
-        .find(|first| (*first..first + PORTS).all(|port| TcpListener::bind(("0.0.0.0", port)).is_ok()))
-        .context("can't find 100 free ports in a row between 18000 and 29999")
 }
 
 impl System<'_> {

@@ -58,9 +58,14 @@ pub const STAGES: &[Stage] = &[
 
 /// The server to test: the program in `ZEBU`, or the release build.
 pub fn zebu(progress: &ProgressLine) -> Result<PathBuf> {
+    zebu_or(demo::release_binary, progress)
+}
+
+/// The program in `ZEBU`, or the result of `build`.
+pub fn zebu_or(build: fn(&ProgressLine) -> Result<PathBuf>, progress: &ProgressLine) -> Result<PathBuf> {
     match std::env::var_os("ZEBU") {
         Some(path) => std::path::absolute(path).context("ZEBU is not a valid path"),
-        None => demo::release_binary(progress),
+        None => build(progress),
     }
 }
 

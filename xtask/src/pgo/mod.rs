@@ -1,0 +1,65 @@
+//! Builds `zebu` with profile-guided optimisation (PGO). A first build counts how often each branch runs during a
+//! [`training`]. A second build uses these counts to decide what to inline and how to arrange the code.
+
+pub mod training;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::progress::ProgressLine;
+use crate::workspace::{cargo, empty, root, target, walk};
+use crate::{lab, run, setup};
+
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// Builds the optimised program, which contains the lab from `dist/`. Repeats only the steps that are out of date.
+///
+/// # Errors
+/// A tool can't be installed, or a build or the training fails.
+pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
+    let profdata = setup::llvm_tool("llvm-profdata", progress)?;
+    if !root().join("dist/index.html").is_file() {
+        lab::build_with(progress)?;
+    }
+    let dir = target().join("pgo");
+    let (counts, profile) = (dir.join("counts"), dir.join("zebu.profdata"));
+    let counting = build(&dir.join("counting"), &[format!("-Cprofile-generate={}", counts.display())], progress)?;
+    if !is_newer(&profile, &counting) {
+        empty(&counts)?;
+        training::run(&counting, &dir.join("training"), progress)?;
+        ensure!(
+            !walk(&counts)?.is_empty(),
+            "the training left no profile in {}; unset RUSTFLAGS, CARGO_ENCODED_RUSTFLAGS and LLVM_PROFILE_FILE",
+            counts.display()
+        );
+        // An interrupted merge must not look like a finished profile.
+        let merged = profile.with_extension("new");
+        let mut merge = Command::new(profdata);
+        run::require_success(merge.args(["merge", "--output"]).arg(&merged).arg(&counts), progress, COMMAND_TIMEOUT)?;
+        std::fs::rename(&merged, &profile).with_context(|| format!("can't write {}", profile.display()))?;
+    }
+    // By default, code that the training didn't reach would be made small instead of fast.
+    let flags = [format!("-Cprofile-use={}", profile.display()), "-Cllvm-args=-pgso=false".into()];
+    build(&dir.join("optimised"), &flags, progress)
+}
+
+/// Builds the release version in `dir`, with these flags for the compiler.
+fn build(dir: &Path, flags: &[String], progress: &ProgressLine) -> Result<PathBuf> {
+    let host = setup::rustc_value("host-tuple", progress)?;
+    let mut build = cargo();
+    // With a target, the flags don't apply to build scripts and macros.
+    build.args(["build", "--release", "--package", "zebu", "--target", &host]).env("CARGO_TARGET_DIR", dir);
+    // A list of strings in JSON is also one in TOML.
+    build.arg(format!("--config=target.'{host}'.rustflags={}", serde_json::to_string(flags)?));
+    run::require_success(&mut build, progress, COMMAND_TIMEOUT)?;
+    Ok(dir.join(host).join("release/zebu"))
+}
+
+/// False also if one of the files is missing.
+fn is_newer(file: &Path, other: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    modified(file).zip(modified(other)).is_some_and(|(file, other)| file > other)
+}
