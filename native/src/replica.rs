@@ -133,13 +133,16 @@ pub fn run(
             // Once for each full group of messages, so never in a small batch.
             if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT) && server.peer().server_state() == ServerState::Leading {
                 preload(&context.tree, batch.as_slice());
+                last_ended = None;
             }
+            // Between two writes, the clock is read only once.
+            let previous = last_ended.take();
             match message {
                 OwnerMessage::Input(input) => {
                     if let Input::Compacted { upto } = input {
                         context.last_snapshot.written(upto);
                     }
-                    let begun = latency.is_write(&input).then(|| last_ended.unwrap_or_else(Instant::now));
+                    let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
                     step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
                     last_ended = begun.map(|_| Instant::now());
                     prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));

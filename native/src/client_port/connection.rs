@@ -16,7 +16,7 @@ use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
 use crate::kerberos::{Acceptor, Exchange};
-use crate::net::client_conns::{ConnHandle, Message, OUTBOX_MAX, size};
+use crate::net::client_conns::{ConnHandle, MESSAGES_KEPT, Message, OUTBOX_MAX, size};
 use crate::net::memory::SMALL;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
@@ -273,8 +273,8 @@ impl Connection {
             && self.may_read()
             && self.announce()
         {
-            if frames == preloaded && self.link.pending() == 0 {
-                preloaded += self.preload();
+            if frames >= preloaded && self.link.pending() == 0 {
+                preloaded = frames + self.preload();
             }
             frames += 1;
             match self.incoming.take(self.context.cfg.max_buffer) {
@@ -291,6 +291,9 @@ impl Connection {
         }
         if self.out.is_empty() {
             spare::give_back(&mut self.out);
+        }
+        if self.inbox.is_empty() && self.inbox.capacity() > MESSAGES_KEPT {
+            self.inbox = VecDeque::new();
         }
         self.count();
         self.metrics.flush(&self.handle, &self.context.metrics);
@@ -441,7 +444,8 @@ impl Connection {
 
     /// Like [`Connection::add_steps`], but executes a single effect at once if it is next anyway. That is the usual case.
     fn start_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
-        let is_next = effects.len() == 1 && self.steps.is_empty() && self.closing.is_none();
+        let is_next =
+            effects.len() == 1 && self.steps.is_empty() && self.closing.is_none() && self.out.len() < WRITE_SIZE;
         let only = effects.pop_if(|_| is_next);
         self.add_steps(effects);
         if let Some(effect) = only {

@@ -26,7 +26,7 @@ pub const OUTBOX_MAX: usize = 32 << 20;
 const WAKE_BYTES: usize = 64 << 10;
 
 /// The longest empty list of messages that is kept for a connection.
-const MESSAGES_KEPT: usize = 32;
+pub const MESSAGES_KEPT: usize = 32;
 
 /// A client that hardly reads anything for this long counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -161,12 +161,13 @@ impl ConnHandle {
         if outbox.bytes + size > OUTBOX_MAX {
             return !self.overrun.swap(true, Relaxed) || ends;
         }
+        outbox.messages.push_back(msg);
+        // Before any wake-up.
+        self.has_messages.store(true, Relaxed);
         if outbox.bytes < WAKE_BYTES && outbox.bytes + size >= WAKE_BYTES {
             self.wake.notify_one();
         }
         outbox.bytes += size;
-        outbox.messages.push_back(msg);
-        self.has_messages.store(true, Relaxed);
         outbox.count(&self.memory);
         outbox.messages.len() == 1 || ends
     }
@@ -180,7 +181,7 @@ impl ConnHandle {
 
     /// Appends all waiting messages to `inbox`, and returns their size in bytes.
     pub fn drain_into(&self, inbox: &mut VecDeque<Message>) -> usize {
-        // Whoever has to see a message was woken after it was queued, or has taken the tree's lock since.
+        // A caller that must see a message was woken after the message was queued, or has taken the tree's lock since.
         if !self.has_messages.load(Relaxed) {
             return 0;
         }

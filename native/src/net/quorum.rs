@@ -1,9 +1,9 @@
 //! The quorum port: packets between the leader and the learners, in order within a connection.
 //!
 //! The owner thread reads and writes packets itself, because waking another thread costs more than that. It writes all
-//! packets of a connection in one call at the end of each batch, or earlier if they are many. If the socket does not accept everything, a task sends
-//! the rest, and also all later packets until it has finished. Handshakes and connections with TLS stay on the threads of
-//! the peers, so that the owner thread never encrypts.
+//! packets of a connection in one call at the end of each batch, or earlier if they are many. If the socket does not
+//! accept everything, a task sends the rest, and also all later packets until it has finished. Handshakes and
+//! connections with TLS stay on the threads of the peers, so that the owner thread never encrypts.
 //!
 //! A separate thread ([`history`]) reads old transactions for a learner from the disk, as fast as they can be sent.
 
@@ -350,7 +350,7 @@ impl Queue {
         let written = self.socket.as_ref().map_or(0, |socket| socket.try_write(&self.turn).unwrap_or(0));
         self.turn.advance(written);
         self.hand_over_turn();
-        // Begins at the start of the buffer again, unless the writer task has a part of it.
+        // Asking for more than is left moves to the start of the buffer, unless the writer task has a part of it.
         if !self.turn.try_reclaim(self.turn.capacity() + 1) {
             self.turn.reserve(TURN_BYTES);
         }

@@ -186,6 +186,17 @@ fn many_children_are_sent_in_pieces_as_of_one_moment() {
 }
 
 #[test]
+fn the_memory_of_many_messages_is_released() {
+    let context = context(|_| {});
+    let mut connection = connection(&context, 60_000);
+    (0..1000).for_each(|_| connection.handle.push(ToClient::Event(event(1))));
+    connection.take_messages();
+    connection.process();
+    assert_eq!(connection.out.len(), 1000 * event_frame(Zxid::ZERO, &event(1)).len());
+    assert!(connection.inbox.capacity() <= MESSAGES_KEPT);
+}
+
+#[test]
 fn submitted_writes_are_limited() {
     let context = context(|limits| limits.outstanding = usize::MAX);
     let mut connection = connection(&context, 60_000);
