@@ -78,9 +78,10 @@ pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
 /// # Errors
 /// As [`build`].
 pub fn test(progress: &ProgressLine) -> Result<Outcome> {
-    // The two builds for profile-guided optimisation would take too long, so only their training is tested.
+    // The two builds for profile-guided optimisation would take too long. No test runs them, only their training.
     let zebu = demo::release_binary(progress)?;
-    pgo::training::run(&zebu, &target().join("test-data/training"), progress)?;
+    let training = target().join("test-data/training");
+    pgo::training::run(&zebu, &training, &training, progress)?;
     let packages = build_with(zebu, progress)?;
     let mut count = Count::default();
     for package in packages {

@@ -100,13 +100,13 @@ impl Running {
     /// Sends the command SIGTERM, and waits for it.
     ///
     /// # Errors
-    /// As [`require_success`].
-    pub fn terminate(mut self, progress: &ProgressLine, limit: Duration) -> Result<()> {
+    /// As [`capture`].
+    pub fn terminate(mut self, progress: &ProgressLine, limit: Duration) -> Result<Finished> {
         if !self.has_ended() {
             // The standard library can only send SIGKILL, and not every system has the program `kill`.
             require_success(Command::new("sh").arg("-c").arg(format!("kill {}", self.child.id())), progress, limit)?;
         }
-        self.require_success(progress, limit).map(drop)
+        self.wait(progress, limit)
     }
 }
 
@@ -240,12 +240,11 @@ mod tests {
 
     #[test]
     fn a_terminated_command_ends_by_itself() {
-        for (code, succeeds) in [(0, true), (3, false)] {
-            let script = format!("trap 'exit {code}' TERM; echo ready; while :; do sleep 0.01; done");
-            let mut running = Running::start(&mut shell(&script)).unwrap();
-            assert_eq!((running.lines.recv().unwrap().as_str(), running.has_ended()), ("ready", false));
-            assert_eq!(running.terminate(&ProgressLine::start("test"), TIMEOUT).is_ok(), succeeds);
-        }
+        let script = "trap 'echo ending; exit 3' TERM; echo ready; while :; do sleep 0.01; done";
+        let mut running = Running::start(&mut shell(script)).unwrap();
+        assert_eq!((running.lines.recv().unwrap().as_str(), running.has_ended()), ("ready", false));
+        let finished = running.terminate(&ProgressLine::start("test"), TIMEOUT).unwrap();
+        assert_eq!((finished.status.code(), finished.output.as_str()), (Some(3), "ending\n"));
     }
 
     #[test]

@@ -92,6 +92,11 @@ fn profile(progress: &ProgressLine) -> Result<Outcome> {
     script(&["cpu_profile.py"], &[], progress)
 }
 
+/// Builds the program as it is in the packages.
+fn optimised(progress: &ProgressLine) -> Result<PathBuf> {
+    pgo::binary(progress).context("profile-guided optimisation failed; to measure another build, set ZEBU to its path")
+}
+
 /// Builds the program that these options of cargo select, and returns its path.
 fn build(options: &[&str], progress: &ProgressLine) -> Result<PathBuf> {
     let mut command = cargo();
@@ -112,7 +117,7 @@ fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLin
     let dir = test_dir("bench")?;
     let mut command = Command::new(setup::python(progress)?);
     command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
-    command.envs(variables.iter().copied()).env("ZEBU", zebu_or(pgo::binary, progress)?);
+    command.envs(variables.iter().copied()).env("ZEBU", zebu_or(optimised, progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());

@@ -20,6 +20,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 /// # Errors
 /// A tool can't be installed, or a build or the training fails.
 pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
+    for name in ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS"] {
+        ensure!(std::env::var_os(name).is_none(), "{name} would replace the flags of this build; unset it");
+    }
     let profdata = setup::llvm_tool("llvm-profdata", progress)?;
     if !root().join("dist/index.html").is_file() {
         lab::build_with(progress)?;
@@ -27,19 +30,21 @@ pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
     let dir = target().join("pgo");
     let (counts, profile) = (dir.join("counts"), dir.join("zebu.profdata"));
     let counting = build(&dir.join("counting"), &[format!("-Cprofile-generate={}", counts.display())], progress)?;
-    if !is_newer(&profile, &counting) {
-        empty(&counts)?;
-        training::run(&counting, &dir.join("training"), progress)?;
+    if !(is_newer(&profile, &counting) && is_newer(&profile, &root().join("xtask/src/pgo/training.rs"))) {
+        training::run(&counting, &dir.join("training"), &empty(&counts)?, progress)?;
         ensure!(
-            !walk(&counts)?.is_empty(),
-            "the training left no profile in {}; unset RUSTFLAGS, CARGO_ENCODED_RUSTFLAGS and LLVM_PROFILE_FILE",
+            walk(&counts)?.iter().any(|name| name.starts_with(training::SERVER_COUNTS)),
+            "the servers of the training wrote no profile into {}",
             counts.display()
         );
         // An interrupted merge must not look like a finished profile.
         let merged = profile.with_extension("new");
         let mut merge = Command::new(profdata);
-        run::require_success(merge.args(["merge", "--output"]).arg(&merged).arg(&counts), progress, COMMAND_TIMEOUT)?;
+        // A server may kill the process that makes its snapshot, which then leaves an incomplete file.
+        merge.args(["merge", "--failure-mode=all", "--output"]).arg(&merged).arg(&counts);
+        run::require_success(&mut merge, progress, COMMAND_TIMEOUT)?;
         std::fs::rename(&merged, &profile).with_context(|| format!("can't write {}", profile.display()))?;
+        empty(&counts)?;
     }
     // By default, code that the training didn't reach would be made small instead of fast.
     let flags = [format!("-Cprofile-use={}", profile.display()), "-Cllvm-args=-pgso=false".into()];

@@ -6,14 +6,17 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 
 use crate::ports;
 use crate::progress::ProgressLine;
-use crate::run::{self, Running};
+use crate::run::{self, Finished, Running};
 use crate::workspace::empty;
 
 const TIMEOUT: Duration = Duration::from_secs(300);
+
+/// How the names of the servers' profiles begin.
+pub const SERVER_COUNTS: &str = "server";
 
 /// Each server's id, and how it compresses its snapshots.
 const SERVERS: [(u16, &str); 3] = [(1, ""), (2, "snappy"), (3, "gz")];
@@ -32,11 +35,17 @@ const AFTER_RESTART: [&str; 8] = [
     "sessions --duration 1",
 ];
 
-/// Runs the training with the program `zebu`. The servers' data is in `dir`, which is removed afterwards.
+/// Runs the training with the program `zebu`. The servers' data is in `dir`, which is removed afterwards. If the
+/// program is built to count, each process writes a profile into `counts`.
 ///
 /// # Errors
 /// A server or a load fails.
-pub fn run(zebu: &Path, dir: &Path, progress: &ProgressLine) -> Result<()> {
+pub fn run(zebu: &Path, dir: &Path, counts: &Path, progress: &ProgressLine) -> Result<()> {
+    let command = |name: &str| {
+        let mut command = Command::new(zebu);
+        command.env("LLVM_PROFILE_FILE", counts.join(format!("{name}-%p.profraw")));
+        command
+    };
     empty(dir)?;
     let first_port = ports::free_range()?;
     let addresses = SERVERS.map(|(id, _)| format!("127.0.0.1:{}", first_port + id));
@@ -48,20 +57,32 @@ pub fn run(zebu: &Path, dir: &Path, progress: &ProgressLine) -> Result<()> {
     }
     for loads in [&BEFORE_RESTART[..], &AFTER_RESTART] {
         let start = |(id, _): (u16, &str)| {
-            Running::start(Command::new(zebu).args(["serve", "zoo.cfg"]).current_dir(dir.join(id.to_string())))
+            Running::start(command(SERVER_COUNTS).args(["serve", "zoo.cfg"]).current_dir(dir.join(id.to_string())))
         };
         let mut servers = SERVERS.into_iter().map(start).collect::<Result<Vec<_>>>()?;
         let loaded = await_service(&mut servers, &addresses).and_then(|()| {
             loads.iter().try_for_each(|load| {
                 progress.show(&format!("training: zebu bench {load}"));
-                let mut bench = Command::new(zebu);
+                let mut bench = command("load");
                 bench.arg("bench").args(load.split(' ')).args(["--server", &addresses.join(",")]);
                 run::require_success(&mut bench, progress, TIMEOUT).map(drop)
             })
         });
-        // If a server has failed, its log says more than the load's error. A killed server would write no profile.
-        servers.into_iter().try_for_each(|server| server.terminate(progress, TIMEOUT))?;
-        loaded?;
+        let zxid = loaded.and_then(|()| last_zxid(&addresses[0]));
+        let (mut logs, mut all_succeeded) = (String::new(), true);
+        for ((id, _), server) in SERVERS.into_iter().zip(servers) {
+            // A killed server would write no profile.
+            let Finished { status, output } = server.terminate(progress, TIMEOUT)?;
+            logs += &format!("\n\nServer {id} ended with {status}. Its log:\n{}", output.trim_end());
+            all_succeeded &= status.success();
+        }
+        let zxid = zxid.map_err(|error| anyhow!("{error:#}{logs}"))?;
+        ensure!(all_succeeded, "a server of the training failed{logs}");
+        // A server kills the process that has made its snapshot, so the same command is run here.
+        let mut snapshot = command("snapshot");
+        snapshot.args(["snapshot", "build", &format!("snapshot.{zxid}"), "version-2", "version-2"]);
+        let built = snapshot.current_dir(dir.join("1")).output().context("can't start `zebu snapshot build`")?;
+        ensure!(built.status.success(), "`zebu snapshot build` failed: {}", String::from_utf8_lossy(&built.stderr));
     }
     std::fs::remove_dir_all(dir).with_context(|| format!("can't remove {}", dir.display()))
 }
@@ -87,6 +108,13 @@ fn await_service(servers: &mut [Running], addresses: &[String]) -> Result<()> {
         std::thread::sleep(Duration::from_millis(100));
     }
     Ok(())
+}
+
+/// The zxid of a server's last transaction, in hexadecimal digits.
+fn last_zxid(address: &str) -> Result<String> {
+    let status = status(address).with_context(|| format!("the server at {address} does not answer `srvr`"))?;
+    let zxid = status.lines().find_map(|line| line.strip_prefix("Zxid: 0x"));
+    zxid.map(str::to_owned).with_context(|| format!("the server at {address} reports no zxid: {status}"))
 }
 
 fn status(address: &str) -> std::io::Result<String> {
