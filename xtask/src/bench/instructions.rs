@@ -66,6 +66,8 @@ fn operations(text: &str) -> Result<Vec<(&str, u64)>> {
 
 fn instructions(program: &Path, name: &str, times: u64, progress: &ProgressLine) -> Result<u64> {
     let mut command = Command::new("valgrind");
+    // With its fast bins, the work of glibc's allocator for one operation would depend much on the earlier ones.
+    command.env("GLIBC_TUNABLES", "glibc.malloc.mxfast=0");
     command.args(["--tool=callgrind", "--callgrind-out-file=/dev/null"]).arg(program).arg(name).arg(times.to_string());
     let output = run::require_success(&mut command, progress, COMMAND_TIMEOUT)?;
     let total = output.lines().find_map(|line| line.split_once("Collected :")?.1.trim().parse().ok());
