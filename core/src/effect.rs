@@ -278,7 +278,12 @@ impl Effects {
 
     /// Adds an effect, and builds it in its place. [`Effects::push`] copies as many bytes as the largest kind has.
     pub(crate) fn push_with(&mut self, effect: impl FnOnce() -> Effect) {
-        self.list.extend(core::iter::once_with(effect));
+        if cfg!(target_arch = "wasm32") {
+            // The lab needs small code more than speed.
+            self.push(effect());
+        } else {
+            self.list.extend(core::iter::once_with(effect));
+        }
     }
 
     #[deprecated(note = "renamed to `report`")]
