@@ -16,6 +16,7 @@ pub mod inspect;
 mod install;
 pub mod log;
 mod log_file;
+mod pipeline;
 pub mod purge;
 pub mod recovery;
 mod replaced_files;

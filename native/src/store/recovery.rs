@@ -5,6 +5,7 @@ use super::dir::Dirs;
 use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
 use super::log::source::FileSource;
+use super::pipeline;
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log};
 use crate::files::{self, FileError, ReadAhead};
@@ -225,9 +226,12 @@ pub enum Repair {
 fn replay(dir: &Path, from: Option<Zxid>, tree: Tree, mode: ServerMode) -> Result<Replayed, RecoveryError> {
     let mut replay = Replay::new(tree);
     let mut reader = LogReader::new(dir, from)?;
-    while let Some((txn, entry)) = reader.next_txn(Repair::Yes)? {
-        replay.push(txn, entry);
-    }
+    let read = pipeline::run(
+        || reader.next_txn(Repair::Yes),
+        |(_, entry)| entry.len(),
+        |(txn, entry)| replay.push(txn, entry),
+    );
+    read.map_err(FileError::new("can't start a thread to read the log in", dir))??;
     match reader.possible_damage {
         Some(damage) if mode == ServerMode::Ensemble => return Err(damage),
         Some(damage) => {

@@ -1,0 +1,72 @@
+//! Reads items in one thread while another thread uses them. Reading and decoding a log takes almost as long as applying it.
+
+use std::io;
+use std::sync::mpsc::sync_channel;
+use std::thread;
+
+/// A batch is handed over when it reaches this size in bytes. At most three batches exist at a time.
+const BATCH_BYTES: usize = 256 << 10;
+
+/// Calls `next` in a new thread until it returns `None` or an error, and passes the items to `consume` in order. After an
+/// error, the last items before it are dropped. `size` is the size of an item in bytes.
+///
+/// # Errors
+/// The outer error means that the thread can't be started. The inner one is that of `next`.
+pub fn run<T: Send, E: Send>(
+    mut next: impl FnMut() -> Result<Option<T>, E> + Send,
+    size: fn(&T) -> usize,
+    consume: impl FnMut(T),
+) -> io::Result<Result<(), E>> {
+    thread::scope(|scope| {
+        let (sender, batches) = sync_channel(1);
+        let reader = thread::Builder::new().name("zebu-recovery".into()).spawn_scoped(scope, move || {
+            loop {
+                let (mut batch, mut bytes) = (Vec::new(), 0);
+                while bytes < BATCH_BYTES
+                    && let Some(item) = next()?
+                {
+                    bytes += size_of::<T>() + size(&item);
+                    batch.push(item);
+                }
+                // Sending only fails if `consume` has panicked.
+                if sender.send(batch).is_err() || bytes < BATCH_BYTES {
+                    return Ok(());
+                }
+            }
+        })?;
+        batches.into_iter().flatten().for_each(consume);
+        Ok(reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+
+    /// A size of which four items fill a batch.
+    fn quarter(_: &usize) -> usize {
+        BATCH_BYTES / 4
+    }
+
+    #[test]
+    fn all_items_arrive_in_order_and_few_are_read_ahead() {
+        for count in [0, 1, 4, 5, 1000] {
+            let (read, mut seen) = (AtomicUsize::new(0), Vec::new());
+            let next = || Ok::<_, ()>(Some(read.fetch_add(1, SeqCst)).filter(|n| *n < count));
+            let result = run(next, quarter, |n| {
+                assert!(read.load(SeqCst) <= n + 3 * 4);
+                seen.push(n);
+            });
+            assert_eq!((result.unwrap(), seen), (Ok(()), (0..count).collect()));
+            assert_eq!(read.into_inner(), count + 1, "nothing is read after the end");
+        }
+    }
+
+    #[test]
+    fn an_error_ends_the_reading() {
+        let (mut items, mut seen) = ((0..20).map(|n| if n == 9 { Err("damaged") } else { Ok(n) }), Vec::new());
+        let result = run(|| items.next().transpose(), quarter, |n| seen.push(n));
+        assert_eq!((result.unwrap(), seen, items.next()), (Err("damaged"), (0..8).collect(), Some(Ok(10))));
+    }
+}
