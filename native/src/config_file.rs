@@ -151,6 +151,8 @@ pub struct ZooCfg {
     pub force_sync: bool,
     /// `fsync.warningthresholdms`.
     pub fsync_warning: Duration,
+    /// `busyPoll`. Apache's server has no such key.
+    pub busy_poll: bool,
     /// `autopurge.snapRetainCount`.
     pub snap_retain: usize,
     /// `autopurge.purgeInterval`; `None` for never.
@@ -374,6 +376,7 @@ impl ZooCfg {
             properties: observation::as_properties(&entries),
             force_sync: operation::unless_no(&mut keys, "forceSync")?,
             fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
+            busy_poll: operation::busy_poll(&mut keys)?,
             snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
             purge_interval: operation::purge_interval(&mut keys)?,
             limits: limits::limits(&mut keys, voters)?,

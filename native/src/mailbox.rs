@@ -85,7 +85,7 @@ pub fn packet_weight(msg: &PeerMsg) -> usize {
 }
 
 /// The first yield finds the sockets that can be read. The second one lets their tasks run.
-async fn read_sockets() {
+pub async fn read_sockets() {
     yield_now().await;
     yield_now().await;
 }
@@ -163,6 +163,11 @@ impl<Q> Mailbox<Q> {
         self.ready.notify_waiters();
     }
 
+    /// Whether no message waits.
+    pub fn is_empty(&self) -> bool {
+        self.queue.lock().messages.is_empty()
+    }
+
     /// Waits until the queue is not full.
     pub async fn room(&self) {
         loop {
@@ -179,7 +184,7 @@ impl<Q> Mailbox<Q> {
     /// in the socket.
     pub async fn ready(&self, deadline: Option<Instant>, timer: &mut Timer) {
         let pushed = self.ready.notified();
-        let is_empty = self.queue.lock().messages.is_empty();
+        let is_empty = self.is_empty();
         match deadline {
             _ if !is_empty => read_sockets().await,
             Some(at) => tokio::select! {
@@ -233,7 +238,7 @@ impl<Q> Mailbox<Q> {
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use super::*;
     use std::io::Write as _;
     use std::os::unix::net::UnixStream;
@@ -242,7 +247,7 @@ mod tests {
     use tokio::io::AsyncReadExt as _;
 
     /// A mailbox, and a socket whose first byte a task passes to it as a request.
-    fn mailbox_with_socket() -> (Arc<Mailbox<u8>>, UnixStream) {
+    pub fn mailbox_with_socket() -> (Arc<Mailbox<u8>>, UnixStream) {
         let mailbox = Arc::new(Mailbox::new());
         let (sender, receiver) = UnixStream::pair().unwrap();
         receiver.set_nonblocking(true).unwrap();

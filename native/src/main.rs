@@ -5,6 +5,7 @@
 
 mod admin;
 mod audit;
+mod busy_poll;
 mod client;
 mod client_port;
 mod clock;

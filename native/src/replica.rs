@@ -2,6 +2,7 @@
 //! and then executes all resulting effects.
 
 use crate::audit::EphemeralAudit;
+use crate::busy_poll::BusyPoll;
 use crate::config_file::ServerLine;
 use crate::context::{OwnerRequest, ServerContext, role};
 use crate::cut_links::CutLinks;
@@ -117,10 +118,11 @@ pub fn run(
     let mut stopped = false;
     let mut requests = Vec::new();
     let mut timer = Timer::default();
+    let mut busy_poll = BusyPoll::new(context.cfg.busy_poll);
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
-        runtime.block_on(context.owner.ready(wake_at.map(|at| clock.std_instant(at)), &mut timer));
+        runtime.block_on(busy_poll.ready(&context.owner, wake_at.map(|at| clock.std_instant(at)), &mut timer));
         let waiting = context.owner.take(BATCH, &mut messages);
         if let Some(cut_links) = &mut cut_links {
             cut_links.apply(&mut messages);
@@ -167,7 +169,9 @@ pub fn run(
             let mut group = context.metrics.owner.lock();
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
         }
-        halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
+        let history = &server.peer().state().history;
+        halted = carry_out(&mut fx, history, outputs, &mut latency);
+        busy_poll.end_batch(server.peer().server_state(), history.after(history.committed()));
         readers.flush(&server, now.mono);
         while let Some(request) = requests.pop().filter(|_| halted.is_none()) {
             let storage = &outputs.storage;

@@ -28,6 +28,9 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     let on = |is_on: bool| if is_on { "on" } else { "off" };
     let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some() || cfg.kerberos.is_some()));
     info!("snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}", cfg.snap_count);
+    if cfg.busy_poll {
+        info!("busyPoll is on: a steady stream of writes gets a lower latency, and may use a whole core");
+    }
     if let Some(kerberos) = &cfg.kerberos {
         info!("Kerberos for clients: principal {}, keytab {}", kerberos.principal, kerberos.keytab.display());
     }

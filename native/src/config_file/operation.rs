@@ -1,7 +1,8 @@
-//! The keys for the audit log, for purging, and for the roles in which a server accepts connections.
+//! The keys for the audit log, for purging, for polling, and for the roles in which a server accepts connections.
 
 use super::error::ConfigError;
 use super::keys::Keys;
+use nix::unistd::{SysconfVar, sysconf};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -52,6 +53,19 @@ pub fn purge_interval(keys: &mut Keys<'_>) -> Result<Option<Duration>, ConfigErr
     Ok((ms > 0).then(|| Duration::from_millis(ms.unsigned_abs())))
 }
 
+/// Reads `busyPoll`.
+pub fn busy_poll(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
+    let allowed = std::thread::available_parallelism().map_or(1, usize::from);
+    let online = sysconf(SysconfVar::_NPROCESSORS_ONLN).ok().flatten().and_then(|cores| usize::try_from(cores).ok());
+    keys.flag("busyPoll", polls_by_default(allowed, online))
+}
+
+/// Only a process that may use all of several cores polls by default. In a container with a CPU limit, polling would use
+/// up the time that the requests need.
+fn polls_by_default(allowed_cores: usize, online_cores: Option<usize>) -> bool {
+    allowed_cores >= 2 && online_cores.is_some_and(|online| allowed_cores >= online)
+}
+
 /// Reads a key that only the word `no` turns off.
 pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
     match keys.find(key) {
@@ -79,4 +93,16 @@ pub fn observer_master_port(keys: &mut Keys<'_>) -> Result<Option<u16>, ConfigEr
         keys.note(entry, note);
     }
     Ok(port)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_core_or_a_cpu_limit_turns_polling_off() {
+        let machines = [(2, Some(2)), (64, Some(64)), (1, Some(1)), (2, Some(64)), (2, None)];
+        let found = machines.map(|(allowed, online)| polls_by_default(allowed, online));
+        assert_eq!(found, [true, true, false, false, false]);
+    }
 }

@@ -43,6 +43,13 @@ fn the_log_size_limit_is_read() {
 }
 
 #[test]
+fn busy_poll_is_read() {
+    for polls in [false, true] {
+        assert_eq!(read(&format!("{ALONE}busyPoll={polls}\n")).expect("valid").busy_poll, polls);
+    }
+}
+
+#[test]
 fn the_snapshot_size_factor_is_read() {
     for (line, factor) in [("", 0.33), ("snapshotSizeFactor=0.5\n", 0.5), ("snapshotSizeFactor=-1\n", -1.0)] {
         assert_eq!(read(&format!("{ALONE}{line}")).expect(line).snapshot_size_factor, factor);
@@ -115,6 +122,7 @@ fn every_wrong_value_is_named_with_file_line_key_and_what_is_allowed() {
         ("jute.maxbuffer=12", "a whole number from 1024 to"),
         ("jute.maxbuffer=0xzz", "a whole number from 1024 to"),
         ("forceSync=maybe", "no or yes"),
+        ("busyPoll=300", "false or true"),
         ("fsync.warningthresholdms=0", "a whole number from 1 to"),
         ("autopurge.snapRetainCount=x", "a whole number from 3 to"),
         ("autopurge.purgeInterval=1w", "a whole number of hours"),
