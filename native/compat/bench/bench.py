@@ -137,6 +137,38 @@ class Pair:
                     server.process.kill()
 
 
+def one_second(ensemble: Ensemble, metric: str, *arguments: object) -> float:
+    """One figure of a short measurement. Figures that are divided by each other must be close in time."""
+    report = bench(*arguments, "--duration", 1, "--warm-up", 0, "-s", hosts(ensemble), "--name", "zebu", show=False)
+    return median(report, "zebu", metric)
+
+
+def spread(values: list[float]) -> str:
+    return f"{statistics.median(values):.2f} (all rounds: {min(values):.2f} to {max(values):.2f})"
+
+
+def mixes_by_writes(ensemble: Ensemble) -> None:
+    """Prints how much faster the mixed workloads are than writes alone."""
+    mix = ("mix", "--connections", 32, "--in-flight", 16, "--reads")
+    rounds = [{reads: one_second(ensemble, "throughput", *mix, reads) for reads in (50, 0, 90)} for _ in range(ROUNDS)]
+    for reads in (50, 90):
+        print(f"zebu, {reads} % reads by writes alone: {spread([rates[reads] / rates[0] for rates in rounds])}")
+    print()
+
+
+def creates_by_floor(ensemble: Ensemble) -> None:
+    """Prints how much longer a synchronous create takes than the disk and the network need."""
+    # The client uses the first server. A follower needs one more round trip, to the leader.
+    trips = 2 if ensemble[1].mode() == "leader" else 3
+    creates, floors = [], []
+    for _ in range(ROUNDS):
+        creates.append(one_second(ensemble, "create p50", "create", "--connections", 1))
+        floors.append(floor.sync_ms(ensemble.folder) + trips * floor.round_trip_ms())
+    print(f"ms for a create: {spread(creates)}")
+    print(f"ms for a sync and {trips} round trips: {spread(floors)}")
+    print(f"their ratio: {spread([one / least for one, least in zip(creates, floors, strict=True)])}\n")
+
+
 def load(pair):
     """Throughput and CPU time with only writes and only reads, then other workloads without requirements."""
     common = ("--connections", 32, "--in-flight", 16, "--duration", SECONDS, "--rounds", ROUNDS)
@@ -149,12 +181,9 @@ def load(pair):
         yield Requirement(f"server CPU of one of 100 % {what}", ratio(report, "server CPU"), 1 / 3, False)
     for reads in (50, 90):
         pair.compare("mix", "--reads", reads, *common)
-    report = pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
-    # The client uses the first server. A follower needs one more round trip, to the leader.
-    trips = 2 if pair.zebu[1].mode() == "leader" else 3
-    sync, trip = floor.sync_ms(pair.zebu.folder), floor.round_trip_ms()
-    times = median(report, "zebu", "create p50") / (sync + trips * trip)
-    print(f"a create takes {times:.1f} times a sync ({sync:.3f} ms) and {trips} round trips ({trip:.3f} ms each)\n")
+    mixes_by_writes(pair.zebu)
+    pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
+    creates_by_floor(pair.zebu)
     pair.compare("watch", "--watchers", 1000, "--changes", 10, "--rounds", ROUNDS)
     pair.compare("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
 

@@ -47,7 +47,12 @@ WORKLOADS = [
     Workload("sessions", ("sessions", "--duration", SECONDS), "sessions opened and closed", "open a session p99"),
 ]
 # Each is faster for some workloads.
-BARE_OPTIONS = {"bare": [], "bare, log thread": ["--log-thread"]}
+BARE_OPTIONS = {
+    "bare": [],
+    "bare, log thread": ["--log-thread"],
+    "bare, polling": ["--busy-poll"],
+    "bare, log thread, polling": ["--log-thread", "--busy-poll"],
+}
 
 
 @contextlib.contextmanager
@@ -104,9 +109,9 @@ def median_ratio(ones: list[float], others: list[float]) -> float:
 def print_row(workload: Workload, values: dict[tuple[str, str], list[float]]) -> None:
     best = max(BARE_OPTIONS, key=lambda name: statistics.median(values[name, workload.rate]))
     zebu, bare, apache = (values[name, workload.rate] for name in ("zebu", best, "apache"))
-    p99 = median_ratio(values[best, workload.p99], values["apache", workload.p99])
+    p99, own_p99 = (median_ratio(values[name, workload.p99], values["apache", workload.p99]) for name in (best, "zebu"))
     rates = "".join(f"{statistics.median(rounds):11,.0f}" for rounds in (zebu, bare, apache))
-    ratios = f"{median_ratio(zebu, bare):12.2f}{median_ratio(bare, apache):14.1f}{p99:14.2f}"
+    ratios = f"{median_ratio(zebu, bare):12.2f}{median_ratio(bare, apache):14.1f}{p99:14.2f}{own_p99:12.2f}"
     each = sorted(one / other for one, other in zip(bare, apache, strict=True))
     print(f"{workload.name:17}{rates}{ratios}   {best}, {each[0]:.1f} to {each[-1]:.1f}")
 
@@ -125,7 +130,8 @@ def main() -> None:
         for reads in (0, 100):
             bench("mix", "--reads", reads, "--duration", 3 if QUICK else 30, "-s", systems["apache"], show=False)
         rates = f"{'zebu':>11}{'bare':>11}{'apache':>11}"
-        print(f"{'per second':17}{rates}{'zebu/bare':>12}{'bare/apache':>14}{'p99 of that':>14}   variant, all rounds")
+        ratios = f"{'zebu/bare':>12}{'bare/apache':>14}{'p99 of that':>14}{'of zebu':>12}"
+        print(f"{'per second':17}{rates}{ratios}   variant, all rounds")
         for workload in WORKLOADS:
             metrics = [workload.rate, workload.p99, *(["create p50"] if workload is CREATES else [])]
             values = measure(workload, systems, metrics)

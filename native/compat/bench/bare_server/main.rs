@@ -32,6 +32,9 @@ struct Args {
     /// Sync the log in a second thread. That is faster for some workloads, and slower for others.
     #[arg(long)]
     log_thread: bool,
+    /// Poll for a moment before sleeping. This too helps only some workloads.
+    #[arg(long)]
+    busy_poll: bool,
 }
 
 fn main() -> io::Result<()> {
@@ -52,7 +55,7 @@ fn main() -> io::Result<()> {
     socket2::SockRef::from(&clients).set_tcp_nodelay(true)?;
     clients.set_nonblocking(true)?;
     peers.iter().try_for_each(|peer| peer.set_nodelay(true))?;
-    let mut server = server::Server::new(args.id, clients, peers, log)?;
+    let mut server = server::Server::new(args.id, clients, peers, log, args.busy_poll)?;
     println!("serving clients");
     loop {
         server.run_batch()?;

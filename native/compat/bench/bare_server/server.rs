@@ -8,6 +8,7 @@ use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTime
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::net::{TcpListener, TcpStream};
+use std::time::{Duration, Instant};
 use zebu_core::id::SessionId;
 use zebu_core::wire::client::{ConnectResponse, xid};
 use zebu_core::wire::op::OpCode;
@@ -22,6 +23,9 @@ const COMMIT: u8 = 2;
 // Tokens of epoll. Those below are the peers, those above are clients.
 const LISTENER: u64 = 2;
 const SYNCED: u64 = 3;
+
+/// As long as in Zebu. But this server polls under any load.
+const LONGEST_POLL: Duration = Duration::from_micros(300);
 
 const STAT: [u8; 68] = [0; 68];
 
@@ -88,10 +92,12 @@ pub struct Server {
     read_buffer: Vec<u8>,
     /// Whether a socket did not accept everything.
     must_retry: bool,
+    /// Whether it polls before it sleeps.
+    polls: bool,
 }
 
 impl Server {
-    pub fn new(id: u8, listener: TcpListener, peers: Vec<TcpStream>, log: Log) -> io::Result<Server> {
+    pub fn new(id: u8, listener: TcpListener, peers: Vec<TcpStream>, log: Log, polls: bool) -> io::Result<Server> {
         let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
         epoll.add(&listener, EpollEvent::new(EpollFlags::EPOLLIN, LISTENER))?;
         epoll.add(log.done(), EpollEvent::new(EpollFlags::EPOLLIN | EpollFlags::EPOLLET, SYNCED))?;
@@ -113,14 +119,14 @@ impl Server {
             znodes: HashMap::default(),
             read_buffer: vec![0; 1 << 20],
             must_retry: false,
+            polls,
         })
     }
 
     /// Reads all sockets that have something, sends the results, and syncs once.
     pub fn run_batch(&mut self) -> io::Result<()> {
         let mut events = [EpollEvent::empty(); 512];
-        let timeout = if self.must_retry { EpollTimeout::ZERO } else { EpollTimeout::NONE };
-        let count = match self.epoll.wait(&mut events, timeout) {
+        let count = match self.wait(&mut events) {
             Err(nix::errno::Errno::EINTR) => 0,
             result => result?,
         };
@@ -144,6 +150,18 @@ impl Server {
         }
         self.send_to_clients();
         Ok(())
+    }
+
+    /// Waits for events and returns their number.
+    fn wait(&self, events: &mut [EpollEvent]) -> nix::Result<usize> {
+        let begun = Instant::now();
+        while self.polls && begun.elapsed() < LONGEST_POLL {
+            match self.epoll.wait(events, EpollTimeout::ZERO)? {
+                0 if !self.must_retry => std::thread::yield_now(),
+                count => return Ok(count),
+            }
+        }
+        self.epoll.wait(events, if self.must_retry { EpollTimeout::ZERO } else { EpollTimeout::NONE })
     }
 
     /// Acknowledges or commits what is durable now, and writes to the other servers.
