@@ -3,23 +3,47 @@
 use std::io;
 use std::sync::mpsc::sync_channel;
 use std::thread;
+use tracing::warn;
 
 /// A batch is handed over when it reaches this size in bytes. At most three batches exist at a time.
 const BATCH_BYTES: usize = 256 << 10;
 
-/// Calls `next` in a new thread until it returns `None` or an error, and passes the items to `consume` in order. After an
-/// error, the last items before it are dropped. `size` is the size of an item in bytes.
+/// Calls `next` in a new thread until it returns `None` or an error, and passes the items to `consume` in order. The last
+/// items before an error may be dropped. `size` is the size of an item in bytes.
 ///
 /// # Errors
-/// The outer error means that the thread can't be started. The inner one is that of `next`.
+/// The error of `next`.
 pub fn run<T: Send, E: Send>(
+    next: impl FnMut() -> Result<Option<T>, E> + Send,
+    size: fn(&T) -> usize,
+    consume: impl FnMut(T),
+) -> Result<(), E> {
+    run_with(thread::Builder::new().name("zebu-recovery".into()), next, size, consume)
+}
+
+fn run_with<T: Send, E: Send>(
+    reader: thread::Builder,
+    mut next: impl FnMut() -> Result<Option<T>, E> + Send,
+    size: fn(&T) -> usize,
+    mut consume: impl FnMut(T),
+) -> Result<(), E> {
+    // A lack of threads must not look like a fault of the disk.
+    try_run(reader, &mut next, size, &mut consume).unwrap_or_else(|error| {
+        warn!("can't start a thread to read the log: {error}; the start will take longer");
+        std::iter::from_fn(|| next().transpose()).try_for_each(|item| item.map(&mut consume))
+    })
+}
+
+/// The outer error means that the thread can't be started. Nothing has been read then.
+fn try_run<T: Send, E: Send>(
+    reader: thread::Builder,
     mut next: impl FnMut() -> Result<Option<T>, E> + Send,
     size: fn(&T) -> usize,
     consume: impl FnMut(T),
 ) -> io::Result<Result<(), E>> {
     thread::scope(|scope| {
         let (sender, batches) = sync_channel(1);
-        let reader = thread::Builder::new().name("zebu-recovery".into()).spawn_scoped(scope, move || {
+        let reader = reader.spawn_scoped(scope, move || {
             loop {
                 let (mut batch, mut bytes) = (Vec::new(), 0);
                 while bytes < BATCH_BYTES
@@ -58,7 +82,7 @@ mod tests {
                 assert!(read.load(SeqCst) <= n + 3 * 4);
                 seen.push(n);
             });
-            assert_eq!((result.unwrap(), seen), (Ok(()), (0..count).collect()));
+            assert_eq!((result, seen), (Ok(()), (0..count).collect()));
             assert_eq!(read.into_inner(), count + 1, "nothing is read after the end");
         }
     }
@@ -67,6 +91,18 @@ mod tests {
     fn an_error_ends_the_reading() {
         let (mut items, mut seen) = ((0..20).map(|n| if n == 9 { Err("damaged") } else { Ok(n) }), Vec::new());
         let result = run(|| items.next().transpose(), quarter, |n| seen.push(n));
-        assert_eq!((result.unwrap(), seen, items.next()), (Err("damaged"), (0..8).collect(), Some(Ok(10))));
+        assert_eq!((result, seen, items.next()), (Err("damaged"), (0..8).collect(), Some(Ok(10))));
+    }
+
+    #[test]
+    fn without_a_second_thread_the_caller_reads() {
+        let (impossible, caller) = (thread::Builder::new().stack_size(usize::MAX / 4), thread::current().id());
+        let (mut items, mut seen) = ([Ok(1), Ok(2), Err("damaged"), Ok(3)].into_iter(), Vec::new());
+        let next = || {
+            assert_eq!(thread::current().id(), caller);
+            items.next().transpose()
+        };
+        assert_eq!(run_with(impossible, next, quarter, |n| seen.push(n)), Err("damaged"));
+        assert_eq!(seen, [1, 2]);
     }
 }

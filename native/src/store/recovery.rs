@@ -226,12 +226,7 @@ pub enum Repair {
 fn replay(dir: &Path, from: Option<Zxid>, tree: Tree, mode: ServerMode) -> Result<Replayed, RecoveryError> {
     let mut replay = Replay::new(tree);
     let mut reader = LogReader::new(dir, from)?;
-    let read = pipeline::run(
-        || reader.next_txn(Repair::Yes),
-        |(_, entry)| entry.len(),
-        |(txn, entry)| replay.push(txn, entry),
-    );
-    read.map_err(FileError::new("can't start a thread to read the log in", dir))??;
+    pipeline::run(|| reader.next_txn(Repair::Yes), |(_, entry)| entry.len(), |(txn, entry)| replay.push(txn, entry))?;
     match reader.possible_damage {
         Some(damage) if mode == ServerMode::Ensemble => return Err(damage),
         Some(damage) => {
