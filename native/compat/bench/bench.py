@@ -29,13 +29,13 @@ KILLS = 2 if QUICK else 7
 PAIRS = 1 if QUICK else 5
 RATE = 4000
 OFTEN = 2_000 if QUICK else 5_000
-# The values of Apache's manual and zoo_sample.cfg. Snapshots are rare, so that they don't disturb other measurements.
+# The values of Apache's manual and zoo_sample.cfg. No snapshot is ever due, so that none disturbs a measurement.
 SETTINGS = {
     "tickTime": 2000,
     "initLimit": 10,
     "syncLimit": 5,
     "preAllocSize": 65536,
-    "snapCount": 10_000_000,
+    "snapCount": 1_000_000_000,
     "snapSizeLimitInKb": 1 << 30,
     "forceSync": "yes",
     "4lw.commands.whitelist": "*",
@@ -172,6 +172,7 @@ def creates_by_floor(ensemble: Ensemble) -> None:
 def load(pair):
     """Throughput and CPU time with only writes and only reads, then other workloads without requirements."""
     common = ("--connections", 32, "--in-flight", 16, "--duration", SECONDS, "--rounds", ROUNDS)
+    snapshots = snapshots_made(pair.zebu)
     warm = 3 if QUICK else 30
     for reads in (0, 100):
         bench("mix", "--reads", reads, "--duration", warm, "-s", hosts(pair.apache), "--name", "apache, warming up")
@@ -186,6 +187,7 @@ def load(pair):
     creates_by_floor(pair.zebu)
     pair.compare("watch", "--watchers", 1000, "--changes", 10, "--rounds", ROUNDS)
     pair.compare("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
+    assert snapshots_made(pair.zebu) == snapshots, "a snapshot has disturbed the measurements"
 
 
 def live_heap(server):

@@ -23,7 +23,7 @@ def median_ms(action: Callable[[int], None]) -> float:
 
 
 def sync_ms(folder: pathlib.Path) -> float:
-    """The time to write and sync one block of a file whose space is already allocated, as the log does."""
+    """The time to write and sync one block of a file whose space is already written, as in the log at low load."""
     path = folder / "sync"
     path.write_bytes(bytes(BLOCK * SAMPLES))
     try:
