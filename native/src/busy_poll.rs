@@ -27,8 +27,8 @@ const FEW_TRANSACTIONS: usize = 4;
 /// If this much time passes between two looks, another thread has taken the core.
 const DISPLACED: Duration = Duration::from_micros(500);
 
-/// The time that a poll counts as saved. It really saves about three times as much, but long delays are worse than their
-/// sum suggests.
+/// The time that a poll counts as saved. A successful one saves about three times as much. With the true value, so many
+/// writes could be delayed that the 99th percentile of the latency would rise.
 const SAVED_BY_POLL: Duration = Duration::from_micros(15);
 
 /// The most saved time that later delays are set against. A single delay is no sign of a busy machine.
