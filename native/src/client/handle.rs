@@ -1,10 +1,10 @@
 //! The handle to a running client.
 
 use super::run;
-use super::status::{Command, Options, Status};
+use super::status::{Command, Incoming, Options, Reply, Status};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
-use zebu_core::client::{Answer, ClientEvent, ClientState, Credential, Ending, HostPort, RequestError};
+use zebu_core::client::{Answer, ClientState, Credential, Ending, HostPort, RequestError};
 use zebu_core::wire::client::{Request, WatchType};
 
 /// A handle to a running client. Clones share the session. When the last one is dropped, the client ends, and its session
@@ -15,8 +15,9 @@ pub struct Handle {
     status: watch::Receiver<Status>,
 }
 
-/// Watch events and changes of the session, in order. An event arrives before the response that shows its change.
-pub type Events = mpsc::UnboundedReceiver<ClientEvent>;
+/// Watch events, changes of the session and the responses to [`Handle::submit`], in the order in which they arrived. An
+/// event arrives before the response that shows its change, and after the response that set its watch.
+pub type Events = mpsc::UnboundedReceiver<Incoming>;
 
 /// Starts a client on the current tokio runtime. It connects at once and keeps its session, also when it has to change the
 /// server, until the session is closed.
@@ -53,10 +54,17 @@ impl Handle {
         self.ask(request, true).await
     }
 
+    /// Like [`Handle::request`], but the response goes to [`Events`]. A caller that waits for responses and events at
+    /// the same time needs this: with two queues, it can't tell which of them arrived first.
+    pub fn submit(&self, request: Request) {
+        // If the client has ended, its queue of events ends too.
+        let _ = self.commands.send(Command::Ask { request, beside: false, reply: Reply::WithEvents });
+    }
+
     async fn ask(&self, request: Request, beside: bool) -> Answer {
         let (reply, answer) = oneshot::channel();
         let over = RequestError::Over(Ending::Closed);
-        self.commands.send(Command::Ask { request, beside, reply }).map_err(|_| over)?;
+        self.commands.send(Command::Ask { request, beside, reply: Reply::Caller(reply) }).map_err(|_| over)?;
         answer.await.unwrap_or(Err(over))
     }
 

@@ -11,8 +11,8 @@ mod handle;
 mod run;
 mod status;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use dial::{Stream, dial, four_letter_word};
 pub use handle::{Events, Handle, start};
-pub use status::Options;
+pub use status::{Incoming, Options};

@@ -1,7 +1,7 @@
 //! The task of a client. It executes the outputs of the [`Connector`].
 
 use super::dial::{Stream, connect_error, dial, probe};
-use super::status::{Command, Options, Status};
+use super::status::{Command, Incoming, Options, Reply, Status};
 use crate::clock::Clock;
 use crate::entropy;
 use crate::tls::ClientTls;
@@ -15,7 +15,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWrite};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep_until;
 use zebu_core::client::{
-    Answer, ClientEvent, ConnectError, Connector, ConnectorOutput, Ending, HostPort, RequestError, RequestId,
+    ClientEvent, ConnectError, Connector, ConnectorOutput, Ending, HostPort, RequestError, RequestId,
 };
 use zebu_core::rng::Rng;
 use zebu_core::wire::frame::split_frame;
@@ -41,11 +41,11 @@ struct Runner {
     tls: Option<ClientTls>,
     dial: Pending<Result<Box<dyn Stream>, ConnectError>>,
     probe: Pending<(HostPort, bool)>,
-    asked: BTreeMap<RequestId, oneshot::Sender<Answer>>,
+    asked: BTreeMap<RequestId, Reply>,
     /// Callers that wait for the response to an authentication, oldest first, with the number of other such responses
     /// before it.
     proving: VecDeque<(usize, oneshot::Sender<Result<(), RequestError>>)>,
-    events: mpsc::UnboundedSender<ClientEvent>,
+    events: mpsc::UnboundedSender<Incoming>,
     show: watch::Sender<Status>,
     connect_errors: BTreeMap<HostPort, String>,
 }
@@ -54,7 +54,7 @@ struct Runner {
 pub(super) async fn run(
     options: Options,
     mut queue: mpsc::UnboundedReceiver<Command>,
-    events: mpsc::UnboundedSender<ClientEvent>,
+    events: mpsc::UnboundedSender<Incoming>,
     show: watch::Sender<Status>,
 ) {
     let wished_ms = i32::try_from(options.timeout.as_millis()).unwrap_or(i32::MAX);
@@ -193,12 +193,12 @@ impl Runner {
                 }
             }
             ConnectorOutput::Probe(host) => self.probe = Some(Box::pin(probe(host, self.tls.clone()))),
-            ConnectorOutput::Done { request_id, answer } => {
-                if let Some(reply) = self.asked.remove(&request_id) {
-                    // The caller may have stopped waiting.
-                    let _ = reply.send(answer);
-                }
-            }
+            // The caller may have stopped waiting.
+            ConnectorOutput::Done { request_id, answer } => match self.asked.remove(&request_id) {
+                Some(Reply::Caller(reply)) => drop(reply.send(answer)),
+                Some(Reply::WithEvents) => drop(self.events.send(Incoming::Answer(answer))),
+                None => {}
+            },
             ConnectorOutput::Event(event) => {
                 match &event {
                     ClientEvent::Auth { accepted: true, .. } => {
@@ -211,7 +211,7 @@ impl Runner {
                     ClientEvent::Over(ending) => self.proved(Err(RequestError::Over(*ending))),
                     _ => {}
                 }
-                let _ = self.events.send(event);
+                let _ = self.events.send(Incoming::Event(event));
             }
             ConnectorOutput::GivenUp { .. } => {}
         }

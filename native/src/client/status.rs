@@ -3,7 +3,9 @@
 use crate::tls::ClientTls;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
-use zebu_core::client::{Answer, ClientState, ConnectString, Credential, HostPort, RequestError, SaslUser};
+use zebu_core::client::{
+    Answer, ClientEvent, ClientState, ConnectString, Credential, HostPort, RequestError, SaslUser,
+};
 use zebu_core::id::SessionId;
 use zebu_core::wire::client::{Request, WatchType};
 
@@ -39,11 +41,29 @@ pub struct Status {
     pub trusted_until: Instant,
 }
 
+/// What a client passes on to the application.
+#[derive(Debug)]
+pub enum Incoming {
+    /// A watch event or a change of the session.
+    Event(ClientEvent),
+    /// The response to a request of [`Handle::submit`](super::Handle::submit).
+    Answer(Answer),
+}
+
+/// Where the response to a request goes.
+#[derive(Debug)]
+pub enum Reply {
+    /// To a caller that waits for it.
+    Caller(oneshot::Sender<Answer>),
+    /// Into the queue of events.
+    WithEvents,
+}
+
 /// A command from a handle to the client's task.
 #[derive(Debug)]
 pub enum Command {
     /// Send a request. With `beside`, its paths ignore the chroot.
-    Ask { request: Request, beside: bool, reply: oneshot::Sender<Answer> },
+    Ask { request: Request, beside: bool, reply: Reply },
     /// Authenticate on this and all later connections.
     Authenticate { credential: Credential, reply: oneshot::Sender<Result<(), RequestError>> },
     /// Continue the session at another server.

@@ -13,7 +13,7 @@ use zebu_core::wire::client::Request;
 use zebu_core::wire::client::{ConnectRequest, ConnectResponse, RequestHeader, Response, reply_frame, xid};
 use zebu_core::wire::frame::split_frame;
 
-async fn frame(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Bytes> {
+pub(crate) async fn frame(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Bytes> {
     loop {
         if let Some(frame) = split_frame(buffer, 1 << 20).unwrap() {
             return Some(frame);
@@ -43,13 +43,13 @@ async fn serve(listener: &TcpListener, lost: bool) -> ConnectRequest {
     hello
 }
 
-async fn listen() -> (TcpListener, String) {
+pub(crate) async fn listen() -> (TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     (listener, address)
 }
 
-fn options(to: &str) -> Options {
+pub(crate) fn options(to: &str) -> Options {
     Options {
         to: to.parse().unwrap(),
         timeout: Duration::from_secs(4),
@@ -88,7 +88,7 @@ async fn a_session_continues_on_another_server() {
     let (hellos, ()) = tokio::join!(server, asking);
     assert_eq!(hellos.iter().map(|hello| hello.session.0).collect::<Vec<_>>(), [0, 5]);
     let mut seen = Vec::new();
-    while let Some(event) = events.recv().await {
+    while let Some(Incoming::Event(event)) = events.recv().await {
         seen.push(match event {
             ClientEvent::Connected { fresh: true, .. } => "opened",
             ClientEvent::Connected { fresh: false, .. } => "resumed",

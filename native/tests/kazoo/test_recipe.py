@@ -32,7 +32,10 @@ class Recipe:
         return self.process.poll() is None
 
     def expect(self, part):
-        wait_for(f"{part!r} in {self.text()!r}", lambda: part in self.text())
+        try:
+            wait_for(f"the recipe prints {part!r}", lambda: part in self.text())
+        except AssertionError as error:
+            raise AssertionError(f"{error}; it printed {self.text()!r}") from None
 
     def code(self):
         return self.process.wait(PATIENCE)

@@ -7,7 +7,7 @@ use super::session::Session;
 use super::show;
 use super::table::{self, Name, Parsed, UsageError};
 use super::words::{self, Word};
-use crate::client::{Events, Options};
+use crate::client::{Events, Incoming, Options};
 use crate::output::say_error;
 use parking_lot::Mutex;
 use rustyline::error::ReadlineError;
@@ -112,7 +112,7 @@ impl Shell {
     /// Prints the events that have arrived. An event always arrives before the response that shows its cause.
     fn print_events(&mut self) {
         let Some(events) = &mut self.events else { return };
-        while let Ok(event) = events.try_recv() {
+        while let Ok(Incoming::Event(event)) = events.try_recv() {
             // Scripts don't need to know that the session begins and ends.
             if matches!(event, ClientEvent::Watch { .. }) && self.prints_watches.load(Ordering::Relaxed) {
                 say(&event_text(&event, self.json).unwrap_or_default());
@@ -257,7 +257,7 @@ impl Shell {
     fn follow(&self, mut events: Events, printer: Arc<Mutex<Printer>>) {
         let (json, prints) = (self.json, Arc::clone(&self.prints_watches));
         tokio::spawn(async move {
-            while let Some(event) = events.recv().await {
+            while let Some(Incoming::Event(event)) = events.recv().await {
                 if let Some(text) = event_text(&event, json).filter(|_| prints.load(Ordering::Relaxed)) {
                     (printer.lock())(format!("{text}\n"));
                 }

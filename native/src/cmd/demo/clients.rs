@@ -1,9 +1,8 @@
 //! The clients that people create in the lab. Each has a real session with the demo's servers.
 
-use crate::client::{self, Events, Handle, Options};
+use crate::client::{self, Events, Handle, Incoming, Options};
 use crate::lab::collector::Collector;
 use std::collections::{BTreeMap, VecDeque};
-use std::pin::Pin;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use zebu_core::client::{Answer, ClientEvent, ConnectString, HostPort, RequestError, command_line};
@@ -91,23 +90,24 @@ impl Client {
     }
 
     async fn run(mut self, mut requests: mpsc::Receiver<Typed>, mut events: Events) {
-        let mut response: Pin<Box<dyn Future<Output = Answer> + Send>> = Box::pin(std::future::pending());
         while !self.has_ended || self.waiting.is_some() {
             let mut items = Vec::new();
             tokio::select! {
                 typed = requests.recv(), if self.waiting.is_none() => match typed {
                     Some((line, request, via)) => {
                         items.push(self.asked(line, via));
-                        let handle = self.handle.clone();
-                        response = Box::pin(async move { handle.request(request).await });
+                        self.handle.submit(request);
                     }
                     None => self.has_ended = true,
                 },
-                answer = &mut response, if self.waiting.is_some() => items.push(self.answered(answer)),
-                Some(event) = events.recv() => match event {
-                    ClientEvent::Watch { event, .. } => self.add_line(command_line::event(&event), true),
-                    ClientEvent::Over(_) => self.has_ended = true,
-                    _ => {}
+                incoming = events.recv() => match incoming {
+                    Some(Incoming::Answer(answer)) => items.push(self.answered(answer)),
+                    Some(Incoming::Event(ClientEvent::Watch { event, .. })) => {
+                        self.add_line(command_line::event(&event), true);
+                    }
+                    Some(Incoming::Event(ClientEvent::Over(_))) => self.has_ended = true,
+                    Some(Incoming::Event(_)) => {}
+                    None => (self.has_ended, self.waiting) = (true, None),
                 },
             }
             items.insert(0, Item::Client(Box::new(self.view())));

@@ -1,11 +1,9 @@
 //! Runs a recipe's state machine with a real client.
 
-use crate::client::{Events, Handle, Options, start};
+use crate::client::{Events, Handle, Incoming, Options, start};
 use crate::clock::Clock;
 use crate::entropy;
 use std::collections::VecDeque;
-use std::future::Future;
-use std::pin::Pin;
 use std::time::Duration;
 use tokio::time::sleep_until;
 use zebu_core::client::{Answer, ClientEvent, ClientState, Ending, RequestError};
@@ -19,7 +17,8 @@ pub struct Drive {
     client: Handle,
     events: Events,
     clock: Clock,
-    asked: Option<Pin<Box<dyn Future<Output = Answer> + Send>>>,
+    /// The recipe waits for a response.
+    has_asked: bool,
     recipe_events: VecDeque<Event>,
     connected: bool,
     /// The client has ended.
@@ -36,7 +35,7 @@ impl Drive {
             client,
             events,
             clock: Clock::new(),
-            asked: None,
+            has_asked: false,
             recipe_events: VecDeque::new(),
             connected: false,
             ended: false,
@@ -84,8 +83,8 @@ impl Drive {
         for output in out {
             match output {
                 Output::Request(request) => {
-                    let client = self.client.clone();
-                    self.asked = Some(Box::pin(async move { client.request(request).await }));
+                    self.has_asked = true;
+                    self.client.submit(request);
                 }
                 Output::Event(event) => self.recipe_events.push_back(event),
             }
@@ -102,20 +101,19 @@ impl Drive {
                 return None;
             }
             let deadline = self.recipe.deadline().map(|at| self.clock.std_instant(at));
-            let asked = async {
-                match &mut self.asked {
-                    Some(answer) => answer.await,
-                    None => std::future::pending().await,
-                }
-            };
-            // An event must be handled before the response that shows its cause.
+            // Responses and events share one queue. A recipe ignores an event that overtakes the response to the request
+            // that set its watch, and then waits forever.
             tokio::select! {
                 biased;
-                event = self.events.recv(), if !self.ended => self.on_event(event),
-                answer = asked => {
-                    self.asked = None;
-                    self.step(|recipe, now, out| recipe.on_answer(now, answer, out));
-                }
+                incoming = self.events.recv(), if !self.ended => match incoming {
+                    Some(Incoming::Event(event)) => self.on_event(event),
+                    Some(Incoming::Answer(answer)) => self.on_answer(answer),
+                    // The client's task has ended.
+                    None => {
+                        self.ended = true;
+                        self.on_over(Ending::Closed);
+                    }
+                },
                 () = sleep_until(deadline.unwrap_or_else(std::time::Instant::now).into()), if deadline.is_some() => {
                     self.step(Recipe::on_time);
                 }
@@ -123,36 +121,71 @@ impl Drive {
         }
     }
 
-    fn on_event(&mut self, event: Option<ClientEvent>) {
+    fn on_answer(&mut self, answer: Answer) {
+        if std::mem::take(&mut self.has_asked) {
+            self.step(|recipe, now, out| recipe.on_answer(now, answer, out));
+        }
+    }
+
+    fn on_event(&mut self, event: ClientEvent) {
         match event {
-            Some(ClientEvent::Connected { session, fresh, .. }) => {
+            ClientEvent::Connected { session, fresh, .. } => {
                 self.connected = true;
                 self.step(|recipe, now, out| recipe.on_connected(now, session, fresh, out));
             }
-            Some(ClientEvent::Disconnected) => {
+            ClientEvent::Disconnected => {
                 let left = self.client.status().trusted_until.saturating_duration_since(std::time::Instant::now());
                 self.step(|recipe, now, out| recipe.on_disconnected(now, now + left, out));
             }
-            Some(ClientEvent::Watch { event, .. }) => {
-                self.step(|recipe, now, out| recipe.on_watch(now, &event, out));
-            }
-            Some(ClientEvent::Over(ending)) => self.on_over(ending),
-            // The client's task has ended.
-            None => {
-                self.ended = true;
-                self.on_over(Ending::Closed);
-            }
-            Some(ClientEvent::Answer { .. } | ClientEvent::Unanswered { .. } | ClientEvent::Auth { .. }) => {}
+            ClientEvent::Watch { event, .. } => self.step(|recipe, now, out| recipe.on_watch(now, &event, out)),
+            ClientEvent::Over(ending) => self.on_over(ending),
+            ClientEvent::Answer { .. } | ClientEvent::Unanswered { .. } | ClientEvent::Auth { .. } => {}
         }
     }
 
     fn on_over(&mut self, ending: Ending) {
-        if self.asked.take().is_some() {
-            self.step(|recipe, now, out| recipe.on_answer(now, Err(RequestError::Over(ending)), out));
-        }
+        self.on_answer(Err(RequestError::Over(ending)));
         self.step(|recipe, now, out| recipe.on_over(now, ending, out));
         if ending == Ending::Expired && !self.recipe.is_over() {
             (self.client, self.events) = start(self.options.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::tests::{frame, listen, options};
+    use bytes::{Bytes, BytesMut};
+    use tokio::io::AsyncWriteExt as _;
+    use zebu_core::id::{SessionId, Zxid};
+    use zebu_core::wire::client::{
+        ConnectResponse, EventKind, RequestHeader, Response, WatcherEvent, event_frame, reply_frame,
+    };
+
+    #[tokio::test]
+    async fn a_watch_that_fires_right_after_its_response_is_not_lost() {
+        let (listener, address) = listen().await;
+        let mut drive = Drive::start("members /web".parse().unwrap(), "me", options(&address));
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let mut buffer = BytesMut::new();
+            frame(&mut stream, &mut buffer).await.unwrap();
+            let passwd = Bytes::from_static(&[1; 16]);
+            let welcome = ConnectResponse { timeout_ms: 40_000, session: SessionId(5), passwd, read_only: Some(false) };
+            stream.write_all(&welcome.frame()).await.unwrap();
+            let changed = event_frame(Zxid(1), &WatcherEvent { kind: EventKind::ChildrenChanged, path: "/web".into() });
+            for (names, event) in [(vec![], changed), (vec!["a".into()], Bytes::new())] {
+                let (header, _) = RequestHeader::decode(frame(&mut stream, &mut buffer).await.unwrap()).unwrap();
+                let response = reply_frame(header.xid, Zxid(1), &Ok(Response::Children(names)));
+                // One write, so that the client has both before the recipe handles the first.
+                stream.write_all(&[response, event].concat()).await.unwrap();
+            }
+            while frame(&mut stream, &mut buffer).await.is_some() {}
+        });
+        for names in [vec![], vec!["a".to_string()]] {
+            let event = tokio::time::timeout(Duration::from_secs(10), drive.next()).await;
+            assert_eq!(event, Ok(Some(Event::Members { names })));
         }
     }
 }
