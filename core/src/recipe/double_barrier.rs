@@ -25,7 +25,7 @@ const READY: &str = "ready";
 enum Phase {
     /// Lists the znodes: is a round in progress, or is `ready` left over from a crash?
     First,
-    /// A round is in progress: sets a watch on `ready`.
+    /// A round is in progress: lists again, with a watch. A watch on `ready` would not fire if the last client crashes.
     Occupied,
     WaitRound,
     /// `ready` is left over: deletes it.
@@ -147,8 +147,8 @@ impl Machine for DoubleBarrier {
             }
         }
         match &self.phase {
-            Phase::First | Phase::Count | Phase::Look => {
-                Some(Request::GetChildren { path: self.dir.clone(), watch: false })
+            Phase::First | Phase::Occupied | Phase::Count | Phase::Look => {
+                Some(Request::GetChildren { path: self.dir.clone(), watch: self.phase == Phase::Occupied })
             }
             Phase::Clean => Some(znode::delete(self.path(READY))),
             Phase::Enter => {
@@ -166,7 +166,6 @@ impl Machine for DoubleBarrier {
                 let ready = znode::create(self.path(READY), "", CreateMode::Persistent);
                 Some(Request::Multi { ops: checks.chain([ready]).collect() })
             }
-            Phase::Occupied => Some(Request::GetData { path: self.path(READY), watch: true }),
             // Creating `ready` for a moment fails if it exists: then we have entered.
             Phase::GiveUp => {
                 let ready = znode::create(self.path(READY), "", CreateMode::Persistent);
@@ -184,16 +183,15 @@ impl Machine for DoubleBarrier {
 
     fn on_answer(&mut self, ctx: &mut Context, answer: Result<(Zxid, Response), ZkError>) {
         match (self.phase.clone(), answer) {
-            (Phase::First, Ok((_, Response::Children(names)))) => {
+            (Phase::First | Phase::Occupied, Ok((_, Response::Children(names)))) => {
                 self.phase = match (names.iter().any(|name| name == READY), names.len()) {
                     (false, _) => Phase::Enter,
                     (true, 1) => Phase::Clean,
-                    (true, _) => Phase::Occupied,
+                    (true, _) if self.phase == Phase::First => Phase::Occupied,
+                    (true, _) => Phase::WaitRound,
                 };
             }
-            (Phase::Occupied, Ok(_)) => self.phase = Phase::WaitRound,
-            (Phase::Occupied, Err(ZkError::NoNode)) => self.phase = Phase::First,
-            (Phase::First | Phase::Enter, Err(ZkError::NoNode)) => {
+            (Phase::First | Phase::Occupied | Phase::Enter, Err(ZkError::NoNode)) => {
                 self.phase = Phase::Enter;
                 ctx.create_missing(&self.dir);
             }
@@ -251,7 +249,7 @@ impl Machine for DoubleBarrier {
         match self.phase {
             Phase::WaitReady if *event.path == *self.path(READY) => self.phase = Phase::Ready,
             Phase::Count if *event.path == *self.path(READY) => self.changed = true,
-            Phase::WaitRound if *event.path == *self.path(READY) => self.phase = Phase::First,
+            Phase::WaitRound => self.phase = Phase::First,
             Phase::WaitGone => self.phase = Phase::Look,
             _ => {}
         }

@@ -234,6 +234,19 @@ fn an_item_is_claimed_processed_and_removed() {
 
 /// A request that is refused for good ends the recipe with the reason. One that is only delayed does not.
 #[test]
+fn a_client_that_waits_for_the_next_round_notices_the_crash_of_the_last_one() {
+    let mut fixture = Fixture::new("double-barrier /b 2");
+    fixture.answer(names(&["ready", "B-1"]));
+    assert_eq!(fixture.asked, Some(Request::GetChildren { path: "/b".into(), watch: true }));
+    fixture.answer(names(&["ready", "B-1"]));
+    assert_eq!(fixture.asked, None);
+    let event = WatcherEvent { kind: EventKind::ChildrenChanged, path: "/b".into() };
+    fixture.call(|recipe, now, out| recipe.on_watch(now, &event, out));
+    fixture.answer(names(&["ready"]));
+    assert_eq!(fixture.asked, Some(Request::Delete { path: "/b/ready".into(), version: -1 }));
+}
+
+#[test]
 fn only_permanent_errors_end_a_recipe() {
     for (error, fails) in [
         (ZkError::NoAuth, true),
