@@ -242,6 +242,7 @@ impl Shell {
                 text.parse().map_err(|error: zebu_core::client::HostError| Failure::Rule(error.to_string()))?;
         }
         self.close().await;
+        self.print_events();
         self.closed = false;
         let to = options.to.to_string();
         let (session, events) = Session::start(options);

@@ -218,7 +218,7 @@ impl Work {
     async fn release(&mut self) -> Result<u8, String> {
         self.drive.command(&RecipeCommand::Stop);
         let end = tokio::time::Instant::now() + SHUTDOWN_GRACE;
-        while !self.drive.is_over()
+        while !self.drive.is_done()
             && let Ok(Some(event)) = tokio::time::timeout_at(end, self.drive.next()).await
         {
             self.print(&event)?;
