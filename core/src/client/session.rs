@@ -164,6 +164,8 @@ pub struct Client {
     next_xid: i32,
     pending: VecDeque<Pending>,
     watches: Watches,
+    /// When a server last sent a valid frame. An accepted connection doesn't count: a server without a quorum accepts
+    /// it too.
     heard: Instant,
     sent: Instant,
 }
@@ -233,9 +235,10 @@ impl Client {
         self.timeout
     }
 
-    /// The time until which no server can have expired the session: a session timeout after the last message from a
-    /// server. If a later connection was granted a longer timeout, the original one counts, because a new leader only
-    /// knows that.
+    /// The time after which the client must assume that its session has expired: a session timeout after the last
+    /// message from a server. If a later connection was granted a longer timeout, the original one counts, because a
+    /// new leader only knows that. The session can expire earlier, since the leader counts from the last time that it
+    /// heard of the client.
     pub fn trusted_until(&self) -> Instant {
         self.heard + self.timeout.min(self.opened_with)
     }
@@ -269,7 +272,6 @@ impl Client {
             return;
         }
         self.state = State::Greeting;
-        self.heard = now;
         self.sent = now;
         let hello = ConnectRequest {
             protocol: 0,
@@ -407,13 +409,13 @@ impl Client {
     /// # Errors
     /// What is wrong with it. The connection must be closed.
     pub fn on_frame(&mut self, now: Instant, frame: Bytes, out: &mut Vec<ClientOutput>) -> Result<(), ClientError> {
-        self.heard = now;
         match self.state {
             State::Greeting => self.on_greeting(now, ConnectResponse::decode(frame)?, out),
             State::Proving { xid, fresh } => self.on_proof(now, xid, fresh, frame, out)?,
             State::Served => self.on_reply(frame, out)?,
             State::Away | State::Over(_) => {}
         }
+        self.heard = now;
         Ok(())
     }
 
@@ -565,12 +567,18 @@ impl Client {
         self.sent + (self.timeout / 3).min(PING_EVERY_MAX)
     }
 
+    /// When the client gives up a silent server.
+    fn give_up_at(&self) -> Instant {
+        let since = if self.state == State::Greeting { self.sent } else { self.heard };
+        since + self.timeout * 2 / 3
+    }
+
     /// When [`Client::on_time`] has something to do: a ping after a third of the timeout (at most 10 s) without
     /// sending, and another server after two thirds without a message.
     pub fn deadline(&self) -> Option<Instant> {
         match self.state {
-            State::Served => Some(self.ping_at().min(self.heard + self.timeout * 2 / 3)),
-            State::Greeting | State::Proving { .. } => Some(self.heard + self.timeout * 2 / 3),
+            State::Served => Some(self.ping_at().min(self.give_up_at())),
+            State::Greeting | State::Proving { .. } => Some(self.give_up_at()),
             State::Away | State::Over(_) => None,
         }
     }
@@ -580,7 +588,7 @@ impl Client {
         if !matches!(self.state, State::Served | State::Greeting | State::Proving { .. }) {
             return;
         }
-        if now >= self.heard + self.timeout * 2 / 3 {
+        if now >= self.give_up_at() {
             out.push(ClientOutput::Reconnect);
         } else if self.state == State::Served && now >= self.ping_at() {
             self.sent = now;

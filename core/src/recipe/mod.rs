@@ -147,7 +147,7 @@ pub struct Recipe {
     /// The pending request creates a missing parent znode. The recipe itself did not send it.
     creates_missing: bool,
     connected: bool,
-    /// While disconnected: until then no server can have expired the session.
+    /// While disconnected: when the recipe must assume that the session has expired.
     trusted_until: Option<Instant>,
     /// When the recipe releases what it holds by itself.
     hold_until: Option<Instant>,
@@ -198,12 +198,12 @@ impl Recipe {
         self.proceed(out);
     }
 
-    /// The connection is lost. Until `trusted_until`, no server can have expired the session.
+    /// The connection is lost. After `trusted_until`, the recipe assumes that the session has expired.
     pub fn on_disconnected(&mut self, now: Instant, trusted_until: Instant, out: &mut Vec<Output>) {
         self.ctx.now = now;
         self.connected = false;
-        self.trusted_until = Some(trusted_until);
-        if self.holds() {
+        // Each failed attempt to connect is reported too.
+        if self.trusted_until.replace(trusted_until).is_none() && self.holds() {
             self.ctx.emit(Event::Suspended);
         }
         self.proceed(out);

@@ -37,7 +37,7 @@ pub struct Status {
     pub session: Option<SessionId>,
     /// Why servers could not be used, for example `127.0.0.1:2181: connection refused`. Empty while connected.
     pub connect_errors: Vec<String>,
-    /// Until when the session certainly has not expired.
+    /// When the client must assume that its session has expired, unless a server responds before.
     pub trusted_until: Instant,
 }
 

@@ -207,6 +207,13 @@ class RecipeTest(RecipeCase, SharedEnsembleTest):
             self.assertEqual(errors.read(), b"")
         self.recipe("queue", "/early").expect("second")
 
+    def test_a_double_barrier_opens_again_after_its_last_client_is_killed(self):
+        first = self.recipe("double-barrier", self.top, "1")
+        first.expect("entered")
+        second = self.recipe("double-barrier", self.top, "1")
+        first.process.kill()
+        second.expect("entered")
+
     def test_configuration_naming_membership(self):
         zk = self.client
         config = self.recipe("config", "/conf/value")
@@ -238,6 +245,17 @@ class LossTest(RecipeCase, OwnEnsembleTest):
         self.assertEqual(recipe.code(), 75)
         self.assertIn("told", log.read_text())
         self.assertIn("lost: ", recipe.text())
+
+    def test_a_server_without_a_quorum_does_not_prolong_a_lock(self):
+        """It accepts connections, but serves none. The other servers could give the lock to another client."""
+        leader, follower, other = self.ensemble.leader(), *self.ensemble.followers()
+        recipe = self.recipe("lock", "/minority", "--", "sleep", "100", servers=follower.address)
+        recipe.expect("acquired")
+        leader.kill()
+        other.kill()
+        self.assertEqual(recipe.code(), 75)
+        self.assertIn("lost: ", recipe.text())
+        self.assertEqual(recipe.text().count("uncertain"), 1, recipe.text())
 
     def test_a_frozen_master_learns_that_it_is_none(self):
         first = self.recipe("election", "/boss", "--name", "one")

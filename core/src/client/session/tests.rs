@@ -45,6 +45,17 @@ fn a_longer_timeout_of_a_later_connection_does_not_extend_the_trusted_time() {
     }
 }
 
+#[test]
+fn a_server_that_accepts_but_does_not_serve_does_not_extend_the_trusted_time() {
+    let mut client = served();
+    let mut out = Vec::new();
+    client.on_disconnected(&mut out);
+    client.on_connected(at(2500), &mut out);
+    assert_eq!((client.trusted_until(), client.deadline()), (at(3000), Some(at(4500))));
+    assert!(client.on_frame(at(2600), Bytes::from_static(b"?"), &mut out).is_err());
+    assert_eq!(client.trusted_until(), at(3000));
+}
+
 fn ask(client: &mut Client, now: Instant, line: &str) -> (i32, Vec<ClientOutput>) {
     let mut out = Vec::new();
     let xid = client.ask(now, parse(line).unwrap(), &mut out).unwrap();
