@@ -32,7 +32,7 @@ use zebu_core::input::{Input, Submission};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::{ReadStore as _, Server};
 use zebu_core::time::Now;
-use zebu_core::tree::preload::PRELOAD_COUNT;
+use zebu_core::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
 use zebu_core::wire::notification::ServerState;
 use zebu_core::wire::peer::{Forwarded, PeerMsg};
 use zebu_core::zab::history::History;
@@ -137,6 +137,7 @@ pub fn run(
                 preload(&context.tree, batch.as_slice());
                 last_ended = None;
             }
+            batch.as_slice().get(1).into_iter().for_each(prefetch_message);
             // Between two writes, the clock is read only once.
             let previous = last_ended.take();
             match message {
@@ -209,16 +210,29 @@ fn step(
     readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
 }
 
-/// Loads the znodes that the leader needs for the next few of these messages.
-fn preload(tree: &SharedTree, messages: &[OwnerMessage<OwnerRequest>]) {
-    let writes = messages.iter().take(PRELOAD_COUNT).filter_map(|message| match message {
+/// The body of a client's write, from this server or forwarded.
+fn write_in(message: &OwnerMessage<OwnerRequest>) -> Option<&[u8]> {
+    match message {
         OwnerMessage::Input(
             Input::Submit { request: Submission::Write { body, .. }, .. }
             | Input::Packet { msg: PeerMsg::Request(Forwarded { body, .. }), .. },
-        ) => Some(&body[..]),
+        ) => Some(body),
         OwnerMessage::Input(_) | OwnerMessage::Request(_) => None,
-    });
-    let mut writes = writes.peekable();
+    }
+}
+
+/// Starts to load the bytes that the core will read of this message.
+fn prefetch_message(message: &OwnerMessage<OwnerRequest>) {
+    if let Some(body) = write_in(message) {
+        prefetch(body);
+    } else if let OwnerMessage::Input(Input::Packet { msg: PeerMsg::Proposal { txn, .. }, .. }) = message {
+        prefetch_head(txn);
+    }
+}
+
+/// Loads the znodes that the leader needs for the next few of these messages.
+fn preload(tree: &SharedTree, messages: &[OwnerMessage<OwnerRequest>]) {
+    let mut writes = messages.iter().take(PRELOAD_COUNT).filter_map(write_in).peekable();
     if writes.peek().is_some() {
         tree.read(|state| state.tree.preload(writes));
     }

@@ -85,8 +85,13 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
     // The lab's trees are small, so it does without the code.
     #[cfg(not(target_arch = "wasm32"))]
     fn look_ahead(&self, history: &crate::zab::history::History) {
+        use crate::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
         let committed = history.committed();
-        if (committed.counter() as usize).is_multiple_of(crate::tree::preload::PRELOAD_COUNT) {
+        // They arrived before the last sync, so they have left the cache.
+        let mut next = history.after(committed);
+        next.nth(1).into_iter().for_each(|entry| prefetch(&entry.txn));
+        next.nth(PRELOAD_COUNT).into_iter().for_each(|entry| prefetch_head(&entry.txn));
+        if (committed.counter() as usize).is_multiple_of(PRELOAD_COUNT) {
             let bodies = history.after(committed).filter_map(|entry| entry.txn.get(TxnHeader::SIZE..));
             self.store.read(|state| state.tree.preload_with_data(bodies));
         }

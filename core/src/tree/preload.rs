@@ -1,4 +1,4 @@
-//! Loads znodes into the CPU's cache before they are needed.
+//! Loads znodes and transactions into the CPU's cache before they are needed.
 //!
 //! Finding a znode takes several loads from memory, and each needs the result of the one before. For many znodes at once,
 //! the CPU waits for the loads of the same kind together. Nothing here changes any result.
@@ -17,6 +17,23 @@ const LINE: usize = 64;
 
 /// How many lines of a znode's data are loaded. The CPU detects longer runs by itself.
 const DATA_LINES: usize = 32;
+
+/// Starts to load the beginning of `bytes`, and doesn't wait for it.
+#[cfg(not(target_arch = "wasm32"))]
+#[inline]
+pub fn prefetch(bytes: &[u8]) {
+    const ALL_CACHES: i32 = 0;
+    for line in bytes.chunks(LINE).take(DATA_LINES) {
+        branches::prefetch_read_data::<u8, ALL_CACHES>(line.as_ptr());
+    }
+}
+
+/// Like [`prefetch`] for the header and the path of a transaction.
+#[cfg(not(target_arch = "wasm32"))]
+#[inline]
+pub fn prefetch_head(txn: &[u8]) {
+    prefetch(txn.get(..2 * LINE).unwrap_or(txn));
+}
 
 impl Tree {
     /// Loads the znodes that these requests or bodies of transactions are about. Most of them begin with a path. Others

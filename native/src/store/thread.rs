@@ -19,6 +19,7 @@ use zebu_core::disk::names::Compression;
 use zebu_core::effect::Record;
 use zebu_core::id::{Epoch, Lsn, Zxid};
 use zebu_core::input::Input;
+use zebu_core::tree::preload::prefetch;
 
 /// After this long without a write, the log file is sealed.
 const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);
@@ -184,7 +185,11 @@ impl Executor {
             match work {
                 Work::Records(records, queued) => {
                     measured.took(self.waiting.fetch_sub(1, Relaxed), records.len(), queued);
-                    for (lsn, record) in records {
+                    let mut records = records.into_iter();
+                    while let Some((lsn, record)) = records.next() {
+                        if let Some((_, Record::Txn { txn, .. })) = records.as_slice().get(1) {
+                            prefetch(txn);
+                        }
                         self.execute(record)?;
                         done = Some(lsn);
                     }
