@@ -232,7 +232,6 @@ fn an_item_is_claimed_processed_and_removed() {
     assert_eq!(fixture.asks(), ("ls", "/q/items".into()));
 }
 
-/// A request that is refused for good ends the recipe with the reason. One that is only delayed does not.
 #[test]
 fn a_client_that_waits_for_the_next_round_notices_the_crash_of_the_last_one() {
     let mut fixture = Fixture::new("double-barrier /b 2");
@@ -246,6 +245,7 @@ fn a_client_that_waits_for_the_next_round_notices_the_crash_of_the_last_one() {
     assert_eq!(fixture.asked, Some(Request::Delete { path: "/b/ready".into(), version: -1 }));
 }
 
+/// A request that is refused for good ends the recipe with the reason. One that is only delayed does not.
 #[test]
 fn only_permanent_errors_end_a_recipe() {
     for (error, fails) in [
