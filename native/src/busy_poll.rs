@@ -69,30 +69,40 @@ impl BusyPoll {
         }
     }
 
-    /// Like [`Mailbox::ready`], but may poll first.
-    pub async fn ready<Q>(&mut self, mailbox: &Mailbox<Q>, deadline: Option<Instant>, timer: &mut Timer) {
+    /// Like [`Mailbox::ready`], but may poll first. Returns how long it has polled.
+    pub async fn ready<Q>(
+        &mut self,
+        mailbox: &Mailbox<Q>,
+        deadline: Option<Instant>,
+        timer: &mut Timer,
+    ) -> Option<Duration> {
         if !self.is_enabled || !mailbox.is_empty() {
-            return mailbox.ready(deadline, timer).await;
+            mailbox.ready(deadline, timer).await;
+            return None;
         }
         let begun = Instant::now();
-        let has_message = self.should_poll(begun) && self.poll(mailbox, begun).await;
+        let polled = if self.should_poll(begun) { Some(self.poll(mailbox, begun).await) } else { None };
         // A timer may expire only if the sockets were read after its deadline.
-        if !has_message || deadline.is_some_and(|at| at <= Instant::now()) {
+        if polled.is_none() || mailbox.is_empty() || deadline.is_some_and(|at| at <= Instant::now()) {
             mailbox.ready(deadline, timer).await;
         }
         self.waited(begun.elapsed());
+        polled
     }
 
-    /// Returns whether a message has arrived.
-    async fn poll<Q>(&mut self, mailbox: &Mailbox<Q>, begun: Instant) -> bool {
-        let mut looked = begun;
+    /// Polls until a message arrives or the time is up. Returns the time of the looks that found nothing.
+    async fn poll<Q>(&mut self, mailbox: &Mailbox<Q>, begun: Instant) -> Duration {
+        // Inline connections send their responses before another thread gets the core.
+        tokio::task::yield_now().await;
+        let first_look = Instant::now();
+        let mut looked = first_look;
         loop {
             std::thread::yield_now();
             read_sockets().await;
             let (has_message, now) = (!mailbox.is_empty(), Instant::now());
             if has_message || now - begun >= LONGEST_POLL {
                 self.polled(now - looked, now);
-                return has_message;
+                return looked - first_look;
             }
             looked = now;
         }
@@ -217,9 +227,11 @@ mod tests {
     #[tokio::test]
     async fn a_poll_finds_a_packet_in_a_socket() {
         let ((mailbox, mut sender), mut poll) = (mailbox_with_socket(), polling());
-        assert!(!poll.poll(&mailbox, Instant::now()).await);
+        poll.poll(&mailbox, Instant::now()).await;
+        assert!(mailbox.is_empty());
         sender.write_all(&[7]).unwrap();
-        assert!(poll.poll(&mailbox, Instant::now()).await);
+        poll.poll(&mailbox, Instant::now()).await;
+        assert!(!mailbox.is_empty());
     }
 
     #[tokio::test]
@@ -237,6 +249,7 @@ mod tests {
         let deadline = Instant::now() + Duration::from_millis(20);
         // The thread stands still in the middle of a look, and another producer ends the poll.
         let standstill = async {
+            tokio::task::yield_now().await;
             tokio::task::yield_now().await;
             sender.write_all(&[7]).unwrap();
             std::thread::sleep(Duration::from_millis(20));

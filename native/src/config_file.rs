@@ -153,6 +153,8 @@ pub struct ZooCfg {
     pub fsync_warning: Duration,
     /// `busyPoll`. Apache's server has no such key.
     pub busy_poll: bool,
+    /// `inlineConnections`. Apache's server has no such key.
+    pub inline_connections: bool,
     /// `autopurge.snapRetainCount`.
     pub snap_retain: usize,
     /// `autopurge.purgeInterval`; `None` for never.
@@ -377,6 +379,7 @@ impl ZooCfg {
             force_sync: operation::unless_no(&mut keys, "forceSync")?,
             fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
             busy_poll: operation::busy_poll(&mut keys)?,
+            inline_connections: operation::inline_connections(&mut keys)?,
             snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
             purge_interval: operation::purge_interval(&mut keys)?,
             limits: limits::limits(&mut keys, voters)?,

@@ -1,10 +1,11 @@
 //! The state that all parts of a running server share.
 
 use crate::audit::AuditLog;
+use crate::client_port::inline::InlineSlots;
 use crate::clock::Clock;
 use crate::config_file::ZooCfg;
 use crate::kerberos::Acceptor;
-use crate::mailbox::Mailbox;
+use crate::mailbox::{Mailbox, read_sockets};
 use crate::metrics::Metrics;
 use crate::net::client_conns::ClientConns;
 use crate::net::limits::Limits;
@@ -15,11 +16,12 @@ use crate::trace_mask::TraceMask;
 use parking_lot::Mutex;
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
+use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zebu_core::config::Membership;
-use zebu_core::effect::Serving;
+use zebu_core::effect::{CloseReason, Serving};
 use zebu_core::server::Server;
 use zebu_core::wire::notification::ServerState;
 
@@ -66,6 +68,8 @@ pub struct ServerContext {
     pub tree: SharedTree,
     /// The open client connections.
     pub conns: Arc<ClientConns>,
+    /// The room for client connections on the owner thread.
+    pub inline: InlineSlots,
     /// The limits for clients.
     pub limits: Arc<Limits>,
     /// The owner thread's queue.
@@ -92,6 +96,7 @@ impl ServerContext {
             clock: Clock::new(),
             tree: SharedTree::new(conns.clone(), metrics.clone()),
             conns,
+            inline: InlineSlots::default(),
             limits: Arc::new(Limits::new(cfg.limits.clone(), cfg.service.local_sessions)),
             owner: Arc::new(Mailbox::new()),
             serving: Mutex::new(None),
@@ -106,6 +111,15 @@ impl ServerContext {
     /// The role in which clients are served; `None` if they are not.
     pub fn serving(&self) -> Option<Serving> {
         *self.serving.lock()
+    }
+
+    /// Stops serving, and closes all client connections. For the owner thread, before it blocks or ends: the inline
+    /// connections in its `runtime` move to the client threads, so that they can still send their last responses.
+    pub fn stop_serving(&self, runtime: &Runtime) {
+        *self.serving.lock() = None;
+        self.inline.load.set_busy(Instant::now());
+        self.conns.close_all(&CloseReason::NotServing);
+        runtime.block_on(read_sockets());
     }
 
     /// `standalone`, or the role.

@@ -30,6 +30,7 @@ mod metrics;
 mod net;
 mod observer_port;
 mod output;
+mod owner_load;
 mod prometheus_http;
 mod recording;
 mod replica;

@@ -11,9 +11,10 @@ use crate::mailbox::OwnerMessage;
 use crate::shared_tree::SharedTree;
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
 use crate::store::thread::Storage;
+use tokio::runtime::Runtime;
 use zebu_core::config::Config;
 use zebu_core::disk_integrity::DiskIntegrity;
-use zebu_core::effect::{CloseReason, DropReason, Effect, Effects};
+use zebu_core::effect::{DropReason, Effect, Effects};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::input::Input;
 use zebu_core::server::{ReadStore as _, Recovered, Server};
@@ -43,6 +44,8 @@ pub struct Maintenance<'a> {
     pub context: &'a ServerContext,
     /// The storage thread.
     pub storage: &'a Storage,
+    /// The owner thread's runtime.
+    pub runtime: &'a Runtime,
 }
 
 impl Maintenance<'_> {
@@ -96,8 +99,7 @@ impl Maintenance<'_> {
         let (context, zxid) = (self.context, tree.applied());
         // Above the current epoch in any case. That keeps read-only mode from showing the state before it is committed.
         let accepted = accepted.max(zxid.epoch().next());
-        *context.serving.lock() = None;
-        context.conns.close_all(&CloseReason::NotServing);
+        context.stop_serving(self.runtime);
         // The learners stay connected meanwhile, so that their election doesn't begin without this server.
         if !self.storage.restore(file, zxid, accepted) {
             return false;

@@ -114,7 +114,7 @@ pub fn run(
     let mut messages = Vec::with_capacity(BATCH);
     let mut latency = LatencyTracker::new(clock.now());
     let mut leaderless = Leaderless::default();
-    let mut halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
+    let mut halted = carry_out(&runtime, &mut fx, &server.peer().state().history, outputs, &mut latency);
     let mut stopped = false;
     let mut requests = Vec::new();
     let mut timer = Timer::default();
@@ -122,7 +122,8 @@ pub fn run(
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
-        runtime.block_on(busy_poll.ready(&context.owner, wake_at.map(|at| clock.std_instant(at)), &mut timer));
+        let ready = busy_poll.ready(&context.owner, wake_at.map(|at| clock.std_instant(at)), &mut timer);
+        runtime.block_on(ready).into_iter().for_each(|polled| context.inline.load.polled(polled));
         let waiting = context.owner.take(BATCH, &mut messages);
         if let Some(cut_links) = &mut cut_links {
             cut_links.apply(&mut messages);
@@ -171,23 +172,23 @@ pub fn run(
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
         }
         let history = &server.peer().state().history;
-        halted = carry_out(&mut fx, history, outputs, &mut latency);
+        halted = carry_out(&runtime, &mut fx, history, outputs, &mut latency);
         busy_poll.end_batch(server.peer().server_state(), history.after(history.committed()));
         readers.flush(&server, now.mono);
         while let Some(request) = requests.pop().filter(|_| halted.is_none()) {
-            let storage = &outputs.storage;
-            Maintenance { server: &mut server, fx: &mut fx, messages: &mut messages, context, storage }.run(request);
+            let (storage, runtime) = (&outputs.storage, &runtime);
+            Maintenance { server: &mut server, fx: &mut fx, messages: &mut messages, context, storage, runtime }
+                .run(request);
             // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
             if !fx.as_slice().is_empty() {
                 recorder.take();
                 recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
                 readers.close_all();
             }
-            halted = carry_out(&mut fx, &server.peer().state().history, outputs, &mut latency);
+            halted = carry_out(runtime, &mut fx, &server.peer().state().history, outputs, &mut latency);
         }
     }
-    context.conns.close_all(&CloseReason::NotServing);
-    *context.serving.lock() = None;
+    context.stop_serving(&runtime);
     runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
     halted
 }
@@ -257,7 +258,13 @@ fn measure_inputs(
 }
 
 /// Executes effects. Returns the reason if the core has stopped.
-fn carry_out(fx: &mut Effects, history: &History, out: &Outputs, latency: &mut LatencyTracker) -> Option<HaltReason> {
+fn carry_out(
+    runtime: &Runtime,
+    fx: &mut Effects,
+    history: &History,
+    out: &Outputs,
+    latency: &mut LatencyTracker,
+) -> Option<HaltReason> {
     let mut halted = None;
     if !fx.as_slice().is_empty() {
         if let Some(audit) = &out.audit {
@@ -268,8 +275,9 @@ fn carry_out(fx: &mut Effects, history: &History, out: &Outputs, latency: &mut L
             quorum.flush();
         }
     }
-    // Also without effects, since the tree queues watch events itself.
-    out.context.conns.wake_queued();
+    // Also without effects, since the tree queues watch events itself. From outside the runtime, waking an inline
+    // connection would take a system call.
+    runtime.block_on(async { out.context.conns.wake_queued() });
     halted
 }
 

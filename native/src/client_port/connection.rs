@@ -8,10 +8,11 @@ mod spare;
 mod steps;
 pub mod stream;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 mod writing;
 
 use super::connection_metrics::ConnectionMetrics;
+use super::inline::{Placement, RETURN_AFTER, is_light};
 use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
@@ -47,6 +48,9 @@ use zebu_core::wire::op::OpCode;
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
 const PENDING_MAX: usize = 1000;
 
+const _: () =
+    assert!(PENDING_MAX < RETURN_AFTER as usize, "a heavy request must be answered before its connection returns");
+
 /// The same limit for the bytes of its outstanding requests.
 const PENDING_BYTES_MAX: usize = 16 << 20;
 
@@ -56,11 +60,26 @@ const EFFECTS_KEPT: usize = 4;
 /// With fewer reads in a row, loading their znodes together gains nothing.
 const PRELOAD_FROM: usize = 3;
 
+/// Why [`Connection::serve`] has returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Served {
+    /// The connection is closed.
+    Ended,
+    /// It must continue on the owner thread.
+    MoveToOwner,
+    /// It must continue on the client threads.
+    MoveToClients,
+}
+
 /// The state of a connection's task.
 pub struct Connection {
     link: ClientConn,
     handle: Arc<ConnHandle>,
     context: Arc<ServerContext>,
+    opened: Instant,
+    /// Whether the first bytes may still turn out to be a four-letter word.
+    is_new: bool,
+    placement: Placement,
     incoming: Incoming,
     /// Responses that are not written yet.
     out: BytesMut,
@@ -123,6 +142,9 @@ impl Connection {
             link,
             handle,
             context,
+            opened: now,
+            is_new: true,
+            placement: Placement::new(),
             incoming: Incoming::new(now),
             out: BytesMut::new(),
             steps,
@@ -142,15 +164,24 @@ impl Connection {
         }
     }
 
+    /// Sets the thread on which it starts.
+    pub(super) fn placed(mut self, placement: Placement) -> Connection {
+        self.placement = placement;
+        self
+    }
+
     fn id(&self) -> ClientConnId {
         self.link.id()
     }
 
-    /// Serves the client until either side closes the connection.
+    /// Serves the client on the client threads until either side closes the connection.
     pub async fn run(mut self, mut stream: impl Stream) {
-        let remote = self.handle.remote;
-        let opened = self.incoming.heard;
-        let mut first = true;
+        self.serve(&mut stream, false).await;
+    }
+
+    /// Serves the client until either side closes the connection or, with `may_move`, until it has to move.
+    pub async fn serve(&mut self, stream: &mut impl Stream, may_move: bool) -> Served {
+        let (remote, opened) = (self.handle.remote, self.opened);
         // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
         let mut silence = pin!(sleep_until(opened.into()));
         loop {
@@ -197,27 +228,24 @@ impl Connection {
                     break;
                 }
             }
-            if first && let Some(word) = self.incoming.bytes.first_chunk::<4>() {
-                first = false;
-                if four_letter::is_word(*word) {
-                    let rest = self.incoming.bytes.get(4..);
-                    let (word, argument) = (*word, rest.and_then(|rest| rest.first_chunk::<8>()).copied());
+            if self.is_new
+                && let Some(&word) = self.incoming.bytes.first_chunk::<4>()
+            {
+                if !four_letter::is_word(word) {
+                    self.is_new = false;
+                } else if self.placement.is_inline() {
+                    self.placement.heavy();
+                } else {
+                    let argument = self.incoming.bytes.get(4..).and_then(|rest| rest.first_chunk::<8>()).copied();
                     if argument.is_none() && four_letter::takes_argument(word) {
-                        first = true;
                         continue;
                     }
-                    self.context.metrics.clients.with(|group| {
-                        group.packets_received += 1;
-                        group.bytes_received_count += 4;
-                    });
-                    let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
-                    self.out.extend_from_slice(answer.as_bytes());
-                    match self.write(&mut stream).await {
-                        Ok(_) => self.finish(stream).await,
-                        Err(e) => debug!("client {remote}: {e}"),
-                    }
-                    return;
+                    self.answer_word(stream, word, argument).await;
+                    return Served::Ended;
                 }
+            }
+            if self.placement.is_inline() && self.must_move() {
+                return self.moving();
             }
             if self.handle.is_evicted() {
                 break;
@@ -233,22 +261,29 @@ impl Connection {
                     break;
                 }
                 let is_full = self.out.len() >= WRITE_SIZE || !self.steps.is_empty() || !self.inbox.is_empty();
-                match self.write(&mut stream).await {
+                if is_full {
+                    self.placement.heavy();
+                }
+                match self.write(stream).await {
+                    Ok(_) if self.placement.must_leave() => break,
                     Ok(came) if came || is_full => {}
                     Ok(_) => break,
                     Err(WriteError::Io(e)) => {
                         debug!("client {remote}: {e}");
                         self.count_drop();
-                        return;
+                        return Served::Ended;
                     }
-                    Err(WriteError::Evicted) => return,
+                    Err(WriteError::Evicted) => return Served::Ended,
                     Err(e @ WriteError::SlowReader) => {
                         warn!("client {remote}: closing connection, {e}");
-                        return;
+                        return Served::Ended;
                     }
                 }
             }
-            if let Some(why) = &self.closing {
+            // The warning below may wait for whoever reads the log.
+            if self.placement.is_inline() && matches!(self.closing, Some(CloseReason::BadRequest(_))) {
+                self.placement.heavy();
+            } else if let Some(why) = &self.closing {
                 match why {
                     CloseReason::NotServing if self.link.session().is_none() => {
                         self.context.metrics.counters.cnxn_closed_without_zk_server_running.fetch_add(1, Relaxed);
@@ -257,9 +292,51 @@ impl Connection {
                     why => debug!("client {remote}: closing connection: {why}"),
                 }
                 self.finish(stream).await;
-                return;
+                return Served::Ended;
+            }
+            if may_move && self.must_move() {
+                return self.moving();
             }
         }
+        Served::Ended
+    }
+
+    /// Answers a four-letter word and closes the connection.
+    async fn answer_word(&mut self, stream: &mut impl Stream, word: [u8; 4], argument: Option<[u8; 8]>) {
+        self.context.metrics.clients.with(|group| {
+            group.packets_received += 1;
+            group.bytes_received_count += 4;
+        });
+        let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
+        self.out.extend_from_slice(answer.as_bytes());
+        match self.write(stream).await {
+            Ok(_) => self.finish(stream).await,
+            Err(e) => debug!("client {}: {e}", self.handle.remote),
+        }
+    }
+
+    fn must_move(&mut self) -> bool {
+        if !read_allowance::are_few(self.link.auth()) {
+            self.placement.heavy();
+        }
+        self.placement.update(&self.context.inline)
+    }
+
+    fn moving(&self) -> Served {
+        // Requests or messages may be left, and nothing else would wake it for them.
+        self.handle.wake();
+        if self.placement.is_inline() { Served::MoveToOwner } else { Served::MoveToClients }
+    }
+
+    /// Whether the next frame may be processed on this thread.
+    fn may_process_here(&mut self) -> bool {
+        // The first frame asks for a session, and names no operation.
+        let is_first = self.link.session().is_none() && self.link.pending() == 0;
+        let header = self.incoming.next_header();
+        if header.is_some_and(|(op, bytes)| !is_light(if is_first { Some(OpCode::CreateSession) } else { op }, bytes)) {
+            self.placement.heavy();
+        }
+        !self.placement.must_leave()
     }
 
     /// Processes messages and frames until there is enough to write.
@@ -271,6 +348,7 @@ impl Connection {
             && self.out.len() < WRITE_SIZE
             && self.steps.is_empty()
             && self.may_read()
+            && self.may_process_here()
             && self.announce()
         {
             if frames >= preloaded && self.link.pending() == 0 {
@@ -413,6 +491,7 @@ impl Connection {
     /// Processes a frame that arrived at `arrived`.
     fn on_frame(&mut self, frame: Bytes, arrived: Instant) {
         let op = self.metrics.frame(&frame);
+        self.placement.request(op);
         if self.context.limits.throttles() {
             self.metrics.throttled(arrived);
         }
@@ -466,7 +545,7 @@ impl Connection {
     /// Executes the link's effects and passes it the server's messages, one at a time: a message may unblock a read, which
     /// has to be answered before the next message. Stops when there is enough to write; the rest follows after the write.
     fn execute_steps(&mut self) {
-        while self.closing.is_none() && self.out.len() < WRITE_SIZE {
+        while self.closing.is_none() && self.out.len() < WRITE_SIZE && !self.placement.must_leave() {
             match self.steps.take() {
                 Some(Step::Link(effect)) => self.carry_out(effect),
                 Some(Step::List(mut listing)) => {
@@ -512,6 +591,9 @@ impl Connection {
                     }
                     Submission::Read { read, .. } => self.metrics.submitted_read(&read.path),
                     Submission::Write { .. } | Submission::Sync { .. } | Submission::Gone => self.metrics.submitted(),
+                }
+                if matches!(request, Submission::Connect(_) | Submission::Write { .. }) {
+                    self.placement.wrote();
                 }
                 if let Some(audit) = &mut self.audit {
                     audit.submitted(&request);
@@ -576,6 +658,7 @@ impl Connection {
         let Some(session) = self.link.session() else { return };
         let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
         self.metrics.reads();
+        self.placement.read();
         let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut self.inbox);
         let mut effects = std::mem::take(&mut self.effects);
         // Changes that the response shows may have fired watches of this client. It gets their events first.
@@ -638,10 +721,10 @@ impl Connection {
 
     /// Sends the remaining bytes, then waits a moment for the client to close the connection. Closing a connection with
     /// unread bytes would reset it and could discard the response.
-    async fn finish(&mut self, mut stream: impl Stream) {
+    async fn finish(&mut self, stream: &mut impl Stream) {
         spare::shrink(&mut self.out);
         let ending = async {
-            send(&mut stream, &self.out).await?;
+            send(stream, &self.out).await?;
             stream.shutdown().await?;
             let mut rest = [0; 1024];
             let mut budget = 1 << 20;

@@ -2,8 +2,9 @@
 
 use crate::admin;
 use crate::audit::{EphemeralAudit, ServerAudit};
+use crate::client_port::inline::INLINE_MAX;
 use crate::client_port::listener::ClientListener;
-use crate::client_port::port::{ClientPort, ListenerMode};
+use crate::client_port::port::{ClientPort, ListenerMode, Runtimes};
 use crate::config_file::{ConfigError, JavaArgs, MembershipFiles, ServerLine, ZooCfg, warnings};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::cut_links::CutLinks;
@@ -169,9 +170,10 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     };
     let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
     let runtime = runtime_of("zebu-clients", std::thread::available_parallelism().map_or(2, |n| n.get().clamp(2, 8)))?;
-    // Peers have separate threads, so that client requests never delay a ping, a proposal or an acknowledgement.
+    // Peers have separate threads, so that busy clients never delay an election or a handshake.
     let peer_runtime = runtime_of("zebu-peers", 2)?;
-    let owner_runtime = Builder::new_current_thread().enable_all().build()?;
+    // The interval is long enough that one yield runs every inline connection and every quorum connection.
+    let owner_runtime = Builder::new_current_thread().event_interval(2 * INLINE_MAX as u32).enable_all().build()?;
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
     let admin_scheme = Scheme::for_admin(&cfg)?;
@@ -197,7 +199,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     };
     let owner = context.owner.clone();
     let storage = Storage::start(settings, Arc::new(move |input| owner.push(input)))?;
-    let port = Arc::new(ClientPort::new(context.clone(), descriptors));
+    let runtimes = Runtimes { owner: owner_runtime.handle().clone(), clients: runtime.handle().clone() };
+    let port = Arc::new(ClientPort::new(context.clone(), descriptors, runtimes));
     let mode = match tls.clone().filter(|_| cfg.secure.as_ref().is_some_and(|secure| secure.unified)) {
         Some(tls) => ListenerMode::PlainOrTls(tls),
         None => ListenerMode::Plain,

@@ -66,6 +66,11 @@ fn polls_by_default(allowed_cores: usize, online_cores: Option<usize>) -> bool {
     allowed_cores >= 2 && online_cores.is_some_and(|online| allowed_cores >= online)
 }
 
+/// Reads `inlineConnections`. With more than two cores, the client threads take no time from the owner thread.
+pub fn inline_connections(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
+    keys.flag("inlineConnections", std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2))
+}
+
 /// Reads a key that only the word `no` turns off.
 pub fn unless_no(keys: &mut Keys<'_>, key: &str) -> Result<bool, ConfigError> {
     match keys.find(key) {

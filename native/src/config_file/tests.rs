@@ -43,6 +43,13 @@ fn the_log_size_limit_is_read() {
 }
 
 #[test]
+fn inline_connections_is_read() {
+    for is_on in [false, true] {
+        assert_eq!(read(&format!("{ALONE}inlineConnections={is_on}\n")).expect("valid").inline_connections, is_on);
+    }
+}
+
+#[test]
 fn busy_poll_is_read() {
     for polls in [false, true] {
         assert_eq!(read(&format!("{ALONE}busyPoll={polls}\n")).expect("valid").busy_poll, polls);

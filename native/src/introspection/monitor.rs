@@ -30,6 +30,7 @@ impl ServerContext {
         out.gauge("process_start_time_seconds", self.metrics.start_time);
         process::write_to(&mut out);
         out.gauge("num_alive_connections", self.conns.len());
+        out.gauge("inline_connections", self.inline.used());
         let (local, remote) = self.connections_by_place();
         out.gauge("non_mtls_local_conn_count", local);
         out.gauge("non_mtls_remote_conn_count", remote);

@@ -224,6 +224,11 @@ impl ConnHandle {
         self.evicted.load(Relaxed)
     }
 
+    /// Makes the connection look for work, as if it had got a message.
+    pub fn wake(&self) {
+        self.wake.notify_one();
+    }
+
     /// Waits until there may be messages.
     pub async fn woken(&self) {
         self.wake.notified().await;

@@ -36,10 +36,13 @@ impl ReadAllowance {
 
     /// The allowance of a client with these identities.
     pub fn of(&self, identities: &[Id]) -> usize {
-        let are_few =
-            identities.len() <= MOST_IDENTITIES && identities.iter().all(|id| id.id.len() <= LONGEST_IDENTITY);
-        if are_few { self.earned } else { 0 }
+        if are_few(identities) { self.earned } else { 0 }
     }
+}
+
+/// Whether the owner thread may check the reads of a client with these identities.
+pub fn are_few(identities: &[Id]) -> bool {
+    identities.len() <= MOST_IDENTITIES && identities.iter().all(|id| id.id.len() <= LONGEST_IDENTITY)
 }
 
 #[cfg(test)]
