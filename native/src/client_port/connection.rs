@@ -491,7 +491,6 @@ impl Connection {
     /// Processes a frame that arrived at `arrived`.
     fn on_frame(&mut self, frame: Bytes, arrived: Instant) {
         let op = self.metrics.frame(&frame);
-        self.placement.request(op);
         if self.context.limits.throttles() {
             self.metrics.throttled(arrived);
         }
@@ -509,6 +508,7 @@ impl Connection {
         }
         let is_queued = self.link.pending() > pending;
         self.metrics.taken(is_queued);
+        self.placement.request(op.filter(|_| is_queued || !effects.is_empty()));
         match self.announced.take() {
             Some(bytes) if is_queued => self.large_waiting.push_back(bytes),
             Some(bytes) => self.release_large(bytes),

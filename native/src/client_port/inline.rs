@@ -16,7 +16,26 @@ use zebu_core::wire::op::OpCode;
 /// The most inline connections.
 pub const INLINE_MAX: usize = 64;
 
-/// A request with more bytes is heavy.
+/// The operations that take little time, however many znodes and watches there are. All others are heavy.
+///
+/// A ping is not slow. But it shows that the client is idle, so its slot is better used by another one.
+const LIGHT_OPS: [OpCode; 13] = [
+    OpCode::GetData,
+    OpCode::SetData,
+    OpCode::Exists,
+    OpCode::Create,
+    OpCode::Create2,
+    OpCode::CreateContainer,
+    OpCode::CreateTtl,
+    OpCode::Delete,
+    OpCode::SetAcl,
+    OpCode::Multi,
+    OpCode::Sync,
+    OpCode::CreateSession,
+    OpCode::CloseSession,
+];
+
+/// A request with more bytes is heavy too.
 const LIGHT_BYTES: usize = 16 << 10;
 
 /// A connection that sends more requests than this without a write gains nothing from the owner thread.
@@ -28,6 +47,9 @@ const LONGEST_TURN: Duration = Duration::from_millis(5);
 /// After a heavy request, a connection must send this many requests before it may be inline again. They make up for the
 /// cost of moving. Fewer requests can be outstanding, so the heavy one has been answered by then.
 pub(super) const RETURN_AFTER: u32 = 1024;
+
+/// For [`Placement::to_earn`]: the connection stays on the client threads.
+const NEVER: u32 = u32::MAX;
 
 /// The room for connections on the owner thread.
 #[derive(Debug)]
@@ -44,7 +66,7 @@ impl Default for InlineSlots {
 }
 
 impl InlineSlots {
-    /// The number of inline connections.
+    /// The number of inline connections. While the owner thread accepts connections, the next one counts too.
     pub fn used(&self) -> usize {
         INLINE_MAX - self.free.available_permits()
     }
@@ -68,18 +90,9 @@ pub(super) struct Placement {
     turn_began: Instant,
 }
 
-/// Whether a request of this size takes little time, however many znodes and watches there are. `op` is `None` if it is unknown.
-///
-/// A ping is not slow. But it shows that the client is idle, so its slot is better used by another one.
+/// Whether the owner thread may process a request of this size. `op` is `None` if it is unknown.
 pub(super) fn is_light(op: Option<OpCode>, bytes: usize) -> bool {
-    use OpCode::*;
-    let has_light_op = op.is_some_and(|op| match op {
-        Create | Create2 | CreateContainer | CreateTtl | Delete | SetData | SetAcl | Multi => true,
-        Exists | GetData | Sync | CreateSession | CloseSession => true,
-        GetChildren | GetChildren2 | GetAllChildrenNumber | GetEphemerals | GetAcl | MultiRead | WhoAmI => false,
-        SetWatches | SetWatches2 | AddWatch | CheckWatches | RemoveWatches => false,
-        Ping | Auth | Sasl | Reconfig | Check | DeleteContainer => false,
-    });
+    let has_light_op = op.is_some_and(|op| LIGHT_OPS.contains(&op));
     has_light_op && bytes <= LIGHT_BYTES
 }
 
@@ -110,13 +123,15 @@ impl Placement {
         self.to_earn == 0 && self.without_write <= WITHOUT_WRITE_MAX
     }
 
-    /// Records a request.
+    /// Records a request. `op` is `None` if the connection has ignored it, as it does after a closeSession.
     pub fn request(&mut self, op: Option<OpCode>) {
-        self.to_earn = match op {
-            // Later requests are ignored, so their number doesn't show that a heavy one has been answered.
-            Some(OpCode::CloseSession) if self.to_earn > 0 => u32::MAX,
-            _ => self.to_earn.saturating_sub(1),
-        };
+        match op {
+            // The events of a lasting watch may have to be sent during a batch, or they would overflow the outbox.
+            Some(OpCode::AddWatch | OpCode::SetWatches2) => self.to_earn = NEVER,
+            Some(_) if self.to_earn != NEVER => self.to_earn = self.to_earn.saturating_sub(1),
+            // Ignored requests don't show that an earlier heavy one has been answered.
+            Some(_) | None => {}
+        }
         self.without_write = self.without_write.saturating_add(1);
     }
 
@@ -175,7 +190,7 @@ mod tests {
     /// Sends writes until the connection is inline, and returns their number.
     fn writes_until_inline(placement: &mut Placement, slots: &InlineSlots) -> Option<u32> {
         (1..=2 * RETURN_AFTER).find(|_| {
-            placement.request(None);
+            placement.request(Some(OpCode::Exists));
             placement.wrote();
             placement.update(slots)
         })
@@ -196,18 +211,26 @@ mod tests {
         let slots = InlineSlots::default();
         let mut placement = inline(&slots);
         let moves = (1..10 * RETURN_AFTER).filter(|_| {
-            placement.request(None);
+            placement.request(Some(OpCode::Exists));
             placement.update(&slots)
         });
         assert_eq!(moves.collect::<Vec<_>>(), [WITHOUT_WRITE_MAX + 1]);
     }
 
     #[test]
-    fn requests_after_close_session_do_not_bring_a_connection_back() {
+    fn ignored_requests_do_not_bring_a_connection_back() {
         let slots = InlineSlots::default();
         let mut placement = Placement::new();
         placement.heavy();
-        placement.request(Some(OpCode::CloseSession));
+        (0..RETURN_AFTER).for_each(|_| placement.request(None));
+        assert_eq!(writes_until_inline(&mut placement, &slots), Some(RETURN_AFTER));
+    }
+
+    #[test]
+    fn a_connection_with_a_lasting_watch_never_returns() {
+        let slots = InlineSlots::default();
+        let mut placement = Placement::new();
+        placement.request(Some(OpCode::AddWatch));
         placement.heavy();
         assert_eq!(writes_until_inline(&mut placement, &slots), None);
     }
