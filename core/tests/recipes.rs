@@ -358,7 +358,7 @@ fn no_queue_item_is_lost() {
 #[test]
 fn clients_enter_and_leave_a_double_barrier_together() {
     let (mut entered, mut left) = (0, 0);
-    for seed in 1..=8 {
+    for seed in 1..=40 {
         let mut run = Run::new(seed, &["double-barrier /both 3"; 3]);
         run.kills = false;
         run.again = false;
@@ -384,7 +384,7 @@ fn clients_enter_and_leave_a_double_barrier_together() {
             .count();
         assert_eq!(stuck, 0, "seed {seed}: {stuck} never came out");
     }
-    assert!(entered > 8 && left > 8, "{entered} were in, {left} came out");
+    assert!(entered > 40 && left > 12, "{entered} were in, {left} came out");
 }
 
 /// After all faults have ended, all clients see the current values.

@@ -263,9 +263,10 @@ impl Machine for DoubleBarrier {
         self.phase = Phase::Enter;
     }
 
-    /// A client that had entered can't return to its round. One that had not starts again.
+    /// A client that had entered can't return to its round, and has not left it with the others. One that had not
+    /// entered starts again.
     fn on_session_end(&mut self, ctx: &mut Context) {
-        if self.stopping {
+        if self.stopping && !self.entered {
             ctx.end(Event::Exited);
         }
         ctx.over |= self.entered;
