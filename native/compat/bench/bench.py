@@ -16,6 +16,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 import floor  # noqa: E402
+import steal  # noqa: E402
 from systems import ApacheServer  # noqa: E402
 
 from ensemble import Ensemble, wait_for  # noqa: E402
@@ -24,6 +25,8 @@ QUICK = bool(os.environ.get("QUICK"))
 ROUNDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_ROUNDS", "9"))
 SECONDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_SECONDS", "10"))
 ZNODES = 20_000 if QUICK else 1_000_000
+# How often the znode changes in each round of watch events.
+CHANGES = 50
 KILLS = 2 if QUICK else 7
 # For the benchmark of snapshots: pairs of measurements, operations per second, and writes between two snapshots.
 PAIRS = 1 if QUICK else 5
@@ -69,7 +72,9 @@ class Requirement:
 
 
 def hosts(ensemble):
-    return ",".join(server.address for server in ensemble.servers.values())
+    """The addresses of the servers. The leader comes last, so that it gets the same clients in all systems."""
+    servers = sorted(ensemble.servers.values(), key=lambda server: server.mode() == "leader")
+    return ",".join(server.address for server in servers)
 
 
 def pids(ensemble):
@@ -83,8 +88,16 @@ def bench(*arguments, show=True):
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 0, f"{' '.join(command)} ended with {done.returncode}"
     if show:
-        print(done.stdout, flush=True)
+        print(f"\n{done.stdout.rstrip()}", flush=True)
     return json.loads(report.read_text())
+
+
+def unrefused(report: dict) -> dict:
+    """Returns the report, unless a server has refused requests. A refusal is cheaper than the request."""
+    for target in report["targets"]:
+        if errors := [one["errors"] for one in target["rounds"] if one["errors"]]:
+            raise SystemExit(f"{target['name']} refused requests, so its figures are not valid: {errors}")
+    return report
 
 
 def ratio(report, name):
@@ -122,6 +135,10 @@ class Pair:
         names = ("--name", "zebu", "--name", "apache")
         return bench(*arguments, "--compare", *map(hosts, both), *names, *options)
 
+    def compare_quietly(self, *arguments: object) -> dict:
+        """Like `compare`, for a load that leaves the servers as they were, so that it can be repeated."""
+        return steal.watched(lambda: unrefused(self.compare(*arguments)))
+
     def restart_dead(self):
         for ensemble in (self.zebu, self.apache):
             for server in ensemble.servers.values():
@@ -140,7 +157,7 @@ class Pair:
 def one_second(ensemble: Ensemble, metric: str, *arguments: object) -> float:
     """One figure of a short measurement. Figures that are divided by each other must be close in time."""
     report = bench(*arguments, "--duration", 1, "--warm-up", 0, "-s", hosts(ensemble), "--name", "zebu", show=False)
-    return median(report, "zebu", metric)
+    return median(unrefused(report), "zebu", metric)
 
 
 def spread(values: list[float]) -> str:
@@ -150,43 +167,51 @@ def spread(values: list[float]) -> str:
 def mixes_by_writes(ensemble: Ensemble) -> None:
     """Prints how much faster the mixed workloads are than writes alone."""
     mix = ("mix", "--connections", 32, "--in-flight", 16, "--reads")
-    rounds = [{reads: one_second(ensemble, "throughput", *mix, reads) for reads in (50, 0, 90)} for _ in range(ROUNDS)]
+    print()
+    orders = ((50, 0, 90) if number % 2 else (90, 0, 50) for number in range(ROUNDS))
+    rounds = [{reads: one_second(ensemble, "throughput", *mix, reads) for reads in order} for order in orders]
     for reads in (50, 90):
         print(f"zebu, {reads} % reads by writes alone: {spread([rates[reads] / rates[0] for rates in rounds])}")
-    print()
 
 
 def creates_by_floor(ensemble: Ensemble) -> None:
     """Prints how much longer a synchronous create takes than the disk and the network need."""
-    # The client uses the first server. A follower needs one more round trip, to the leader.
-    trips = 2 if ensemble[1].mode() == "leader" else 3
+    # The client uses the first server, a follower. So there are round trips to it, to the leader, and to a follower.
+    trips = 3
     creates, floors = [], []
     for _ in range(ROUNDS):
         creates.append(one_second(ensemble, "create p50", "create", "--connections", 1))
         floors.append(floor.sync_ms(ensemble.folder) + trips * floor.round_trip_ms())
-    print(f"ms for a create: {spread(creates)}")
+    print(f"\nms for a create: {spread(creates)}")
     print(f"ms for a sync and {trips} round trips: {spread(floors)}")
-    print(f"their ratio: {spread([one / least for one, least in zip(creates, floors, strict=True)])}\n")
+    print(f"their ratio: {spread([one / least for one, least in zip(creates, floors, strict=True)])}")
+
+
+def warm_up(ensemble: Ensemble) -> None:
+    """Runs each kind of load for a while. Java compiles code only after it has run many times."""
+    seconds = 1 if QUICK else 30
+    loads = [("mix", "--reads", reads, "--duration", seconds) for reads in (0, 100)]
+    loads += [("create", "--connections", 1, "--duration", 1 + seconds // 3), ("sessions", "--duration", seconds)]
+    for arguments in (*loads, ("watch", "--watchers", 1000, "--changes", 10 * seconds)):
+        bench(*arguments, "-s", hosts(ensemble), show=False)
 
 
 def load(pair):
     """Throughput and CPU time with only writes and only reads, then other workloads without requirements."""
     common = ("--connections", 32, "--in-flight", 16, "--duration", SECONDS, "--rounds", ROUNDS)
     snapshots = snapshots_made(pair.zebu)
-    warm = 3 if QUICK else 30
-    for reads in (0, 100):
-        bench("mix", "--reads", reads, "--duration", warm, "-s", hosts(pair.apache), "--name", "apache, warming up")
+    warm_up(pair.apache)
     for reads, what in ((0, "writes"), (100, "reads")):
-        report = pair.compare("mix", "--reads", reads, *common)
+        report = pair.compare_quietly("mix", "--reads", reads, *common)
         yield Requirement(f"throughput at 100 % {what}", ratio(report, "throughput"), 3.0, True)
         yield Requirement(f"server CPU of one of 100 % {what}", ratio(report, "server CPU"), 1 / 3, False)
     for reads in (50, 90):
-        pair.compare("mix", "--reads", reads, *common)
-    mixes_by_writes(pair.zebu)
-    pair.compare("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
-    creates_by_floor(pair.zebu)
-    pair.compare("watch", "--watchers", 1000, "--changes", 10, "--rounds", ROUNDS)
-    pair.compare("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
+        pair.compare_quietly("mix", "--reads", reads, *common)
+    steal.watched(lambda: mixes_by_writes(pair.zebu))
+    pair.compare_quietly("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
+    steal.watched(lambda: creates_by_floor(pair.zebu))
+    pair.compare_quietly("watch", "--watchers", 1000, "--changes", CHANGES, "--rounds", ROUNDS)
+    pair.compare_quietly("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
     assert snapshots_made(pair.zebu) == snapshots, "a snapshot has disturbed the measurements"
 
 
@@ -294,6 +319,7 @@ def main():
 
 def summarize(requirements):
     """Prints the requirements and returns the exit code."""
+    print()
     for requirement in requirements:
         print(requirement)
     failed = sum(not requirement.holds() for requirement in requirements)

@@ -1,9 +1,12 @@
-"""Measures what no server can avoid in a synchronous write: one sync of the disk, and round trips on the network."""
+"""Measures what no server can avoid: a sync of the disk, a round trip, and the kernel's work for a watch event."""
 
+import contextlib
 import mmap
 import multiprocessing
 import os
 import pathlib
+import resource
+import select
 import socket
 import statistics
 import time
@@ -11,6 +14,8 @@ from collections.abc import Callable
 
 BLOCK = 4096
 SAMPLES = 2000
+# About the size of a watch event with a short path.
+EVENT = bytes(50)
 
 
 def median_ms(action: Callable[[int], None]) -> float:
@@ -65,3 +70,29 @@ def round_trip_ms() -> float:
             took = median_ms(ask)
         other.join()
         return took
+
+
+def event_us(watchers: int, changes: int) -> float:
+    """The CPU time that the kernel needs to send one event over TCP, and to receive it. One thread does both, so this
+    includes no wake-up, and no time of any program."""
+    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    with contextlib.ExitStack() as stack:
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        ready = stack.enter_context(select.epoll())
+        senders, receivers = [], []
+        for _ in range(watchers):
+            receivers.append(stack.enter_context(socket.create_connection(listener.getsockname())))
+            senders.append(stack.enter_context(listener.accept()[0]))
+            senders[-1].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            ready.register(receivers[-1], select.EPOLLIN)
+        before = resource.getrusage(resource.RUSAGE_THREAD).ru_stime
+        for _ in range(changes):
+            for sender in senders:
+                sender.send(EVENT)
+            ready.poll(0, watchers)
+            for receiver in receivers:
+                # At best, the ACK is sent with the client's next request and needs no segment of its own.
+                receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+                receiver.recv(len(EVENT))
+        return 1e6 * (resource.getrusage(resource.RUSAGE_THREAD).ru_stime - before) / (watchers * changes)

@@ -4,19 +4,31 @@ The bare server (`bare_server/`) does only the work that no server can avoid. BA
 """
 
 import contextlib
+import functools
+import math
 import os
 import pathlib
 import random
-import statistics
 import subprocess
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from statistics import median
+from typing import NamedTuple, TypeVar
 
 import floor
-from bench import QUICK, ROUNDS, SECONDS, Pair, bench, median  # before ensemble, because it extends the path
+import steal
+from bench import CHANGES, ROUNDS, Pair, bench, hosts, spread, unrefused, warm_up  # extends the path
 
 # isort: split
-from ensemble import Ensemble, end_with_parent, free_ports
+from ensemble import end_with_parent, free_ports
+
+# Six systems take turns, so longer turns would take hours.
+TURN_SECONDS = 1
+IN_FLIGHT = 16
+WATCHERS = 1000
+
+Turn = TypeVar("Turn")
+# The value of each round, by system and metric.
+Values = dict[tuple[str, str], list[float]]
 
 
 class Workload(NamedTuple):
@@ -26,25 +38,26 @@ class Workload(NamedTuple):
     p99: str
 
 
-def mix(name: str, reads: int) -> Workload:
-    load = ("--connections", 32, "--in-flight", 16, "--duration", SECONDS, "--warm-up", 0)
+def mix(name: str, reads: int, in_flight: int = IN_FLIGHT) -> Workload:
+    load = ("--connections", 32, "--in-flight", in_flight, "--duration", TURN_SECONDS, "--warm-up", 0)
     return Workload(name, ("mix", "--reads", reads, *load), "throughput", "read p99" if reads == 100 else "write p99")
 
 
 CREATES = Workload(
     "creates, deletes",
-    ("create", "--connections", 1, "--duration", SECONDS, "--warm-up", 0),
+    ("create", "--connections", 1, "--duration", TURN_SECONDS, "--warm-up", 0),
     "throughput",
     "create p99",
 )
+EVENTS = Workload("events", ("watch", "--watchers", WATCHERS, "--changes", CHANGES), "events", "change to event p99")
 WORKLOADS = [
     mix("writes", 0),
     mix("reads", 100),
     mix("half reads", 50),
     mix("90 % reads", 90),
     CREATES,
-    Workload("watch events", ("watch", "--watchers", 1000, "--changes", 50), "events", "change to event p99"),
-    Workload("sessions", ("sessions", "--duration", SECONDS), "sessions opened and closed", "open a session p99"),
+    EVENTS,
+    Workload("sessions", ("sessions", "--duration", TURN_SECONDS), "sessions opened and closed", "open a session p99"),
 ]
 # Each is faster for some workloads.
 BARE_OPTIONS = {
@@ -82,62 +95,103 @@ def bare_servers(folder: pathlib.Path, options: list[str]) -> Iterator[str]:
             process.wait()
 
 
-def leader_last(ensemble: Ensemble) -> str:
-    """The addresses of the servers. The same clients are then connected to the leader in all systems."""
-    servers = sorted(ensemble.servers.values(), key=lambda server: server.mode() == "leader")
-    return ",".join(server.address for server in servers)
+def turns(systems: Sequence[Turn], number: int) -> list[Turn]:
+    """The order of a round. It changes, since a system may still be busy while the next one is measured."""
+    return random.Random(number).sample(systems, len(systems))
 
 
-def measure(workload: Workload, systems: dict[str, str], metrics: list[str]) -> dict[tuple[str, str], list[float]]:
-    """The value of each round, by system and metric. An additional first round warms the systems up."""
-    values: dict[tuple[str, str], list[float]] = {}
+def figures(workload: Workload, addresses: str) -> dict[str, float]:
+    report = unrefused(bench(*workload.arguments, "-s", addresses, show=False))
+    return {metric["name"]: metric["value"] for metric in report["targets"][0]["rounds"][0]["metrics"]}
+
+
+def measure(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> Values:
+    """Measures all systems, and the workload's floor, in each round. An additional first round warms them up."""
+    values: Values = {}
     for number in range(ROUNDS + 1):
-        # In changing order, since a system may still be busy while the next one is measured.
-        for name, addresses in random.Random(number).sample(list(systems.items()), len(systems)):
-            report = bench(*workload.arguments, "-s", addresses, "--name", name, show=False)
-            if errors := report["targets"][0]["rounds"][0]["errors"]:
-                raise SystemExit(f"{name} refused requests of the workload {workload.name}: {errors}")
-            for metric in metrics if number else []:
-                values.setdefault((name, metric), []).append(median(report, name, metric))
+        found = {name: figures(workload, systems[name]) for name in turns(list(systems), number)}
+        if workload is CREATES:
+            found["floor"] = {"ms": floor.sync_ms(folder) + 3 * floor.round_trip_ms()}
+        if workload is EVENTS:
+            found["floor"] = {"us": floor.event_us(WATCHERS, CHANGES)}
+        for name, metrics in found.items() if number else []:
+            for metric, value in metrics.items():
+                values.setdefault((name, metric), []).append(value)
     return values
 
 
-def median_ratio(ones: list[float], others: list[float]) -> float:
-    return statistics.median(one / other for one, other in zip(ones, others, strict=True))
+def ratios(ones: list[float], others: list[float]) -> list[float]:
+    return [one / other for one, other in zip(ones, others, strict=True)]
 
 
-def print_row(workload: Workload, values: dict[tuple[str, str], list[float]]) -> None:
-    best = max(BARE_OPTIONS, key=lambda name: statistics.median(values[name, workload.rate]))
+def print_row(workload: Workload, values: Values) -> None:
+    def by_apache(name: str, metric: str) -> list[float]:
+        return ratios(values[name, metric], values["apache", metric])
+
+    best = max(BARE_OPTIONS, key=lambda name: median(values[name, workload.rate]))
     zebu, bare, apache = (values[name, workload.rate] for name in ("zebu", best, "apache"))
-    p99, own_p99 = (median_ratio(values[name, workload.p99], values["apache", workload.p99]) for name in (best, "zebu"))
-    rates = "".join(f"{statistics.median(rounds):11,.0f}" for rounds in (zebu, bare, apache))
-    ratios = f"{median_ratio(zebu, bare):12.2f}{median_ratio(bare, apache):14.1f}{p99:14.2f}{own_p99:12.2f}"
-    each = sorted(one / other for one, other in zip(bare, apache, strict=True))
-    print(f"{workload.name:17}{rates}{ratios}   {best}, {each[0]:.1f} to {each[-1]:.1f}")
+    each = by_apache(best, workload.rate)
+    p99 = min(median(by_apache(name, workload.p99)) for name in BARE_OPTIONS)
+    rates = "".join(f"{median(rounds):11,.0f}" for rounds in (zebu, bare, apache))
+    speed = f"{median(ratios(zebu, bare)):12.2f}{median(each):14.1f}"
+    latency = f"{p99:14.2f}{median(by_apache('zebu', workload.p99)):12.2f}"
+    print(f"{workload.name:17}{rates}{speed}{latency}   {best}, {min(each):.1f} to {max(each):.1f}")
 
 
-def print_creates(values: dict[tuple[str, str], list[float]], folder: pathlib.Path) -> None:
-    least = floor.sync_ms(folder) + 3 * floor.round_trip_ms()
-    times = (f"{name} {statistics.median(values[name, 'create p50']) / least:.1f}" for name in ("zebu", *BARE_OPTIONS))
-    print(f"  times a sync and three round trips ({least:.2f} ms): {'; '.join(times)}")
+def print_creates(values: Values) -> None:
+    least = values["floor", "ms"]
+    times = (f"{name} {median(ratios(values[name, 'create p50'], least)):.2f}" for name in ("zebu", *BARE_OPTIONS))
+    print(f"  times a sync and three round trips ({median(least):.2f} ms): {'; '.join(times)}")
+
+
+def print_events(values: Values) -> None:
+    cores, each_us = len(os.sched_getaffinity(0)), values["floor", "us"]
+    most = ratios([1e6 * cores / us for us in each_us], values["apache", EVENTS.rate])
+    print(f"  the kernel needs {median(each_us):.1f} us for each; {cores} cores allow {spread(most)} times apache")
+
+
+def compare(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> None:
+    values = measure(workload, systems, folder)
+    print_row(workload, values)
+    if workload is CREATES:
+        print_creates(values)
+    if workload is EVENTS:
+        print_events(values)
+
+
+def free_reads(name: str, addresses: str) -> None:
+    """Prints how much faster the mixed workloads are than writes alone, and how much faster they would be if reads cost
+    nothing.
+
+    Responses keep their order. So the oldest request in flight is a write, and the others are reads and writes in the
+    proportion of the mix. The mix can't do more writes than a load of only that many writes in flight.
+    """
+    alone = mix("writes", 0)
+    mixes = {reads: mix("mixed", reads) for reads in (50, 90)}
+    only_writes = {reads: mix("its writes", 0, math.ceil(1 + (IN_FLIGHT - 1) * (1 - reads / 100))) for reads in mixes}
+    rates: dict[Workload, list[float]] = {load: [] for load in (alone, *mixes.values(), *only_writes.values())}
+    for number in range(ROUNDS):
+        for load in turns(list(rates), number):
+            rates[load].append(figures(load, addresses)[load.rate])
+    for reads, load in mixes.items():
+        most = [rate / (1 - reads / 100) for rate in rates[only_writes[reads]]]
+        measured, free = (spread(ratios(rounds, rates[alone])) for rounds in (rates[load], most))
+        print(f"{name}, {reads} % reads by writes alone: {measured}; with free reads {free}")
 
 
 def main() -> None:
     with Pair() as pair, contextlib.ExitStack() as stack:
-        systems = {"zebu": leader_last(pair.zebu), "apache": leader_last(pair.apache)}
+        systems = {"zebu": hosts(pair.zebu), "apache": hosts(pair.apache)}
         for number, (name, options) in enumerate(BARE_OPTIONS.items()):
             systems[name] = stack.enter_context(bare_servers(pair.zebu.folder / f"bare{number}", options))
-        for reads in (0, 100):
-            bench("mix", "--reads", reads, "--duration", 3 if QUICK else 30, "-s", systems["apache"], show=False)
+        warm_up(pair.apache)
         rates = f"{'zebu':>11}{'bare':>11}{'apache':>11}"
-        ratios = f"{'zebu/bare':>12}{'bare/apache':>14}{'p99 of that':>14}{'of zebu':>12}"
-        print(f"{'per second':17}{rates}{ratios}   variant, all rounds")
+        compared = f"{'zebu/bare':>12}{'bare/apache':>14}{'its best p99':>14}{'of zebu':>12}"
+        print(f"{'per second':17}{rates}{compared}   variant, all rounds")
         for workload in WORKLOADS:
-            metrics = [workload.rate, workload.p99, *(["create p50"] if workload is CREATES else [])]
-            values = measure(workload, systems, metrics)
-            print_row(workload, values)
-            if workload is CREATES:
-                print_creates(values, pair.zebu.folder)
+            steal.watched(functools.partial(compare, workload, systems, pair.zebu.folder))
+        for name in ("zebu", "bare, log thread"):
+            steal.watched(functools.partial(free_reads, name, systems[name]))
     print(f"{len(WORKLOADS)} passed, 0 failed")
 
 

@@ -5,6 +5,7 @@ mod instructions;
 
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
@@ -14,6 +15,9 @@ use crate::progress::ProgressLine;
 use crate::stage::{self, Outcome, Stage};
 use crate::workspace::{cargo, root};
 use crate::{count, pgo, run, setup};
+
+/// A part repeats the measurements during which the machine was not quiet.
+const PART_TIMEOUT: Duration = Duration::from_secs(3 * 3600);
 
 /// Selects what to measure.
 #[derive(Debug, clap::Args)]
@@ -119,7 +123,7 @@ fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLin
     command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
     command.envs(variables.iter().copied()).env("ZEBU", zebu_or(optimised, progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, PART_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());
     clear(&dir, &mut outcome)?;
     Ok(outcome)
