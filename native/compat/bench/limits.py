@@ -9,6 +9,7 @@ import math
 import os
 import pathlib
 import random
+import signal
 import subprocess
 from collections.abc import Iterator, Sequence
 from statistics import median
@@ -89,6 +90,9 @@ def bare_servers(folder: pathlib.Path, options: list[str]) -> Iterator[str]:
         await_line(processes[0])
         yield ",".join(f"127.0.0.1:{port}" for port in reversed(ports))
     finally:
+        # Otherwise one may report that another has ended.
+        for process in processes:
+            process.send_signal(signal.SIGSTOP)
         for process in processes:
             process.kill()
         for process in processes:
