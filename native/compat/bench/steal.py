@@ -57,17 +57,18 @@ def free_bytes() -> int:
     return shutil.disk_usage(os.environ["ZEBU_TEST_DIR"]).free
 
 
-def watched(measure: Callable[[], Result], attempts: int = ATTEMPTS) -> Result:
-    """Runs a measurement and prints the steal time. Repeats it while that is too high, and returns the last result."""
-    free_before = free_bytes()
-    result, average, worst = once(measure)
-    report = f"  steal time: {average:.1%}, in the worst {PERIOD_SECONDS} s {worst:.0%}"
-    if average <= QUIET:
-        print(report, flush=True)
-        return result
-    # The servers keep their logs, and later measurements need space too.
-    has_space = free_bytes() > 3 * (free_before - free_bytes())
-    repeats = attempts > 1 and has_space
-    outcome = "the measurement is repeated" if repeats else "these figures are not reliable"
-    print(f"{report}; the machine was not quiet, so {outcome}", flush=True)
-    return watched(measure, attempts - 1) if repeats else result
+def watched(measure: Callable[[], Result]) -> Result:
+    """Runs a measurement and prints the steal time. Repeats it while that is too high. Returns the quietest result."""
+    attempts: list[tuple[float, Result]] = []
+    repeats = True
+    while repeats:
+        free_before = free_bytes()
+        result, average, worst = once(measure)
+        attempts.append((average, result))
+        # The servers keep their logs, and later measurements need space too.
+        has_space = free_bytes() > 3 * (free_before - free_bytes())
+        repeats = average > QUIET and len(attempts) < ATTEMPTS and has_space
+        outcome = "the measurement is repeated" if repeats else "these figures are not reliable"
+        warning = f"; the machine was not quiet, so {outcome}" if average > QUIET else ""
+        print(f"  steal time: {average:.1%}, in the worst {PERIOD_SECONDS} s {worst:.0%}{warning}", flush=True)
+    return min(attempts, key=lambda attempt: attempt[0])[1]
