@@ -25,7 +25,8 @@ QUICK = bool(os.environ.get("QUICK"))
 ROUNDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_ROUNDS", "9"))
 SECONDS = 2 if QUICK else int(os.environ.get("ZEBU_BENCH_SECONDS", "10"))
 ZNODES = 20_000 if QUICK else 1_000_000
-# How often the znode changes in each round of watch events.
+# For watch events: the sessions that watch a znode, and how often it changes in each round.
+WATCHERS = 1000
 CHANGES = 50
 KILLS = 2 if QUICK else 7
 # For the benchmark of snapshots: pairs of measurements, operations per second, and writes between two snapshots.
@@ -192,7 +193,7 @@ def warm_up(ensemble: Ensemble) -> None:
     seconds = 1 if QUICK else 30
     loads = [("mix", "--reads", reads, "--duration", seconds) for reads in (0, 100)]
     loads += [("create", "--connections", 1, "--duration", 1 + seconds // 3), ("sessions", "--duration", seconds)]
-    for arguments in (*loads, ("watch", "--watchers", 1000, "--changes", 10 * seconds)):
+    for arguments in (*loads, ("watch", "--watchers", WATCHERS, "--changes", 10 * seconds)):
         bench(*arguments, "-s", hosts(ensemble), show=False)
 
 
@@ -210,7 +211,7 @@ def load(pair):
     steal.watched(lambda: mixes_by_writes(pair.zebu))
     pair.compare_quietly("create", "--connections", 1, "--duration", SECONDS, "--rounds", ROUNDS)
     steal.watched(lambda: creates_by_floor(pair.zebu))
-    pair.compare_quietly("watch", "--watchers", 1000, "--changes", CHANGES, "--rounds", ROUNDS)
+    pair.compare_quietly("watch", "--watchers", WATCHERS, "--changes", CHANGES, "--rounds", ROUNDS)
     pair.compare_quietly("sessions", "--duration", SECONDS, "--rounds", ROUNDS)
     assert snapshots_made(pair.zebu) == snapshots, "a snapshot has disturbed the measurements"
 

@@ -17,7 +17,7 @@ from typing import NamedTuple, TypeVar
 
 import floor
 import steal
-from bench import CHANGES, ROUNDS, Pair, bench, hosts, spread, unrefused, warm_up  # extends the path
+from bench import CHANGES, ROUNDS, WATCHERS, Pair, bench, hosts, spread, unrefused, warm_up  # extends the path
 
 # isort: split
 from ensemble import end_with_parent, free_ports
@@ -25,7 +25,6 @@ from ensemble import end_with_parent, free_ports
 # Six systems take turns, so longer turns would take hours.
 TURN_SECONDS = 1
 IN_FLIGHT = 16
-WATCHERS = 1000
 
 Turn = TypeVar("Turn")
 # The value of each round, by system and metric.
@@ -50,7 +49,12 @@ CREATES = Workload(
     "throughput",
     "create p99",
 )
-EVENTS = Workload("events", ("watch", "--watchers", WATCHERS, "--changes", CHANGES), "events", "change to event p99")
+EVENTS = Workload(
+    "watch events",
+    ("watch", "--watchers", WATCHERS, "--changes", CHANGES),
+    "events",
+    "change to event p99",
+)
 WORKLOADS = [
     mix("writes", 0),
     mix("reads", 100),
