@@ -49,7 +49,7 @@ pub enum Input {
         /// The server to connect to.
         to: ServerId,
     },
-    /// A packet arrived on a quorum connection. The order within a connection must be kept.
+    /// A packet arrived on a quorum connection. Its order must be kept, but an ACK may overtake a client's request.
     Packet {
         /// The connection.
         conn: ConnId,

@@ -34,6 +34,7 @@ mod owner_load;
 mod prometheus_http;
 mod recording;
 mod replica;
+mod session_batches;
 mod shared_tree;
 mod startup_summary;
 mod store;

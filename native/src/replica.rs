@@ -14,6 +14,7 @@ use crate::metrics::Metrics;
 use crate::net::election::Election;
 use crate::net::quorum::Quorum;
 use crate::recording::Recorder;
+use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
 use crate::store::thread::Storage;
 use crate::stream::Readers;
@@ -25,7 +26,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tracing::{debug, info, trace, warn};
-use zebu_core::config::Membership;
+use zebu_core::config::{LocalSessions, Membership};
 use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
 use zebu_core::id::ServerId;
 use zebu_core::input::{Input, Submission};
@@ -119,6 +120,7 @@ pub fn run(
     let mut requests = Vec::new();
     let mut timer = Timer::default();
     let mut busy_poll = BusyPoll::new(context.cfg.busy_poll);
+    let mut session_batches = SessionBatches::new();
     while halted.is_none() && !stopped {
         let deadline = server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(readers.deadline()).min();
@@ -131,35 +133,44 @@ pub fn run(
         let now = clock.now();
         let (mut prepared, mut last_ended) = (Vec::new(), None);
         measure_inputs(&messages, waiting, &mut latency, &context.metrics);
-        let mut batch = messages.drain(..);
-        while let Some(message) = batch.next() {
-            // Once for each full group of messages, so never in a small batch.
-            if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT) && server.peer().server_state() == ServerState::Leading {
-                preload(&context.tree, batch.as_slice());
-                last_ended = None;
-            }
-            batch.as_slice().get(1).into_iter().for_each(prefetch_message);
-            // Between two writes, the clock is read only once.
-            let previous = last_ended.take();
-            match message {
-                OwnerMessage::Input(input) => {
-                    if let Input::Compacted { upto } = input {
-                        context.last_snapshot.written(upto);
+        session_batches.hold(&mut messages);
+        loop {
+            let mut batch = messages.drain(..);
+            while let Some(message) = batch.next() {
+                // Once for each full group of messages, so never in a small batch.
+                if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT)
+                    && server.peer().server_state() == ServerState::Leading
+                {
+                    preload(&context.tree, batch.as_slice());
+                    last_ended = None;
+                }
+                batch.as_slice().get(1).into_iter().for_each(prefetch_message);
+                // Between two writes, the clock is read only once.
+                let previous = last_ended.take();
+                match message {
+                    OwnerMessage::Input(input) => {
+                        if let Input::Compacted { upto } = input {
+                            context.last_snapshot.written(upto);
+                        }
+                        let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
+                        step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
+                        last_ended = begun.map(|_| Instant::now());
+                        prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
                     }
-                    let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
-                    step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
-                    last_ended = begun.map(|_| Instant::now());
-                    prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
+                    OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
+                        context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
+                        inspect(&server);
+                    }
+                    OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
+                    OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
                 }
-                OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
-                    context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
-                    inspect(&server);
-                }
-                OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
-                OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
+            }
+            drop(batch);
+            // Before the effects are executed, so that the new proposals share a packet with the commits.
+            if !session_batches.release(leader_progress(&server, outputs), now.mono, &mut messages) {
+                break;
             }
         }
-        drop(batch);
         if deadline.is_some_and(|at| at <= now.mono) {
             step(&mut server, now, Input::Tick, &mut fx, &mut recorder, &mut readers);
         }
@@ -209,6 +220,14 @@ fn step(
     let earlier = fx.as_slice().len();
     server.step(now, input, fx);
     readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
+}
+
+/// `None` unless the server is the leader of an ensemble, and sessions are transactions. Local sessions need no commit.
+fn leader_progress(server: &Server<SharedTree>, outputs: &Outputs) -> Option<Progress> {
+    let history = &server.peer().state().history;
+    let leads = outputs.quorum.is_some() && server.peer().server_state() == ServerState::Leading;
+    let has_global_sessions = outputs.context.cfg.service.local_sessions == LocalSessions::Off;
+    (leads && has_global_sessions).then(|| Progress { proposed: history.last(), committed: history.committed() })
 }
 
 /// The body of a client's write, from this server or forwarded.

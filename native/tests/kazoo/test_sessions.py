@@ -5,11 +5,12 @@ import subprocess
 import sys
 import textwrap
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from kazoo.client import KazooState
 
 from ensemble import OwnEnsembleTest, SharedEnsembleTest, synced, wait_for
-from raw import EPHEMERAL, RawClient
+from raw import CLOSE, EPHEMERAL, RawClient
 
 
 class Expiry(SharedEnsembleTest):
@@ -74,6 +75,26 @@ class Expiry(SharedEnsembleTest):
         self.client.sync(path)
         self.assertIsNotNone(self.client.exists(path))
         self.assertEqual(owner.client_id[0], session)
+
+
+class Batches(SharedEnsembleTest):
+    def test_concurrent_short_sessions_get_their_responses_and_leave_nothing(self):
+        def short_session(number):
+            client = RawClient(self.ensemble[1 + number % 3].client_port, timeout_ms=40_000)
+            with client.socket:
+                # Most sessions write nothing, since any other write ends the wait for a batch.
+                if number % 10 == 0:
+                    self.assertEqual(client.create(1, f"{self.top}/{number}", EPHEMERAL), 0)
+                self.assertEqual(client.request(2, CLOSE), 0)
+                self.assertEqual(client.socket.recv(1), b"")
+            return client.session
+
+        with ThreadPoolExecutor(16) as pool:
+            self.assertEqual(len(set(pool.map(short_session, range(600))) - {0}), 600)
+        self.client.sync(self.top)
+        self.assertEqual(self.client.get_children(self.top), [])
+        for server in self.ensemble.servers.values():
+            wait_for("one session is left", lambda server=server: server.monitored()["zk_global_sessions"] == "1")
 
 
 class Reconnect(OwnEnsembleTest):
