@@ -1,5 +1,6 @@
 //! One client connection. Its task decodes frames, answers reads, submits writes to the owner thread and sends responses.
 
+mod finishing;
 mod incoming;
 mod kerberos;
 mod read_allowance;
@@ -23,16 +24,16 @@ use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
 use incoming::Incoming;
 use read_allowance::ReadAllowance;
-use sizes::{LINGER, WRITE_SIZE};
+use sizes::WRITE_SIZE;
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 use steps::{Step, Steps};
-use stream::{Stream, WriteError, send};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::time::{sleep, sleep_until, timeout};
+use stream::{Stream, WriteError};
+use tokio::io::AsyncReadExt as _;
+use tokio::time::{sleep, sleep_until};
 use tracing::{debug, trace, warn};
 use zebu_core::client_conn::{ClientConn, ClientConnEffect};
 use zebu_core::effect::{CloseReason, ToClient};
@@ -65,6 +66,8 @@ const PRELOAD_FROM: usize = 3;
 pub enum Served {
     /// The connection is closed.
     Ended,
+    /// It must be closed with [`Connection::finish`].
+    Closing,
     /// It must continue on the owner thread.
     MoveToOwner,
     /// It must continue on the client threads.
@@ -108,6 +111,8 @@ pub struct Connection {
     large_waiting: VecDeque<usize>,
     /// The counted bytes of the frame that is being received, once its size has been checked.
     announced: Option<usize>,
+    /// If the last request was a closeSession, the time until which the client is expected to send nothing more.
+    silent_until: Option<Instant>,
     closing: Option<CloseReason>,
 }
 
@@ -160,6 +165,7 @@ impl Connection {
             large: 0,
             large_waiting: VecDeque::new(),
             announced: None,
+            silent_until: None,
             closing: None,
         }
     }
@@ -176,7 +182,9 @@ impl Connection {
 
     /// Serves the client on the client threads until either side closes the connection.
     pub async fn run(mut self, mut stream: impl Stream) {
-        self.serve(&mut stream, false).await;
+        if self.serve(&mut stream, false).await == Served::Closing {
+            self.finish(&mut stream).await;
+        }
     }
 
     /// Serves the client until either side closes the connection or, with `may_move`, until it has to move.
@@ -291,8 +299,7 @@ impl Connection {
                     CloseReason::BadRequest(what) => warn!("client {remote}: closing connection: {what}"),
                     why => debug!("client {remote}: closing connection: {why}"),
                 }
-                self.finish(stream).await;
-                return Served::Ended;
+                return Served::Closing;
             }
             if may_move && self.must_move() {
                 return self.moving();
@@ -491,6 +498,7 @@ impl Connection {
     /// Processes a frame that arrived at `arrived`.
     fn on_frame(&mut self, frame: Bytes, arrived: Instant) {
         let op = self.metrics.frame(&frame);
+        self.expect_after(op);
         if self.context.limits.throttles() {
             self.metrics.throttled(arrived);
         }
@@ -717,26 +725,5 @@ impl Connection {
         let size = frame.len();
         self.steps.push(Step::Link(ClientConnEffect::Write(frame)));
         size
-    }
-
-    /// Sends the remaining bytes, then waits a moment for the client to close the connection. Closing a connection with
-    /// unread bytes would reset it and could discard the response.
-    async fn finish(&mut self, stream: &mut impl Stream) {
-        spare::shrink(&mut self.out);
-        let ending = async {
-            send(stream, &self.out).await?;
-            stream.shutdown().await?;
-            let mut rest = [0; 1024];
-            let mut budget = 1 << 20;
-            while budget > 0 {
-                match stream.read(&mut rest).await? {
-                    0 => break,
-                    n => budget -= n.min(budget),
-                }
-            }
-            std::io::Result::Ok(())
-        };
-        // A timeout or an error no longer matters.
-        let _ = timeout(LINGER, ending).await;
     }
 }

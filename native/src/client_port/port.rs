@@ -12,6 +12,7 @@ use crate::net::listen::accept;
 use crate::net::refusals::Refusals;
 use crate::tls::{Tls, is_handshake};
 use parking_lot::Mutex;
+use socket2::SockRef;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::fmt::Display;
@@ -168,7 +169,6 @@ impl ClientPort {
 impl Admitted {
     async fn serve(mut self, stream: TcpStream, mode: ListenerMode, placement: Placement) {
         let remote = self.remote;
-        let _ = stream.set_nodelay(true);
         let tls = match mode {
             ListenerMode::Plain => None,
             ListenerMode::Tls(tls) => Some(tls),
@@ -252,6 +252,14 @@ impl Plain {
         let runtime = match (self.connection.serve(&mut stream, port.runtimes.is_some()).await, &port.runtimes) {
             (Served::MoveToOwner, Some(runtimes)) => &runtimes.owner,
             (Served::MoveToClients, Some(runtimes)) => &runtimes.clients,
+            (Served::Closing, _) => {
+                // Closing a socket takes longer than sending a response. Other connections and the peers go first.
+                tokio::task::yield_now().await;
+                // The last response and the end of the stream then share a packet. An error doesn't matter: both are
+                // sent anyway.
+                let _ = SockRef::from(&stream).set_tcp_cork(true);
+                return self.connection.finish(&mut stream).await;
+            }
             (Served::Ended, _) | (_, None) => return,
         };
         self.move_to(runtime, stream.into_std());

@@ -170,6 +170,8 @@ fn bind(address: SocketAddr, backlog: Option<i32>) -> io::Result<TcpListener> {
         socket.set_only_v6(false)?;
     }
     socket.set_reuse_address(true)?;
+    // Accepted connections inherit this.
+    socket.set_tcp_nodelay(true)?;
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;
     socket.listen(backlog.unwrap_or(1024))?;
@@ -179,6 +181,13 @@ fn bind(address: SocketAddr, backlog: Option<i32>) -> io::Result<TcpListener> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn accepted_connections_send_without_delay() {
+        let listener = listen(Some("127.0.0.1"), 0, None, "client port", "clientPort").await.expect("any port");
+        let _client = TcpStream::connect(listener.local_addr().expect("bound")).await.expect("connected");
+        assert!(accept(&listener, "client port").await.0.nodelay().expect("readable"));
+    }
 
     #[tokio::test]
     async fn errors_name_the_port_and_the_setting() {

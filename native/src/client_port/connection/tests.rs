@@ -1,6 +1,6 @@
 //! A connection between a test client and a simulated server.
 
-use super::sizes::{KEPT, READ_AHEAD};
+use super::sizes::{KEPT, LINGER, READ_AHEAD};
 use super::*;
 use crate::config_file::{ClientLimits, ZooCfg};
 use crate::mailbox::OwnerMessage;
@@ -8,8 +8,9 @@ use crate::metrics::Metrics;
 use crate::net::client_conns::Transport;
 use crate::store::snapshots::LastSnapshot;
 use std::net::SocketAddr;
-use tokio::io::{DuplexStream, duplex, split};
+use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex, split};
 use tokio::task::JoinHandle;
+use tokio::time::timeout;
 use zebu_core::error::ZkError;
 use zebu_core::id::{SessionId, Zxid};
 use zebu_core::server::ReadStore as _;
@@ -445,4 +446,33 @@ async fn a_four_letter_word_is_answered_even_if_read_slowly() {
     client.read_to_string(&mut answer).await.expect("text");
     assert_eq!(answer, "ruok is not executed because it is not in the whitelist.\n");
     task.await.expect("ended");
+}
+
+#[tokio::test]
+async fn only_a_short_session_that_its_client_has_closed_ends_without_lingering() {
+    let close = request_frame(1, &Request::CloseSession).to_vec();
+    let ping = request_frame(xid::PING, &Request::Ping);
+    let expired = ToClient::Close(CloseReason::SessionEnded(SESSION));
+    for (case, age_seconds, sent, last, lingers) in [
+        ("closed", 0, close.clone(), reply(1), false),
+        ("a ping may be due", 100, close.clone(), reply(1), true),
+        ("the client goes on", 0, [&close, &ping[..]].concat(), reply(1), true),
+        ("it is in the middle of a request", 0, [&close, &ping[..5]].concat(), reply(1), true),
+        ("expired", 0, delete(1, 1).to_vec(), expired, true),
+        ("no leader", 0, close.clone(), ToClient::Close(CloseReason::NotServing), true),
+    ] {
+        let context = context(|_| {});
+        let mut connection = connection(&context, 600_000);
+        connection.opened -= Duration::from_secs(age_seconds);
+        let (handle, (own, mut client)) = (connection.handle.clone(), duplex(LARGE));
+        let task = tokio::spawn(connection.run(own));
+        client.write_all(&sent).await.expect("sent");
+        until("it is submitted", || submitted(&context) == 1).await;
+        let is_reply = matches!(last, ToClient::Reply { .. });
+        let expected = if is_reply { reply_frame(1, Zxid(9), &Ok(Response::Empty)) } else { Bytes::new() };
+        handle.push(last);
+        let mut got = Vec::new();
+        client.read_to_end(&mut got).await.expect("read");
+        assert_eq!((Bytes::from(got), !task.is_finished()), (expected, lingers), "{case}");
+    }
 }
