@@ -43,6 +43,7 @@ fn every_workload_reports_what_it_did_and_leaves_nothing() {
             &["change to event", "first to last event"],
         ),
         (&["sessions", "--duration", "1", "--connections", "3"], "sessions opened and closed", &["open a session"]),
+        (&["sessions", "--duration", "1", "--connections", "1"], "close a session p99", &["open a session"]),
         (&["idle", "--sessions", "10", "--duration", "1"], "memory of a session", &[]),
         (&["memory", "--znodes", "500"], "resident memory of a znode", &["create"]),
     ];

@@ -48,7 +48,7 @@ impl Workload for Churn {
         let cpu = target.processes.cpu_seconds()?;
         let begun = Instant::now();
         let end = begun + Duration::from_secs(self.duration);
-        // The index of the next server; and for each connection when it was opened, and whether it is closing.
+        // The index of the next server; and for each connection when it began to open or to close, and whether it is closing.
         let mut turn = 0;
         let mut open: Vec<(Instant, bool)> = Vec::new();
         for _ in 0..self.connections {
@@ -57,6 +57,7 @@ impl Workload for Churn {
             open.push((Instant::now(), false));
         }
         let (mut opening, mut alive, mut sessions) = (histogram(), self.connections, 0);
+        let mut ending = histogram();
         let mut heard = begun;
         while alive > 0 {
             for n in pool.wait(Some(Instant::now() + REQUEST_TIMEOUT))? {
@@ -67,12 +68,13 @@ impl Workload for Churn {
                 let Some((since, closing)) = open.get_mut(n) else { continue };
                 if !*closing && pool.session(n).is_some() {
                     opening.saturating_record(now.duration_since(*since).as_micros() as u64);
-                    *closing = true;
+                    (*since, *closing) = (now, true);
                     let connection = pool.connection(n)?;
                     let xid = connection.next_xid();
                     close.put(xid, 0, &mut connection.out);
                     pool.flush(n)?;
                 } else if is_answered {
+                    ending.saturating_record(now.duration_since(*since).as_micros() as u64);
                     pool.end(n);
                     sessions += 1;
                     if now < end {
@@ -96,9 +98,11 @@ impl Workload for Churn {
         let took = begun.elapsed().as_secs_f64().max(1e-9);
         round.add("sessions opened and closed", "1/s", sessions as f64 / took, Better::More);
         round.add_percentiles("open a session", &opening);
-        for percentile in [50.0, 99.0] {
-            let value = opening.value_at_percentile(percentile) as f64 / 1000.0;
-            round.add(format!("open a session p{percentile}"), "ms", value, Better::Less);
+        for (what, times) in [("open", &opening), ("close", &ending)] {
+            for percentile in [50.0, 99.0] {
+                let value = times.value_at_percentile(percentile) as f64 / 1000.0;
+                round.add(format!("{what} a session p{percentile}"), "ms", value, Better::Less);
+            }
         }
         round.add_usage(target, cpu)?;
         Ok(round)
