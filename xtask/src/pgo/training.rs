@@ -32,7 +32,7 @@ const AFTER_RESTART: [&str; 8] = [
     "mix --reads 80 --connections 100 --in-flight 1 --duration 1 --warm-up 0 --size 100",
     "create --connections 3 --duration 1 --warm-up 0",
     "watch --watchers 200 --changes 100",
-    "sessions --duration 1",
+    "sessions --duration 3",
 ];
 
 /// Runs the training with the program `zebu`. The servers' data is in `dir`, which is removed afterwards. If the
