@@ -17,7 +17,7 @@ pub use scanner::LogScanner;
 pub use source::LogSource;
 pub use synced::{LogEncoder, MARK_SIZE, seal};
 
-use crate::disk::adler::adler32;
+use crate::disk::adler::Adler32;
 use crate::id::Zxid;
 pub use crate::wire::jute::{MAX_ENTRY, MAX_STORED};
 use crate::wire::txn::TxnHeader;
@@ -55,20 +55,19 @@ pub fn put_header(out: &mut BytesMut) {
 /// # Panics
 /// If the entry is shorter than a [`TxnHeader`] or longer than [`MAX_STORED`], since it could not be read again.
 pub fn put_record(out: &mut BytesMut, entry: &[u8]) {
-    put_marked(out, entry, &[]);
+    with_parts(entry, &[], |parts| parts.iter().for_each(|part| out.put_slice(part)));
 }
 
-/// Like [`put_record`], with a mark after the transaction.
-fn put_marked(out: &mut BytesMut, entry: &[u8], mark: &[u8]) {
+/// Passes the bytes of a record to `take`, in order. `mark` follows the transaction.
+fn with_parts<T>(entry: &[u8], mark: &[u8], take: impl FnOnce([&[u8]; 4]) -> T) -> T {
     assert!((TxnHeader::SIZE..=MAX_STORED).contains(&entry.len()), "a log entry of {} bytes", entry.len());
-    let start = out.len();
-    out.put_i64(0);
-    out.put_i32((entry.len() + mark.len()) as i32);
-    out.put_slice(entry);
-    out.put_slice(mark);
-    let checksum = i64::from(adler32(&out[start + HEAD_SIZE..]));
-    out[start..start + 8].copy_from_slice(&checksum.to_be_bytes());
-    out.put_u8(END_MARK);
+    let mut checksum = Adler32::new();
+    checksum.update(entry);
+    checksum.update(mark);
+    let mut head = [0; HEAD_SIZE];
+    head[..8].copy_from_slice(&i64::from(checksum.value()).to_be_bytes());
+    head[8..].copy_from_slice(&((entry.len() + mark.len()) as i32).to_be_bytes());
+    take([&head, entry, mark, &[END_MARK]])
 }
 
 /// The size to which a file must be extended, by writing a zero byte at its new end, before a record is appended at

@@ -27,8 +27,8 @@ PURGE_EVERY = 2.0
 SECTOR, BLOCK = 512, 4096
 # The time limit for a server to reach the sync at which its power fails.
 TRACE_SECONDS = 3.0
-# The maximum number of bytes that strace prints of a write. Writes to a log are shorter.
-TRACED_BYTES = str(1 << 20)
+# The maximum number of bytes that strace prints of a write. It is the size of the log's buffer.
+TRACED_BYTES = str(2 << 20)
 WROTE = re.compile(r'pwrite64\(\d+<([^>]*)>, "([^"]*)", \d+, (\d+)\) += \d+')
 SYNCED = re.compile(r"fdatasync\(\d+<([^>]*)>\) += 0")
 # Faults during which a server can't be stopped or started.

@@ -4,10 +4,11 @@ pub mod source;
 #[cfg(test)]
 mod tests;
 
-use super::log_file::{self, LogFile, Pending};
+use super::log_file::{self, LogFile};
+use super::write_buffer::{HUGE_PAGE, WriteBuffer};
 use crate::entropy;
 use crate::files::{self, FileError, ReadAhead};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::FileExt as _;
@@ -47,8 +48,8 @@ pub struct LogWriter {
     force_sync: bool,
     warn_above: Duration,
     file: Option<OpenLog>,
-    buffer: Pending,
-    zeros: Vec<u8>,
+    /// The buffer of the last file, for the next one. The system may take long to find a free huge page.
+    spare: Option<WriteBuffer>,
 }
 
 /// The file that records are being appended to.
@@ -72,11 +73,17 @@ struct OpenLog {
     sealed: bool,
 }
 
+impl OpenLog {
+    /// The size of the records after `position`.
+    fn pending(&self) -> usize {
+        (self.file.len() - self.position) as usize
+    }
+}
+
 impl LogWriter {
     /// Creates a writer. It creates a file with the first record.
     pub fn new(dir: &Path, step: u64, limit: u64, force_sync: bool, warn_above: Duration) -> LogWriter {
-        let (dir, buffer, zeros) = (dir.to_path_buf(), Pending::with_capacity(WRITE_SIZE), vec![0; ZEROS]);
-        LogWriter { dir, step, limit, force_sync, warn_above, file: None, buffer, zeros }
+        LogWriter { dir: dir.to_path_buf(), step, limit, force_sync, warn_above, file: None, spare: None }
     }
 
     /// Appends a record. It is durable after [`LogWriter::sync`].
@@ -90,18 +97,21 @@ impl LogWriter {
             self.begin(zxid)?;
         }
         let Some(log) = &mut self.file else { return Ok(()) };
-        log.encoder.put(txn, self.buffer.out());
-        if self.buffer.len() >= WRITE_SIZE { self.write_out() } else { Ok(()) }
+        let appended = log.encoder.put_with(txn, |parts| parts.into_iter().try_for_each(|part| log.file.append(part)));
+        appended.map_err(|error| FileError::new("can't write", &log.path)(error))?;
+        if log.pending() >= WRITE_SIZE { self.write_out() } else { Ok(()) }
     }
 
     /// Creates the file that begins with `zxid`. Its header is synced before anything else is written, since it is needed
     /// to recognise the seal.
     fn begin(&mut self, zxid: Zxid) -> Result<(), FileError> {
         let path = self.dir.join(names::log(zxid));
+        let buffer = self.spare.take().map_or_else(|| WriteBuffer::new(HUGE_PAGE), Ok);
+        let buffer = buffer.map_err(FileError::new("can't allocate a buffer for", &path))?;
         // Never overwrites an existing file.
         // Without preallocation a file is exactly as long as its records; writing whole blocks would make it longer.
-        let file = LogFile::create(&path, self.force_sync && self.step > 0);
-        let file = file.map_err(FileError::new("can't create", &path))?;
+        let file = LogFile::create(&path, self.force_sync && self.step > 0, buffer);
+        let mut file = file.map_err(FileError::new("can't create", &path))?;
         // Without syncs nothing is known to be durable, so there is no seal.
         let random = if self.force_sync {
             let random = entropy::secret().map_err(|error| io::Error::other(error.to_string()));
@@ -111,7 +121,9 @@ impl LogWriter {
         } else {
             None
         };
-        let encoder = LogEncoder::begin(random, self.buffer.out());
+        let mut header = BytesMut::new();
+        let encoder = LogEncoder::begin(random, &mut header);
+        file.append(&header).map_err(FileError::new("can't write", &path))?;
         let size = HEADER_SIZE as u64;
         let (new, unsynced, sealed) = (true, true, false);
         self.file =
@@ -121,7 +133,7 @@ impl LogWriter {
 
     fn write_out(&mut self) -> Result<(), FileError> {
         let Some(log) = &mut self.file else { return Ok(()) };
-        if self.buffer.len() == 0 {
+        if log.pending() == 0 {
             return Ok(());
         }
         // The header is written before any padding, as in Apache's server.
@@ -132,24 +144,23 @@ impl LogWriter {
             log.size = size;
         }
         let failed = FileError::new("can't write", &log.path);
-        let end = log.position + self.buffer.len() as u64;
-        log.usual_write = (7 * log.usual_write + self.buffer.len()) / 8;
+        let end = log.file.len();
+        log.usual_write = (7 * log.usual_write + log.pending()) / 8;
         let ahead = end.clamp(FIRST_ZEROS as u64, ZEROS as u64);
         let zeros_to = log.size.min(end.saturating_add(ahead));
-        let result = log.file.append_pending(&mut self.buffer, log.position).and_then(|()| {
+        let result = log.file.write_pending().and_then(|()| {
             // Only when half of the zeros are used up, so that few writes are delayed.
             let from = log.zeroed.max(end);
             if log.usual_write >= LARGE_WRITE || zeros_to <= from || from - end > ahead / 2 {
                 return Ok(());
             }
             log.zeroed = zeros_to;
-            log.file.zero(from, zeros_to, &self.zeros)
+            log.file.zero(from, zeros_to)
         });
         result.map_err(failed)?;
         log.position = end;
         log.unsynced = true;
         log.sealed = false;
-        log.file.reset_pending(&mut self.buffer);
         Ok(())
     }
 
@@ -200,7 +211,7 @@ impl LogWriter {
         let Some(log) = self.file.as_mut().filter(|log| !log.sealed) else { return };
         if let Some(seal) = log.encoder.seal() {
             log.sealed = true;
-            if let Err(error) = log.file.write_ahead(&seal, log.position) {
+            if let Err(error) = log.file.write_ahead(&seal) {
                 warn!("{}: can't write the sync mark: {error}; the transactions are on disk", log.path.display());
             }
         }
@@ -213,6 +224,7 @@ impl LogWriter {
         if let Err(error) = log.file.release(log.position + SEAL_SIZE) {
             warn!("{}: can't release unused space after the last record: {error}", log.path.display());
         }
+        self.spare = Some(log.file.into_buffer());
         Ok(())
     }
 
@@ -248,8 +260,9 @@ impl LogWriter {
 
     /// Closes the file without syncing it, since all files are about to be removed.
     pub fn discard(&mut self) {
-        self.file = None;
-        self.buffer.clear();
+        if let Some(log) = self.file.take() {
+            self.spare = Some(log.file.into_buffer());
+        }
     }
 }
 

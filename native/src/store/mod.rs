@@ -27,3 +27,4 @@ pub mod snapshots;
 #[cfg(test)]
 mod tests;
 pub mod thread;
+mod write_buffer;

@@ -2,6 +2,7 @@
 
 use super::compression::{Compressor, decompress};
 use super::log_file::LogFile;
+use super::write_buffer::WriteBuffer;
 use crate::files::{self, AT_ONCE, FileError, ReadAhead};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -248,13 +249,13 @@ pub(super) fn write_whole(
     let beside = files::beside(path);
     // An earlier try may have left one.
     files::remove(&beside)?;
-    let file = LogFile::create(&beside, true).map_err(FileError::new("can't create", &beside))?;
-    let filled = fill(GrowingFile { file, length: 0 });
-    let Some(GrowingFile { file, length }) = filled.map_err(FileError::new("can't write", &beside))? else {
+    let file = WriteBuffer::new(AT_ONCE).and_then(|buffer| LogFile::create(&beside, true, buffer));
+    let filled = fill(GrowingFile(file.map_err(FileError::new("can't create", &beside))?));
+    let Some(GrowingFile(file)) = filled.map_err(FileError::new("can't write", &beside))? else {
         files::remove(&beside)?;
         return Ok(false);
     };
-    file.end(length).map_err(FileError::new("can't sync", &beside))?;
+    file.end().map_err(FileError::new("can't sync", &beside))?;
     files::rename(&beside, path)?;
     Ok(true)
 }
@@ -276,16 +277,13 @@ pub(super) fn pack<W: Write>(
     result.and(all).and_then(|()| packer.finish())?.into_inner().map_err(io::IntoInnerError::into_error)
 }
 
-/// A file that is being written, and its length so far.
-pub(super) struct GrowingFile {
-    file: LogFile,
-    length: u64,
-}
+/// A file that is being written.
+pub(super) struct GrowingFile(LogFile);
 
 impl Write for GrowingFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.file.append(bytes, self.length)?;
-        self.length += bytes.len() as u64;
+        self.0.append(bytes)?;
+        self.0.write_pending()?;
         Ok(bytes.len())
     }
 

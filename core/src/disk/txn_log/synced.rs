@@ -13,7 +13,7 @@
 //!   checksum: the key and "SYNC". Everything before it is durable. The length after it is zero, which is where readers
 //!   stop.
 
-use super::{HEADER_SIZE, put_header, put_marked, put_record};
+use super::{HEADER_SIZE, RECORD_OVERHEAD, put_header, with_parts};
 use crate::wire::txn::TxnHeader;
 use bytes::{BufMut, BytesMut};
 
@@ -109,14 +109,20 @@ impl LogEncoder {
     /// Appends a record with `entry`, an encoded transaction.
     ///
     /// # Panics
-    /// See [`put_record`].
+    /// See [`put_record`](super::put_record).
     pub fn put(&mut self, entry: &[u8], out: &mut BytesMut) {
-        let start = out.len();
-        match self.key {
-            Some(key) => put_marked(out, entry, &key.mark(self.end - self.synced)),
-            None => put_record(out, entry),
-        }
-        self.end += out.len() - start;
+        self.put_with(entry, |parts| parts.iter().for_each(|part| out.put_slice(part)));
+    }
+
+    /// Like [`LogEncoder::put`], for a driver with its own buffer. `append` must append the parts in order.
+    ///
+    /// # Panics
+    /// See [`put_record`](super::put_record).
+    pub fn put_with<T>(&mut self, entry: &[u8], append: impl FnOnce([&[u8]; 4]) -> T) -> T {
+        let mark = self.key.map(|key| key.mark(self.end - self.synced));
+        let mark = mark.as_slice().as_flattened();
+        self.end += RECORD_OVERHEAD + entry.len() + mark.len();
+        with_parts(entry, mark, append)
     }
 
     /// Everything written so far is durable.
@@ -138,7 +144,7 @@ impl LogEncoder {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{LogEnd, LogRecord, LogScanner, SECTOR};
+    use super::super::{LogEnd, LogRecord, LogScanner, SECTOR, put_record};
     use super::*;
     use crate::id::{Epoch, SessionId, Zxid};
     use crate::wire::txn::{Txn, TxnBody};

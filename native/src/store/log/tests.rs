@@ -62,6 +62,29 @@ fn zeros_are_written_ahead_of_small_writes_only() {
 }
 
 #[test]
+fn a_record_may_be_larger_than_the_buffer() {
+    for force_sync in [true, false] {
+        let folder = Folder::new();
+        let mut writer = folder.writer(force_sync);
+        // Nothing of a discarded file may reach the next one, which gets its buffer.
+        writer.append(z(9), &txn(9, 5000)).expect("appended");
+        writer.discard();
+        let sizes = [WRITE_SIZE - 1000, HUGE_PAGE - 1000, 100, 2 * HUGE_PAGE, 100];
+        for (counter, size) in (1..).zip(sizes) {
+            writer.append(z(counter), &txn(counter, size)).expect("appended");
+        }
+        writer.roll().expect("left");
+        let mut scanner = source::scan(&folder.log(), ReadAhead::On).expect("read");
+        for (counter, size) in (1..).zip(sizes) {
+            assert!(scanner.next_record().expect("read").is_some_and(|record| record.entry == txn(counter, size)));
+        }
+        let (end, synced) = folder.end();
+        assert_eq!(synced, force_sync.then_some(end));
+        assert_eq!(std::fs::metadata(folder.log()).expect("a log").len(), STEP + 16);
+    }
+}
+
+#[test]
 fn a_closed_file_is_sealed_and_has_no_unused_space() {
     let folder = Folder::new();
     let mut writer = folder.writer(true);
