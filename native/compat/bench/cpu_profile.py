@@ -1,16 +1,21 @@
-"""Shows where three servers spend their CPU time, by thread and by function, for `cargo xtask bench --profile`."""
+"""Shows where three servers spend their time, by thread, wake-up, lock and function: `cargo xtask bench --profile`."""
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
+import time
 
+import threads
 from bench import SECONDS, SETTINGS, hosts, pids  # first, because it adds the folder of `ensemble` to the path
 
 # isort: split
 from ensemble import Ensemble
 
 FUNCTIONS = 20
+# These functions only run if another thread has the lock or waits for it.
+CONTENDED = re.compile(r"RawMutex::\w+_slow|RawRwLock::(\w+_slow|wait_for_readers)|(lock|read|write)_contended")
 MIX = ("--connections", "32", "--in-flight", "16", "--duration", str(SECONDS))
 WORKLOADS = [
     *(("mix", "--reads", str(reads), *MIX) for reads in (0, 10, 50, 90, 100)),
@@ -24,7 +29,15 @@ def shares(samples: pathlib.Path, keys: str) -> list[str]:
     """The lines of perf's report, the largest share first."""
     command = ["perf", "report", "--input", str(samples), "--stdio", "--quiet", "--sort", keys]
     report = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
-    return [line[:150].rstrip() for line in report.splitlines() if line.strip()]
+    return [line.rstrip() for line in report.splitlines() if line.strip()]
+
+
+def wake_ups(ensemble: Ensemble, load: list[str]) -> list[str]:
+    """Runs the load without perf, whose start and end would count as idle time, and returns the table of the threads."""
+    servers = [server.process.pid for server in ensemble.servers.values()]
+    before, begun = threads.sample(servers), time.monotonic()
+    subprocess.run(load, stdout=subprocess.DEVNULL, check=True)
+    return threads.table(before, threads.sample(servers), time.monotonic() - begun)
 
 
 def profile(ensemble: Ensemble, workload: tuple[str, ...]) -> None:
@@ -34,9 +47,13 @@ def profile(ensemble: Ensemble, workload: tuple[str, ...]) -> None:
     load = [os.environ["ZEBU"], "bench", *workload, "-s", hosts(ensemble), "--name", "zebu", "--pids", pids(ensemble)]
     if subprocess.run([*record, "--pid", pids(ensemble), "--", *load], check=False).returncode != 0:
         sys.exit("perf or the load failed. Without root, perf needs `sysctl kernel.perf_event_paranoid=1`.")
+    functions = shares(samples, "comm,symbol")
+    contended = sum(float(line.split("%")[0]) for line in functions if CONTENDED.search(line))
+    print("\nThe threads of all servers together; 100% is one core:", *wake_ups(ensemble, load), sep="\n")
+    print(f"\nCPU time in contended locks, without the kernel's part: {contended:.2f}%")
     print("\nBy thread:", *shares(samples, "comm"), sep="\n")
     print("\nBy program, library and kernel:", *shares(samples, "dso"), sep="\n")
-    print("\nBy function ([k] is the kernel):", *shares(samples, "comm,symbol")[:FUNCTIONS], "", sep="\n")
+    print("\nBy function ([k] is the kernel):", *(line[:150] for line in functions[:FUNCTIONS]), "", sep="\n")
 
 
 def main() -> None:
