@@ -1,5 +1,6 @@
 //! A log that is written as cheaply as possible: past the page cache, into a file whose space is allocated and reused.
 
+use crate::write_buffer::WriteBuffer;
 use nix::fcntl::OFlag;
 use nix::sys::eventfd::{EfdFlags, EventFd};
 use parking_lot::{Condvar, Mutex};
@@ -17,17 +18,15 @@ const BATCH_SIZE: usize = 8 << 20;
 
 /// Records in memory that is aligned for `O_DIRECT`.
 struct Batch {
-    memory: Vec<u8>,
-    start: usize,
+    memory: WriteBuffer,
     length: usize,
     /// The number of records up to the end of this batch.
     upto: u64,
 }
 
 impl Batch {
-    fn new() -> Batch {
-        let memory = vec![0; BATCH_SIZE + BLOCK];
-        Batch { start: memory.as_ptr().align_offset(BLOCK), memory, length: 0, upto: 0 }
+    fn new() -> io::Result<Batch> {
+        Ok(Batch { memory: WriteBuffer::new(BATCH_SIZE)?, length: 0, upto: 0 })
     }
 }
 
@@ -43,7 +42,7 @@ impl Disk {
         if self.position + length > FILE_SIZE {
             self.position = 0;
         }
-        self.file.write_all_at(&batch.memory[batch.start..][..length], self.position as u64)?;
+        self.file.write_all_at(&batch.memory[..length], self.position as u64)?;
         self.position += length;
         shared.synced.store(batch.upto, Ordering::Release);
         Ok(())
@@ -79,7 +78,7 @@ impl Log {
         })?;
         let disk = Disk { file, position: 0 };
         let shared = Arc::new(Shared {
-            waiting: Mutex::new(Batch::new()),
+            waiting: Mutex::new(Batch::new()?),
             has_records: Condvar::new(),
             synced: AtomicU64::new(0),
             done: EventFd::from_flags(EfdFlags::EFD_NONBLOCK)?,
@@ -110,6 +109,11 @@ impl Log {
         self.shared.synced.load(Ordering::Acquire)
     }
 
+    /// Whether records were appended since the last [`Log::submit`].
+    pub fn has_unsubmitted(&self) -> bool {
+        self.submitted < self.appended
+    }
+
     pub fn append(&mut self, record: &[u8]) -> io::Result<()> {
         let checksum = adler32(record).to_be_bytes();
         while self.shared.waiting.lock().length > BATCH_SIZE / 2 {
@@ -118,7 +122,7 @@ impl Log {
             std::thread::yield_now();
         }
         let batch = &mut *self.shared.waiting.lock();
-        let free = &mut batch.memory[batch.start + batch.length..batch.start + BATCH_SIZE];
+        let free = &mut batch.memory[batch.length..];
         let place = free.get_mut(..4 + record.len()).ok_or_else(|| io::Error::other("a write is too large"))?;
         place[..4].copy_from_slice(&checksum);
         place[4..].copy_from_slice(record);
@@ -141,7 +145,7 @@ impl Log {
 }
 
 fn sync_forever(mut disk: Disk, shared: &Shared) -> io::Result<std::convert::Infallible> {
-    let mut batch = Batch::new();
+    let mut batch = Batch::new()?;
     loop {
         let mut waiting = shared.waiting.lock();
         shared.has_records.wait_while(&mut waiting, |waiting| waiting.length == 0);

@@ -8,6 +8,8 @@
 mod log;
 mod server;
 mod socket;
+#[path = "../../../src/store/write_buffer.rs"]
+mod write_buffer;
 
 use clap::Parser;
 use std::io;
@@ -35,6 +37,9 @@ struct Args {
     /// Poll for a moment before sleeping. This too helps only some workloads.
     #[arg(long)]
     busy_poll: bool,
+    /// Propose nothing while earlier proposals are uncommitted, as Zebu does with sessions.
+    #[arg(long)]
+    batches: bool,
 }
 
 fn main() -> io::Result<()> {
@@ -55,7 +60,8 @@ fn main() -> io::Result<()> {
     socket2::SockRef::from(&clients).set_tcp_nodelay(true)?;
     clients.set_nonblocking(true)?;
     peers.iter().try_for_each(|peer| peer.set_nodelay(true))?;
-    let mut server = server::Server::new(args.id, clients, peers, log, args.busy_poll)?;
+    let options = server::Options { polls: args.busy_poll, batches: args.batches };
+    let mut server = server::Server::new(args.id, clients, peers, log, options)?;
     println!("serving clients");
     loop {
         server.run_batch()?;

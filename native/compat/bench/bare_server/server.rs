@@ -73,6 +73,13 @@ fn length(field: &[u8]) -> [u8; 4] {
     (field.len() as u32).to_be_bytes()
 }
 
+pub struct Options {
+    /// Whether the server polls before it sleeps.
+    pub polls: bool,
+    /// Whether the leader waits with new proposals until all earlier ones are committed.
+    pub batches: bool,
+}
+
 pub struct Server {
     id: u8,
     epoll: Epoll,
@@ -92,12 +99,13 @@ pub struct Server {
     read_buffer: Vec<u8>,
     /// Whether a socket did not accept everything.
     must_retry: bool,
-    /// Whether it polls before it sleeps.
-    polls: bool,
+    /// On the leader, the transactions that wait for [`Server::propose_waiting`].
+    unproposed: Vec<Vec<u8>>,
+    options: Options,
 }
 
 impl Server {
-    pub fn new(id: u8, listener: TcpListener, peers: Vec<TcpStream>, log: Log, polls: bool) -> io::Result<Server> {
+    pub fn new(id: u8, listener: TcpListener, peers: Vec<TcpStream>, log: Log, options: Options) -> io::Result<Server> {
         let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
         epoll.add(&listener, EpollEvent::new(EpollFlags::EPOLLIN, LISTENER))?;
         epoll.add(log.done(), EpollEvent::new(EpollFlags::EPOLLIN | EpollFlags::EPOLLET, SYNCED))?;
@@ -119,7 +127,8 @@ impl Server {
             znodes: HashMap::default(),
             read_buffer: vec![0; 1 << 20],
             must_retry: false,
-            polls,
+            unproposed: Vec::new(),
+            options,
         })
     }
 
@@ -154,14 +163,15 @@ impl Server {
 
     /// Waits for events and returns their number.
     fn wait(&self, events: &mut [EpollEvent]) -> nix::Result<usize> {
+        let has_work = self.must_retry || self.log.has_unsubmitted();
         let begun = Instant::now();
-        while self.polls && begun.elapsed() < LONGEST_POLL {
+        while self.options.polls && begun.elapsed() < LONGEST_POLL {
             match self.epoll.wait(events, EpollTimeout::ZERO)? {
-                0 if !self.must_retry => std::thread::yield_now(),
+                0 if !has_work => std::thread::yield_now(),
                 count => return Ok(count),
             }
         }
-        self.epoll.wait(events, if self.must_retry { EpollTimeout::ZERO } else { EpollTimeout::NONE })
+        self.epoll.wait(events, if has_work { EpollTimeout::ZERO } else { EpollTimeout::NONE })
     }
 
     /// Acknowledges or commits what is durable now, and writes to the other servers.
@@ -175,6 +185,7 @@ impl Server {
                 self.peers.iter_mut().for_each(|peer| peer.put(&[&[COMMIT], &on_two.to_be_bytes()]));
                 self.commit(on_two)?;
             }
+            self.propose_waiting()?;
         } else if synced > std::mem::replace(&mut self.acked[0], synced) {
             self.peers[0].put(&[&[ACK], &synced.to_be_bytes()]);
         }
@@ -222,7 +233,7 @@ impl Server {
             match *kind {
                 ACK => self.acked[peer] = number,
                 COMMIT => self.commit(number)?,
-                _ => self.store(body.to_vec())?,
+                _ => self.receive(body.to_vec())?,
             }
         }
         Ok(())
@@ -248,12 +259,28 @@ impl Server {
             }
             client.waiting.push_back(None);
             if self.id == LEADER {
-                self.store([&[self.id][..], &token.to_be_bytes(), frame].concat())?;
+                self.receive([&[self.id][..], &token.to_be_bytes(), frame].concat())?;
             } else {
                 self.peers[0].put(&[&[TRANSACTION, self.id], &token.to_be_bytes(), frame]);
             }
         }
         Ok(())
+    }
+
+    fn receive(&mut self, transaction: Vec<u8>) -> io::Result<()> {
+        if self.id == LEADER && self.options.batches {
+            self.unproposed.push(transaction);
+            return Ok(());
+        }
+        self.store(transaction)
+    }
+
+    /// Proposes the next batch if the last one is committed.
+    fn propose_waiting(&mut self) -> io::Result<()> {
+        if !self.uncommitted.is_empty() {
+            return Ok(());
+        }
+        std::mem::take(&mut self.unproposed).into_iter().try_for_each(|transaction| self.store(transaction))
     }
 
     /// Logs a transaction. The leader also proposes it.
