@@ -33,7 +33,7 @@ def shares(samples: pathlib.Path, keys: str) -> list[str]:
 
 
 def wake_ups(ensemble: Ensemble, load: list[str]) -> list[str]:
-    """Runs the load without perf, whose start and end would count as idle time, and returns the table of the threads."""
+    """Runs the load without perf, whose start and end would count as idle time, and returns a table of threads."""
     servers = [server.process.pid for server in ensemble.servers.values()]
     before, begun = threads.sample(servers), time.monotonic()
     subprocess.run(load, stdout=subprocess.DEVNULL, check=True)

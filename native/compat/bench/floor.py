@@ -29,7 +29,7 @@ def median_ms(action: Callable[[int], None]) -> float:
 
 def sync_ms(folder: pathlib.Path) -> float:
     """The time to write and sync one block of a file whose space is already written, as in the log at low load."""
-    path = folder / "sync"
+    path = folder / f"sync.{os.getpid()}"
     path.write_bytes(bytes(BLOCK * SAMPLES))
     try:
         file = os.open(path, os.O_WRONLY | os.O_DIRECT)
@@ -48,6 +48,12 @@ def sync_ms(folder: pathlib.Path) -> float:
     finally:
         os.close(file)
         path.unlink()
+
+
+def quorum_sync_ms(folder: pathlib.Path) -> float:
+    """The same while a second process syncs too. A commit needs two syncs, and here the servers share one disk."""
+    with multiprocessing.Pool(2) as pool:
+        return min(pool.map(sync_ms, [folder] * 2))
 
 
 def echo(address: tuple[str, int]) -> None:

@@ -4,6 +4,7 @@ import pathlib
 import sys
 import time
 
+import steal
 from bench import QUICK, SETTINGS, Requirement, bench, hosts, pids, summarize  # first, because it extends the path
 
 # isort: split
@@ -24,13 +25,13 @@ def peak_gb(server: Server) -> float:
 def restart(server: Server, source: str) -> float:
     """Returns the seconds until the server serves clients again."""
     server.stop()
-    begun = time.monotonic()
+    begun, ticks = time.monotonic(), steal.ticks()
     server.start()
     wait_for("the server serves", server.mode, PATIENCE)
     took = time.monotonic() - begun
     if int(server.fields()["Node count"]) < ZNODES:
         sys.exit(f"znodes are missing after the start from {source}")
-    print(f"the start from {source} took {took:.1f} s")
+    print(f"the start from {source} took {took:.1f} s; steal time: {steal.share(ticks, steal.ticks()):.1%}")
     return took
 
 

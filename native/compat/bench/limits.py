@@ -16,6 +16,7 @@ from statistics import median
 from typing import NamedTuple, TypeVar
 
 import floor
+import pauses
 import steal
 from bench import CHANGES, ROUNDS, WATCHERS, Pair, bench, hosts, spread, unrefused, warm_up  # extends the path
 
@@ -25,6 +26,8 @@ from ensemble import end_with_parent, free_ports
 # Six systems take turns, so longer turns would take hours.
 TURN_SECONDS = 1
 IN_FLIGHT = 16
+# How long each load runs while pauses of the machine are counted.
+PAUSES_SECONDS = 5
 
 Turn = TypeVar("Turn")
 # The value of each round, by system and metric.
@@ -55,6 +58,9 @@ EVENTS = Workload(
     "events",
     "change to event p99",
 )
+SESSIONS = Workload(
+    "sessions", ("sessions", "--duration", TURN_SECONDS), "sessions opened and closed", "open a session p99"
+)
 WORKLOADS = [
     mix("writes", 0),
     mix("reads", 100),
@@ -62,8 +68,8 @@ WORKLOADS = [
     mix("90 % reads", 90),
     CREATES,
     EVENTS,
-    Workload("sessions", ("sessions", "--duration", TURN_SECONDS), "sessions opened and closed", "open a session p99"),
 ]
+SYNCS = {"a sync": floor.sync_ms, "two syncs at once": floor.quorum_sync_ms}
 # Each is faster for some workloads.
 BARE_OPTIONS = {
     "bare": [],
@@ -71,6 +77,10 @@ BARE_OPTIONS = {
     "bare, polling": ["--busy-poll"],
     "bare, log thread, polling": ["--log-thread", "--busy-poll"],
 }
+# Zebu has batches only for sessions.
+SESSION_OPTIONS = {name: [*options, "--batches"] for name, options in BARE_OPTIONS.items()}
+# One second has only a few thousand sessions, so their p99 varies more than that of other workloads.
+SESSION_ROUNDS = 3 * ROUNDS
 
 
 @contextlib.contextmanager
@@ -116,10 +126,11 @@ def figures(workload: Workload, addresses: str) -> dict[str, float]:
 def measure(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> Values:
     """Measures all systems, and the workload's floor, in each round. An additional first round warms them up."""
     values: Values = {}
-    for number in range(ROUNDS + 1):
+    for number in range((SESSION_ROUNDS if workload is SESSIONS else ROUNDS) + 1):
         found = {name: figures(workload, systems[name]) for name in turns(list(systems), number)}
         if workload is CREATES:
-            found["floor"] = {"ms": floor.sync_ms(folder) + 3 * floor.round_trip_ms()}
+            trips = 3 * floor.round_trip_ms()
+            found["floor"] = {name: sync_ms(folder) + trips for name, sync_ms in SYNCS.items()}
         if workload is EVENTS:
             found["floor"] = {"us": floor.event_us(WATCHERS, CHANGES)}
         for name, metrics in found.items() if number else []:
@@ -147,15 +158,31 @@ def print_row(workload: Workload, values: Values) -> None:
 
 
 def print_creates(values: Values) -> None:
-    least = values["floor", "ms"]
-    times = (f"{name} {median(ratios(values[name, 'create p50'], least)):.2f}" for name in ("zebu", *BARE_OPTIONS))
-    print(f"  times a sync and three round trips ({median(least):.2f} ms): {'; '.join(times)}")
+    for syncs in SYNCS:
+        least, names = values["floor", syncs], ("zebu", *BARE_OPTIONS)
+        times = (f"{name} {median(ratios(values[name, 'create p50'], least)):.2f}" for name in names)
+        print(f"  times {syncs} and three round trips ({median(least):.2f} ms): {'; '.join(times)}")
 
 
 def print_events(values: Values) -> None:
     cores, each_us = len(os.sched_getaffinity(0)), values["floor", "us"]
     most = ratios([1e6 * cores / us for us in each_us], values["apache", EVENTS.rate])
     print(f"  the kernel needs {median(each_us):.1f} us for each; {cores} cores allow {spread(most)} times apache")
+
+
+def print_sessions(values: Values) -> None:
+    for name in ("zebu", *SESSION_OPTIONS):
+        rate, p99 = (spread(ratios(values[name, key], values["apache", key])) for key in (SESSIONS.rate, SESSIONS.p99))
+        print(f"  {name}, by apache: rate {rate}, p99 {p99}")
+
+
+def print_pauses(systems: dict[str, str], folder: pathlib.Path) -> None:
+    print("  pauses of the machine:")
+    print(f"    no server, busy cores: {pauses.without_servers(PAUSES_SECONDS, None)}")
+    print(f"    no server, busy cores and syncs: {pauses.without_servers(PAUSES_SECONDS, folder / 'synced')}")
+    for name, addresses in systems.items():
+        load = functools.partial(bench, "sessions", "--duration", PAUSES_SECONDS, "-s", addresses, show=False)
+        print(f"    sessions, {name}: {pauses.during(load)}")
 
 
 def compare(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> None:
@@ -165,6 +192,8 @@ def compare(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -
         print_creates(values)
     if workload is EVENTS:
         print_events(values)
+    if workload is SESSIONS:
+        print_sessions(values)
 
 
 def free_reads(name: str, addresses: str) -> None:
@@ -187,20 +216,31 @@ def free_reads(name: str, addresses: str) -> None:
         print(f"{name}, {reads} % reads by writes alone: {measured}; with free reads {free}")
 
 
-def main() -> None:
-    with Pair() as pair, contextlib.ExitStack() as stack:
+@contextlib.contextmanager
+def all_systems(pair: Pair, variants: dict[str, list[str]]) -> Iterator[dict[str, str]]:
+    """Runs these variants of the bare server, and yields the addresses of all systems by name."""
+    with contextlib.ExitStack() as stack:
         systems = {"zebu": hosts(pair.zebu), "apache": hosts(pair.apache)}
-        for number, (name, options) in enumerate(BARE_OPTIONS.items()):
-            systems[name] = stack.enter_context(bare_servers(pair.zebu.folder / f"bare{number}", options))
+        for name, options in variants.items():
+            systems[name] = stack.enter_context(bare_servers(pair.zebu.folder / f"bare{''.join(options)}", options))
+        yield systems
+
+
+def main() -> None:
+    with Pair() as pair:
         warm_up(pair.apache)
         rates = f"{'zebu':>11}{'bare':>11}{'apache':>11}"
         compared = f"{'zebu/bare':>12}{'bare/apache':>14}{'its best p99':>14}{'of zebu':>12}"
         print(f"{'per second':17}{rates}{compared}   variant, all rounds")
-        for workload in WORKLOADS:
-            steal.watched(functools.partial(compare, workload, systems, pair.zebu.folder))
-        for name in ("zebu", "bare, log thread"):
-            steal.watched(functools.partial(free_reads, name, systems[name]))
-    print(f"{len(WORKLOADS)} passed, 0 failed")
+        with all_systems(pair, SESSION_OPTIONS) as systems:
+            steal.watched(functools.partial(compare, SESSIONS, systems, pair.zebu.folder))
+            print_pauses(systems, pair.zebu.folder)
+        with all_systems(pair, BARE_OPTIONS) as systems:
+            for workload in WORKLOADS:
+                steal.watched(functools.partial(compare, workload, systems, pair.zebu.folder))
+            for name in ("zebu", "bare, log thread"):
+                steal.watched(functools.partial(free_reads, name, systems[name]))
+    print(f"{len([SESSIONS, *WORKLOADS])} passed, 0 failed")
 
 
 if __name__ == "__main__":
