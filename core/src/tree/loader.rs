@@ -1,6 +1,7 @@
 //! Builds a tree from the znodes of a snapshot, either all or only the necessary ones.
 
 use super::node::COPY_BELOW;
+use super::preload::PRELOAD_COUNT;
 use super::{Node, SnapshotError, Tree, digest, len_of, path};
 use crate::id::Zxid;
 use crate::wire::record::{Acl, SessionEntry};
@@ -51,6 +52,20 @@ impl TreeLoader {
         let copy = node.data.as_deref().filter(|data| data.len() >= COPY_BELOW).map(Bytes::copy_from_slice);
         let data = copy.as_ref().or(node.data.as_ref());
         tree.insert(path, Node::new(path, data, node.acl_key, node.stat, tree.kinds));
+        Ok(())
+    }
+
+    /// Like [`TreeLoader::add`] for each znode, but faster in a large tree.
+    ///
+    /// # Errors
+    /// If a znode has no place in the tree.
+    pub fn add_all(&mut self, nodes: &[SnapshotNode]) -> Result<(), SnapshotError> {
+        for group in nodes.chunks(PRELOAD_COUNT) {
+            // Loads their places in the hash table into the CPU's cache, all at once.
+            let paths: [_; PRELOAD_COUNT] = core::array::from_fn(|at| group.get(at).map(|node| node.path.as_bytes()));
+            core::hint::black_box(self.tree.nodes.guess(paths));
+            group.iter().try_for_each(|node| self.add(node))?;
+        }
         Ok(())
     }
 

@@ -97,8 +97,16 @@ impl Nodes {
     fn enlarge_table(&mut self) {
         let len = self.len();
         self.numbers = HashTable::with_capacity(len + len / 2 + 1);
-        for number in (0..).take(len) {
-            self.add_number(number, hash(at(&self.chunks, number).path_bytes()));
+        let (mut hashes, mut number) = ([0; CHUNK], 0);
+        for chunk in 0..self.chunks.len() {
+            // In separate loops, so that the CPU waits for several loads from memory at once.
+            for (path_hash, node) in hashes.iter_mut().zip(&self.chunks[chunk]) {
+                *path_hash = hash(node.path_bytes());
+            }
+            for path_hash in hashes.iter().take(self.chunks[chunk].len()) {
+                self.add_number(number, *path_hash);
+                number += 1;
+            }
         }
     }
 

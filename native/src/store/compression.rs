@@ -124,7 +124,7 @@ impl<W: Write> Write for SnappyWriter<W> {
 }
 
 /// Decompresses `input`.
-pub fn decompress<'a>(input: impl Read + 'a, compression: Compression) -> Box<dyn Read + 'a> {
+pub fn decompress<'a>(input: impl Read + Send + 'a, compression: Compression) -> Box<dyn Read + Send + 'a> {
     match compression {
         Compression::None => Box::new(input),
         Compression::Gzip => Box::new(Named("gzip", GzDecoder::new(input))),

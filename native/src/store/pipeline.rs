@@ -29,7 +29,7 @@ fn run_with<T: Send, E: Send>(
 ) -> Result<(), E> {
     // A lack of threads must not look like a fault of the disk.
     try_run(reader, &mut next, size, &mut consume).unwrap_or_else(|error| {
-        warn!("can't start a thread to read the log: {error}; the start will take longer");
+        warn!("can't start a thread to read the data: {error}; reading will take longer");
         std::iter::from_fn(|| next().transpose()).try_for_each(|item| item.map(&mut consume))
     })
 }

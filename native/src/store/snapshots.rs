@@ -2,6 +2,7 @@
 
 use super::compression::{Compressor, decompress};
 use super::log_file::LogFile;
+use super::pipeline;
 use super::write_buffer::WriteBuffer;
 use crate::files::{self, AT_ONCE, FileError, ReadAhead};
 use bytes::Bytes;
@@ -15,7 +16,9 @@ use tracing::warn;
 use zebu_core::disk::names::{self, Compression};
 use zebu_core::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, SnapshotWriter, looks_whole};
 use zebu_core::id::Zxid;
+use zebu_core::tree::preload::PRELOAD_COUNT;
 use zebu_core::tree::{SnapshotError, Tree, TreeLoader};
+use zebu_core::wire::snapshot_body::SnapshotNode;
 
 /// How many snapshots are tried, as in Apache's server.
 const CANDIDATES: usize = 100;
@@ -139,7 +142,7 @@ impl SnapshotFile {
         let mut file = &self.file;
         file.rewind().map_err(FileError::new("can't read", &self.path))?;
         let file = BufReader::with_capacity(AT_ONCE, file);
-        let input: Box<dyn Read + '_> = match self.compression {
+        let input: Box<dyn Read + Send + '_> = match self.compression {
             Compression::None => Box::new(file),
             Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(UNPACKED_MAX)),
         };
@@ -152,24 +155,44 @@ impl SnapshotFile {
     /// The snapshot is invalid or can't be read.
     pub fn tree(&self, zxid: Option<Zxid>) -> Result<(Tree, SnapshotEnd), Unusable> {
         let mut parts = self.parts()?;
-        let mut loader = None;
-        loop {
-            match (parts.next_part()?, &mut loader) {
-                (SnapshotPart::Lists { sessions, acls }, _) => loader = Some(TreeLoader::new(&sessions, &acls)),
-                (SnapshotPart::Node(node), Some(loader)) => loader.add(&node)?,
-                (SnapshotPart::End(end), loader) => {
-                    let loader = loader.take().ok_or(SnapshotError::NoRoot)?;
-                    return Ok((loader.finish(zxid.or(end.last_zxid).unwrap_or(Zxid::ZERO))?, end));
+        let SnapshotPart::Lists { sessions, acls } = parts.next_part()? else {
+            return Err(SnapshotError::NoRoot.into());
+        };
+        let (mut loader, mut added, mut end) = (TreeLoader::new(&sessions, &acls), Ok(()), None);
+        let next_group = || {
+            let (mut group, mut bytes) = (Vec::with_capacity(PRELOAD_COUNT), 0);
+            while end.is_none() && group.len() < PRELOAD_COUNT && bytes < AT_ONCE {
+                match parts.next_part()? {
+                    SnapshotPart::Node(node) => {
+                        bytes += memory_of(&node);
+                        group.push(node);
+                    }
+                    SnapshotPart::End(found) => end = Some(found),
+                    SnapshotPart::Lists { .. } => return Err(Unusable::Wrong("it has two lists of sessions".into())),
                 }
-                (SnapshotPart::Node(_), None) => return Err(SnapshotError::NoRoot.into()),
             }
-        }
+            Ok((!group.is_empty()).then_some((group, bytes)))
+        };
+        let add_group = |(group, _): (Vec<_>, usize)| {
+            if added.is_ok() {
+                added = loader.add_all(&group);
+            }
+        };
+        let read = pipeline::run(next_group, |(_, bytes)| *bytes, add_group);
+        added?;
+        read?;
+        let end = end.ok_or(SnapshotError::NoRoot)?;
+        Ok((loader.finish(zxid.or(end.last_zxid).unwrap_or(Zxid::ZERO))?, end))
     }
+}
+
+fn memory_of(node: &SnapshotNode) -> usize {
+    size_of::<SnapshotNode>() + node.path.len() + node.data.as_ref().map_or(0, Bytes::len)
 }
 
 /// Iterates over the parts of a snapshot file.
 pub struct Parts<'a> {
-    input: Box<dyn Read + 'a>,
+    input: Box<dyn Read + Send + 'a>,
     reader: SnapshotReader,
     piece: Vec<u8>,
     path: &'a Path,
