@@ -155,6 +155,8 @@ pub struct ZooCfg {
     pub busy_poll: bool,
     /// `inlineConnections`. Apache's server has no such key.
     pub inline_connections: bool,
+    /// `inlineSync`. Apache's server has no such key.
+    pub inline_sync: bool,
     /// `autopurge.snapRetainCount`.
     pub snap_retain: usize,
     /// `autopurge.purgeInterval`; `None` for never.
@@ -380,6 +382,7 @@ impl ZooCfg {
             fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
             busy_poll: operation::busy_poll(&mut keys)?,
             inline_connections: operation::inline_connections(&mut keys)?,
+            inline_sync: operation::inline_sync(&mut keys)?,
             snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
             purge_interval: operation::purge_interval(&mut keys)?,
             limits: limits::limits(&mut keys, voters)?,

@@ -37,6 +37,8 @@ pub enum OwnerRequest {
     Inspect(Box<Inspect>),
     /// Change the files.
     Store(StoreRequest),
+    /// Only end the wait for messages.
+    Wake,
     /// Stop the server.
     Shutdown,
 }
@@ -46,6 +48,7 @@ impl fmt::Debug for OwnerRequest {
         f.write_str(match self {
             OwnerRequest::Inspect(_) => "Inspect",
             OwnerRequest::Store(_) => "Store",
+            OwnerRequest::Wake => "Wake",
             OwnerRequest::Shutdown => "Shutdown",
         })
     }

@@ -5,7 +5,7 @@ use crate::metrics::groups::OwnerMetrics;
 use crate::metrics::namespace::namespace;
 use bytes::{Buf as _, Bytes};
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::rc::Rc;
+use std::sync::Arc;
 use zebu_core::effect::{Effect, HaltReason, Record, Serving};
 use zebu_core::id::{ConnId, ServerId, Zxid};
 use zebu_core::input::{Input, Submission};
@@ -33,7 +33,7 @@ pub struct LatencyTracker {
     under_way: VecDeque<UnderWay>,
     /// The namespace and the bytes of each operation under way. They are taken from a transaction when it is stored,
     /// while it is still in the CPU's cache.
-    operations: VecDeque<(Rc<str>, u64)>,
+    operations: VecDeque<(Arc<str>, u64)>,
     /// Follower: transactions that it has not acknowledged yet, and when they were created. The commit may come first.
     to_acknowledge: VecDeque<(Zxid, i64)>,
     /// Since when no clients are served; at first the start of the server.
@@ -280,11 +280,11 @@ fn since(made_ms: i64, now: Now) -> u64 {
 const HEADER: usize = 32;
 
 /// The namespace of `path`. It is often that of the last write, which is checked and allocated already.
-fn reuse_namespace(last: Option<&Rc<str>>, path: &[u8]) -> Option<Rc<str>> {
+fn reuse_namespace(last: Option<&Arc<str>>, path: &[u8]) -> Option<Arc<str>> {
     let rest = |name: &str| path.strip_prefix(b"/")?.strip_prefix(name.as_bytes());
     match last.filter(|last| matches!(rest(last), Some([] | [b'/', ..]))) {
         Some(last) => Some(last.clone()),
-        None => namespace(std::str::from_utf8(path).ok()?).map(Rc::from),
+        None => namespace(std::str::from_utf8(path).ok()?).map(Arc::from),
     }
 }
 
@@ -432,7 +432,7 @@ mod tests {
 
     #[test]
     fn the_last_namespace_is_reused_only_if_it_is_the_whole_name() {
-        let last = Rc::from("app");
+        let last = Arc::from("app");
         for (path, name) in [("/app", Some("app")), ("/app/x", Some("app")), ("/apps", Some("apps")), ("/", None)] {
             assert_eq!(reuse_namespace(Some(&last), path.as_bytes()).as_deref(), name, "{path}");
         }

@@ -36,6 +36,7 @@ mod recording;
 mod replica;
 mod session_batches;
 mod shared_tree;
+mod standby;
 mod startup_summary;
 mod store;
 mod stream;

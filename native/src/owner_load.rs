@@ -3,6 +3,7 @@
 
 use nix::time::{ClockId, clock_gettime};
 use parking_lot::Mutex;
+use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
 /// The shortest time over which the load is measured.
@@ -22,6 +23,8 @@ pub struct OwnerLoad(Mutex<State>);
 struct State {
     /// When the current window began, and the thread's CPU time then.
     begun: Option<(Instant, Duration)>,
+    /// The thread of that CPU time.
+    thread: Option<ThreadId>,
     /// The time of busy polling in this window. It uses the core, but is not work.
     polled: Duration,
     busy_until: Option<Instant>,
@@ -43,7 +46,7 @@ impl OwnerLoad {
         self.0.lock().polled += time;
     }
 
-    /// Measures the load if that is due. Only the owner thread may call this.
+    /// Measures the load if that is due. Only the owner thread or its standby may call this.
     pub fn measure(&self, now: Instant) {
         self.measure_with(now, || clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).ok().map(Duration::from));
     }
@@ -52,6 +55,10 @@ impl OwnerLoad {
         let mut state = self.0.lock();
         if state.begun.is_some_and(|(begun, _)| now < begun + WINDOW) {
             return;
+        }
+        let thread = thread::current().id();
+        if state.thread.replace(thread) != Some(thread) {
+            state.begun = None;
         }
         let (cpu, polled) = (cpu_time(), std::mem::take(&mut state.polled));
         let is_busy = match (state.begun, cpu) {
@@ -72,6 +79,14 @@ impl OwnerLoad {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cpu_times_of_different_threads_are_not_compared() {
+        let (load, begun) = (OwnerLoad::default(), Instant::now());
+        thread::scope(|scope| drop(scope.spawn(|| load.measure_with(begun, || Some(Duration::ZERO)))));
+        load.measure_with(begun + WINDOW, || Some(100 * WINDOW));
+        assert!(!load.is_busy(begun + WINDOW));
+    }
 
     #[test]
     fn only_work_makes_the_thread_busy_and_only_for_a_while() {

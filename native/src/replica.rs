@@ -1,43 +1,38 @@
-//! The owner thread is the only one that uses the core's server. It takes a batch of inputs, steps the server with each,
-//! and then executes all resulting effects.
+//! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
+//! resulting effects. No other thread uses the server, except the [standby] while the owner thread is blocked.
 
-use crate::audit::EphemeralAudit;
+mod outputs;
+
+pub use outputs::Outputs;
+
 use crate::busy_poll::BusyPoll;
-use crate::config_file::ServerLine;
-use crate::context::{OwnerRequest, ServerContext, role};
+use crate::context::OwnerRequest;
 use crate::cut_links::CutLinks;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
-use crate::mailbox::{OwnerMessage, Timer};
+use crate::mailbox::{OwnerMessage, Timer, read_sockets};
 use crate::maintenance::Maintenance;
 use crate::metrics::Metrics;
-use crate::net::election::Election;
-use crate::net::quorum::Quorum;
 use crate::recording::Recorder;
 use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
-use crate::store::thread::Storage;
+use crate::standby::{self, Main};
+use crate::store::inline_sync;
+use crate::store::request::StoreRequest;
+use crate::store::thread::Records;
 use crate::stream::Readers;
-use crate::trace_mask::{self, TraceMask};
-use std::cell::LazyCell;
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
-use tracing::{debug, info, trace, warn};
-use zebu_core::config::{LocalSessions, Membership};
-use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
-use zebu_core::id::ServerId;
+use tracing::error;
+use zebu_core::config::LocalSessions;
+use zebu_core::effect::{Effects, HaltReason};
 use zebu_core::input::{Input, Submission};
-use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::{ReadStore as _, Server};
-use zebu_core::time::Now;
+use zebu_core::time::{self, Now};
 use zebu_core::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
 use zebu_core::wire::notification::ServerState;
 use zebu_core::wire::peer::{Forwarded, PeerMsg};
-use zebu_core::zab::history::History;
-use zebu_core::zab::sync::HistoryFault;
 
 /// How many inputs are processed before their effects are executed.
 const BATCH: usize = 1024;
@@ -49,91 +44,168 @@ const WAIT_FOR_LAB: Duration = Duration::from_secs(1);
 /// names the next leader.
 const LAST_PACKETS: Duration = Duration::from_millis(20);
 
-/// Where the core's effects go.
-pub struct Outputs {
-    /// The state that is shared with other threads.
-    pub context: Arc<ServerContext>,
-    /// The storage thread.
-    pub storage: Storage,
-    /// The quorum port; `None` on a standalone server.
-    pub quorum: Option<Quorum<OwnerRequest>>,
-    /// The election port; `None` on a standalone server.
-    pub election: Option<Election>,
-    /// The audit of ephemeral znodes, if there is an audit log.
-    pub audit: Option<EphemeralAudit>,
-    /// Called when the members change.
-    pub on_members: Box<OnMembers>,
-}
-
-/// A function that takes the new members.
-pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send;
-
-impl Outputs {
-    /// Passes new members to all parts that need them, also if they are only proposed.
-    fn members_changed(&self, members: &Membership) {
-        let servers = crate::config_file::reachable_lines(members, &self.context.cfg.servers);
-        if let Some(quorum) = &self.quorum {
-            quorum.members(&servers);
-        }
-        if let Some(election) = &self.election {
-            election.members(&servers);
-        }
-        *self.context.members.lock() = members.clone();
-        (self.on_members)(&servers);
-    }
-
-    /// Connects to a leader's quorum port, on the host where its election port was reached. The configuration may still
-    /// have another host.
-    fn dial(&self, quorum: &Quorum<OwnerRequest>, to: ServerId) {
-        let moved = self.election.as_ref().and_then(|election| election.moved_to(to));
-        let mut servers = crate::config_file::reachable_lines(&self.context.members.lock(), &self.context.cfg.servers);
-        if let Some(mut line) = servers.remove(&to) {
-            line.host = moved.unwrap_or(line.host);
-            quorum.members(&BTreeMap::from([(to, line)]));
-        }
-        quorum.dial(to);
-    }
-}
-
 /// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
 /// `cut_links`. The tasks of `runtime` run on this thread, between two batches.
+///
+/// # Errors
+/// The standby thread can't be started.
 pub fn run(
     runtime: Runtime,
     mut server: Server<SharedTree>,
-    mut fx: Effects,
+    fx: Effects,
     outputs: &Outputs,
     mut readers: Readers,
-    mut cut_links: Option<CutLinks>,
-) -> Option<HaltReason> {
+    cut_links: Option<CutLinks>,
+) -> std::io::Result<Option<HaltReason>> {
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
-    let mut recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
+    let recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
     if cut_links.is_some() {
         readers.await_first(WAIT_FOR_LAB, &server, || clock.now().mono, fx.as_slice());
     }
-    let mut messages = Vec::with_capacity(BATCH);
-    let mut latency = LatencyTracker::new(clock.now());
-    let mut leaderless = Leaderless::default();
-    let mut halted = carry_out(&runtime, &mut fx, &server.peer().state().history, outputs, &mut latency);
-    let mut stopped = false;
-    let mut requests = Vec::new();
-    let mut timer = Timer::default();
-    let mut busy_poll = BusyPoll::new(context.cfg.busy_poll);
-    let mut session_batches = SessionBatches::new();
-    while halted.is_none() && !stopped {
-        let deadline = server.next_deadline().map(|(at, _)| at);
-        let wake_at = deadline.into_iter().chain(readers.deadline()).min();
-        let ready = busy_poll.ready(&context.owner, wake_at.map(|at| clock.std_instant(at)), &mut timer);
-        runtime.block_on(ready).into_iter().for_each(|polled| context.inline.load.polled(polled));
-        let waiting = context.owner.take(BATCH, &mut messages);
-        if let Some(cut_links) = &mut cut_links {
-            cut_links.apply(&mut messages);
+    let mut owner = Owner {
+        runtime,
+        server,
+        fx,
+        outputs,
+        readers,
+        cut_links,
+        recorder,
+        messages: Vec::with_capacity(BATCH),
+        records: Vec::new(),
+        latency: LatencyTracker::new(clock.now()),
+        leaderless: Leaderless::default(),
+        timer: Timer::default(),
+        busy_poll: BusyPoll::new(context.cfg.busy_poll),
+        session_batches: SessionBatches::new(),
+        halted: None,
+        stopped: false,
+        woke_clients: false,
+    };
+    owner.carry_out();
+    owner.queue_records();
+    standby::run(owner, &|| context.owner.request(OwnerRequest::Wake), |mut main| {
+        while main.work.is_running() {
+            main.work.next_batch();
+            if context.cfg.inline_sync && inline_sync::fits(&main.work.records) {
+                main = try_inline_sync(main);
+            }
+            main.work.queue_records();
         }
-        let now = clock.now();
+        main.work.finish();
+        main.work.halted.take()
+    })
+}
+
+/// Stores the records of the last batch on this thread, if that should be quick.
+fn try_inline_sync<'a, 'b>(mut main: Main<'a, Owner<'b>>) -> Main<'a, Owner<'b>> {
+    let owner = &mut *main.work;
+    let outputs = owner.outputs;
+    // Messages that have arrived meanwhile share this sync instead of waiting for it.
+    owner.runtime.block_on(read_sockets());
+    owner.woke_clients = false;
+    owner.process_waiting();
+    if !owner.is_running() {
+        return main;
+    }
+    let Some(sync) = outputs.storage.store_or_inline(std::mem::take(&mut owner.records)) else { return main };
+    if owner.woke_clients {
+        // Inline connections send their responses first.
+        owner.runtime.block_on(tokio::task::yield_now());
+    }
+    main = main.blocking(|| sync.run());
+    // A follower sends its ACK at once. A leader first reads the sockets, since it needs the ACKs in them.
+    if main.work.server.peer().server_state() != ServerState::Leading {
+        main.work.process_waiting();
+    }
+    main
+}
+
+/// The core's server, and everything else that only the owner thread or its standby uses.
+struct Owner<'a> {
+    runtime: Runtime,
+    server: Server<SharedTree>,
+    fx: Effects,
+    outputs: &'a Outputs,
+    readers: Readers,
+    cut_links: Option<CutLinks>,
+    recorder: Option<Recorder>,
+    messages: Vec<OwnerMessage<OwnerRequest>>,
+    /// The storage effects that are not passed on yet.
+    records: Records,
+    latency: LatencyTracker,
+    leaderless: Leaderless,
+    timer: Timer,
+    busy_poll: BusyPoll,
+    session_batches: SessionBatches<OwnerRequest>,
+    halted: Option<HaltReason>,
+    /// Whether a shutdown was requested.
+    stopped: bool,
+    /// Whether the last batch had messages for clients.
+    woke_clients: bool,
+}
+
+impl standby::Work for Owner<'_> {
+    fn advance(&mut self) -> bool {
+        if catch_unwind(AssertUnwindSafe(|| self.next_batch())).is_err() {
+            // The owner thread would notice only after its sync. Until then, clients would read outdated znodes.
+            error!("internal error: thread zebu-standby panicked, see above");
+            std::process::exit(1);
+        }
+        self.queue_records();
+        if !self.is_running() {
+            self.finish();
+        }
+        self.is_running()
+    }
+}
+
+impl Owner<'_> {
+    fn is_running(&self) -> bool {
+        self.halted.is_none() && !self.stopped
+    }
+
+    /// Closes the connections of clients, and sends the last packets.
+    fn finish(&self) {
+        self.outputs.context.stop_serving(&self.runtime);
+        self.runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
+    }
+
+    fn queue_records(&mut self) {
+        self.outputs.storage.store(std::mem::take(&mut self.records));
+    }
+
+    /// Waits for messages or a timer, and processes them.
+    fn next_batch(&mut self) {
+        let context = &self.outputs.context;
+        let deadline = self.server.next_deadline().map(|(at, _)| at);
+        let wake_at = deadline.into_iter().chain(self.readers.deadline()).min().map(|at| context.clock.std_instant(at));
+        let ready = self.busy_poll.ready(&context.owner, wake_at, &mut self.timer);
+        self.runtime.block_on(ready).into_iter().for_each(|polled| context.inline.load.polled(polled));
+        self.process(deadline);
+    }
+
+    /// Processes the waiting messages, if there are any. No timer expires, since the sockets may hold unread packets.
+    fn process_waiting(&mut self) {
+        if self.is_running() && !self.outputs.context.owner.is_empty() {
+            self.process(None);
+        }
+    }
+
+    /// Processes the waiting messages, and the core's timers if `deadline` has passed.
+    fn process(&mut self, deadline: Option<time::Instant>) {
+        let (outputs, context) = (self.outputs, &self.outputs.context);
+        let Owner { server, fx, readers, recorder, messages, latency, session_batches, .. } = self;
+        let waiting = context.owner.take(BATCH, messages);
+        if let Some(cut_links) = &mut self.cut_links {
+            cut_links.apply(messages);
+        }
+        let mut requests = Vec::new();
+        let now = context.clock.now();
         let (mut prepared, mut last_ended) = (Vec::new(), None);
-        measure_inputs(&messages, waiting, &mut latency, &context.metrics);
-        session_batches.hold(&mut messages);
+        measure_inputs(messages, waiting, latency, &context.metrics);
+        session_batches.hold(messages);
         loop {
             let mut batch = messages.drain(..);
             while let Some(message) = batch.next() {
@@ -153,55 +225,74 @@ pub fn run(
                             context.last_snapshot.written(upto);
                         }
                         let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
-                        step(&mut server, now, input, &mut fx, &mut recorder, &mut readers);
+                        step(server, now, input, fx, recorder, readers);
                         last_ended = begun.map(|_| Instant::now());
                         prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
                     }
                     OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
                         context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
-                        inspect(&server);
+                        inspect(server);
                     }
                     OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
-                    OwnerMessage::Request(OwnerRequest::Shutdown) => stopped = true,
+                    OwnerMessage::Request(OwnerRequest::Shutdown) => self.stopped = true,
+                    OwnerMessage::Request(OwnerRequest::Wake) => {}
                 }
             }
             drop(batch);
             // Before the effects are executed, so that the new proposals share a packet with the commits.
-            if !session_batches.release(leader_progress(&server, outputs), now.mono, &mut messages) {
+            if !session_batches.release(leader_progress(server, outputs), now.mono, messages) {
                 break;
             }
         }
         if deadline.is_some_and(|at| at <= now.mono) {
-            step(&mut server, now, Input::Tick, &mut fx, &mut recorder, &mut readers);
+            step(server, now, Input::Tick, fx, recorder, readers);
         }
-        leaderless.check(server.peer(), now.mono);
-        if let Some(recorder) = &mut recorder {
-            recorder.end_batch(&server, now, fx.as_slice());
+        self.leaderless.check(server.peer(), now.mono);
+        if let Some(recorder) = recorder {
+            recorder.end_batch(server, now, fx.as_slice());
         }
         if !prepared.is_empty() {
             let mut group = context.metrics.owner.lock();
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
         }
-        let history = &server.peer().state().history;
-        halted = carry_out(&runtime, &mut fx, history, outputs, &mut latency);
-        busy_poll.end_batch(server.peer().server_state(), history.after(history.committed()));
-        readers.flush(&server, now.mono);
-        while let Some(request) = requests.pop().filter(|_| halted.is_none()) {
-            let (storage, runtime) = (&outputs.storage, &runtime);
-            Maintenance { server: &mut server, fx: &mut fx, messages: &mut messages, context, storage, runtime }
-                .run(request);
-            // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
-            if !fx.as_slice().is_empty() {
-                recorder.take();
-                recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
-                readers.close_all();
-            }
-            halted = carry_out(runtime, &mut fx, &server.peer().state().history, outputs, &mut latency);
+        self.carry_out();
+        let history = &self.server.peer().state().history;
+        self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
+        self.readers.flush(&self.server, now.mono);
+        while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
+            self.maintain(request);
         }
     }
-    context.stop_serving(&runtime);
-    runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
-    halted
+
+    fn maintain(&mut self, request: StoreRequest) {
+        self.queue_records();
+        let Owner { server, fx, messages, runtime, outputs: Outputs { context, storage, .. }, .. } = self;
+        Maintenance { server, fx, messages, context, storage, runtime }.run(request);
+        // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
+        if !fx.as_slice().is_empty() {
+            self.recorder.take();
+            self.recorder = Recorder::start(&context.cfg, server, context.clock.now(), fx.as_slice());
+            self.readers.close_all();
+        }
+        self.carry_out();
+    }
+
+    /// Executes the effects. The last storage effects stay in `records`, so that the other servers' disks start first.
+    fn carry_out(&mut self) {
+        let Owner { fx, outputs, latency, records, .. } = self;
+        if !fx.as_slice().is_empty() {
+            if let Some(audit) = &outputs.audit {
+                audit.observe(fx.as_slice(), &outputs.context.tree);
+            }
+            self.halted = outputs::carry_out(fx, &self.server.peer().state().history, outputs, latency, records);
+            if let Some(quorum) = &outputs.quorum {
+                quorum.flush();
+            }
+        }
+        // Also without effects, since the tree queues watch events itself. From outside the runtime, waking an inline
+        // connection would take a system call.
+        self.woke_clients = self.runtime.block_on(async { outputs.context.conns.wake_queued() });
+    }
 }
 
 /// Passes an input to the core. Every input must go through here, or a recording can't be replayed.
@@ -273,169 +364,5 @@ fn measure_inputs(
         if let OwnerMessage::Input(input) = message {
             latency.input(input, &mut group);
         }
-    }
-}
-
-/// Executes effects. Returns the reason if the core has stopped.
-fn carry_out(
-    runtime: &Runtime,
-    fx: &mut Effects,
-    history: &History,
-    out: &Outputs,
-    latency: &mut LatencyTracker,
-) -> Option<HaltReason> {
-    let mut halted = None;
-    if !fx.as_slice().is_empty() {
-        if let Some(audit) = &out.audit {
-            audit.observe(fx.as_slice(), &out.context.tree);
-        }
-        halted = carry_out_each(fx, history, out, latency);
-        if let Some(quorum) = &out.quorum {
-            quorum.flush();
-        }
-    }
-    // Also without effects, since the tree queues watch events itself. From outside the runtime, waking an inline
-    // connection would take a system call.
-    runtime.block_on(async { out.context.conns.wake_queued() });
-    halted
-}
-
-fn carry_out_each(
-    fx: &mut Effects,
-    history: &History,
-    out: &Outputs,
-    latency: &mut LatencyTracker,
-) -> Option<HaltReason> {
-    let context = &out.context;
-    let mut records = Vec::new();
-    let uncommitted = LazyCell::new(|| history.after(history.committed()).map(|entry| entry.txn.len()).sum::<usize>());
-    let now = context.clock.now();
-    {
-        let mut group = context.metrics.owner.lock();
-        fx.as_slice().iter().for_each(|effect| latency.effect(effect, now, &mut group));
-    }
-    for effect in fx.drain() {
-        match effect {
-            Effect::Store { lsn, record } => {
-                if let Record::Install { zxid, .. } = &record {
-                    context.last_snapshot.written(*zxid);
-                }
-                if let Record::Membership(members) = &record {
-                    out.members_changed(members);
-                }
-                records.push((lsn, record));
-            }
-            Effect::Send { conn, msg } => {
-                let kind = match msg {
-                    PeerMsg::Ping { .. } | PeerMsg::Pong { .. } => trace_mask::Kind::ServerPing,
-                    _ => trace_mask::Kind::ServerPacket,
-                };
-                if context.trace.includes(kind) {
-                    trace!("quorum connection {conn}: sending {}", msg.name());
-                }
-                if let Some(quorum) = &out.quorum {
-                    quorum.send(conn, msg, || *uncommitted);
-                }
-            }
-            Effect::ToClient { conn, msg } => {
-                let is_reply = matches!(msg, ToClient::Reply { .. });
-                if !context.conns.queue(conn, msg) && is_reply {
-                    context.metrics.counters.stale_replies.fetch_add(1, Relaxed);
-                }
-            }
-            Effect::Notify { to, notification } if to == context.cfg.id => {
-                context.owner.push(Input::Notification { from: to, notification })
-            }
-            Effect::Notify { to, notification } => {
-                if let Some(election) = &out.election {
-                    election.notify(to, notification);
-                }
-            }
-            Effect::Dial { to } => match &out.quorum {
-                Some(quorum) => out.dial(quorum, to),
-                None => context.owner.push(Input::DialFailed { to }),
-            },
-            Effect::SendHistory { conn, request } => match &out.quorum {
-                Some(quorum) => quorum.send_history(conn, request),
-                None => context.owner.push(Input::HistoryFailed { conn, why: HistoryFault::NotThere }),
-            },
-            Effect::Drop { conn, why } => {
-                if let Some(quorum) = &out.quorum {
-                    quorum.drop_conn(conn, &why);
-                }
-            }
-            Effect::Compact { upto } => {
-                // After the transactions that it covers.
-                out.storage.store(std::mem::take(&mut records));
-                out.storage.compact(upto);
-            }
-            Effect::Serving(serving) => {
-                *context.serving.lock() = serving;
-                let leads = serving.is_some_and(|s| s.role == ServerState::Leading);
-                *context.metrics.leading.lock() = leads.then(Instant::now);
-                match serving {
-                    Some(_) if out.election.is_none() => info!("serving clients as a standalone server"),
-                    Some(s) if s.is_read_only() => info!("serving clients in read-only mode, since there is no leader"),
-                    Some(s) => {
-                        info!("serving clients as {}, epoch {}, leader is server {}", role(&s), s.epoch, s.leader)
-                    }
-                    None => {
-                        info!("not serving clients; closing their connections");
-                        context.conns.close_all(&CloseReason::NotServing);
-                    }
-                }
-            }
-            Effect::Halt(reason) => return Some(reason),
-            Effect::Report(note) => log_note(&note, &context.trace),
-        }
-    }
-    // Sent first, so that the other servers' disks can start before ours.
-    if let Some(quorum) = &out.quorum {
-        quorum.flush();
-    }
-    if !records.is_empty() {
-        out.storage.store(records);
-    }
-    None
-}
-
-/// Logs a note of the core: changes of role, epoch and quorum at level `info`, intermediate steps at level `debug`.
-fn log_note(note: &ProtocolEvent, mask: &TraceMask) {
-    match note {
-        ProtocolEvent::Committed { .. } | ProtocolEvent::Proposed { .. } | ProtocolEvent::Acked { .. } => {
-            if mask.includes(trace_mask::Kind::ServerPacket) {
-                trace!("{note}");
-            }
-        }
-        ProtocolEvent::IntegrityLost { .. } => warn!("{note}"),
-        ProtocolEvent::Recovered { .. }
-        | ProtocolEvent::IntegrityRestored { .. }
-        | ProtocolEvent::ElectionStarted { .. }
-        | ProtocolEvent::Phase { .. }
-        | ProtocolEvent::Elected { .. }
-        | ProtocolEvent::JoinsLeader { .. }
-        | ProtocolEvent::EpochAgreed { .. }
-        | ProtocolEvent::SyncPlanned { .. }
-        | ProtocolEvent::SyncsFromDisk { .. }
-        | ProtocolEvent::Syncing { .. }
-        | ProtocolEvent::Truncated { .. }
-        | ProtocolEvent::Established { .. }
-        | ProtocolEvent::StoodDown { .. }
-        | ProtocolEvent::ConfigProposed { .. }
-        | ProtocolEvent::ConfigActivated { .. }
-        | ProtocolEvent::LeadershipTransferred { .. }
-        | ProtocolEvent::SessionExpired { .. } => info!("{note}"),
-        ProtocolEvent::QuotaExceeded { .. }
-        | ProtocolEvent::DigestMismatchExplained { .. }
-        | ProtocolEvent::ConfigRejected { .. } => warn!("{note}"),
-        ProtocolEvent::VoteAdopted { .. }
-        | ProtocolEvent::CandidateGivenUp { .. }
-        | ProtocolEvent::RoundJoined { .. }
-        | ProtocolEvent::QuorumOfVotes { .. }
-        | ProtocolEvent::EpochProposed { .. }
-        | ProtocolEvent::EpochAccepted { .. }
-        | ProtocolEvent::SessionOpened { .. }
-        | ProtocolEvent::SessionClosed { .. }
-        | ProtocolEvent::ContainerRemoved { .. } => debug!("{note}"),
     }
 }

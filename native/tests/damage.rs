@@ -292,12 +292,14 @@ impl Failing {
             eprintln!("not tested: there is no strace");
             return None;
         };
-        let traced = || fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+        let is_traced = |thread: fs::DirEntry| {
+            !fs::read_to_string(thread.path().join("status")).unwrap_or_default().contains("TracerPid:\t0\n")
+        };
         let is_attached = wait_for("strace to attach or to end", || {
             if tracer.try_wait().expect("a child of ours").is_some() {
                 return Some(false);
             }
-            traced().lines().any(|line| line.starts_with("TracerPid:") && !line.ends_with("\t0")).then_some(true)
+            fs::read_dir(format!("/proc/{pid}/task")).ok()?.flatten().all(is_traced).then_some(true)
         });
         if !is_attached {
             eprintln!("not tested: processes can't be traced here");
@@ -312,6 +314,45 @@ impl Drop for Failing {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
+}
+
+fn inline_syncs(server: &Server) -> u64 {
+    let metrics = server.ask("mntr").expect("an answer");
+    metrics.lines().find_map(|line| line.strip_prefix("zk_inline_syncs\t")?.parse().ok()).expect("the metric")
+}
+
+#[test]
+fn a_server_keeps_serving_while_its_inline_sync_hangs() {
+    // Without `forceSync`, every disk is fast enough for inline syncs.
+    let mut ensemble = Ensemble::new(3, "inlineSync=true\nforceSync=no\n");
+    ensemble.start();
+    let (leader, mut kept) = (ensemble.leader(), Vec::new());
+    for server in [leader, (leader + 1) % 3].map(|at| &ensemble.servers[at]) {
+        // On a busy machine, the write that hangs may be one of the storage thread.
+        let mut was_inline = || {
+            kept.extend(write(server, &format!("before{}-", kept.len()), 150));
+            let hanging = Failing::inject(server.pid(), "pwrite64:delay_enter=600s")?;
+            kept.extend(write(server, &format!("during{}-", kept.len()), 5));
+            assert_eq!(server.client().read(kept.last()?).as_ref(), kept.last());
+            let before = inline_syncs(server);
+            drop(hanging);
+            std::thread::sleep(std::time::Duration::from_millis(200));
+            Some(inline_syncs(server) > before)
+        };
+        assert!((0..10).any(|_| was_inline() != Some(false)), "no inline sync has hung");
+    }
+    assert_eq!(ensemble.leader(), leader);
+    ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
+    ensemble.start();
+    all_have(&ensemble, &kept);
+}
+
+#[test]
+fn no_sync_is_inline_if_that_is_turned_off() {
+    let mut ensemble = Ensemble::new(1, "inlineSync=false\nforceSync=no\n");
+    ensemble.start();
+    write(&ensemble.servers[0], "a", 150);
+    assert_eq!(inline_syncs(&ensemble.servers[0]), 0);
 }
 
 #[test]

@@ -268,8 +268,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let _ = owner.join();
     drop(dirs);
     match halted {
-        Ok(None) => Ok(()),
-        Ok(Some(reason)) => Err(ServeError::Halted(reason)),
+        Ok(halted) => halted?.map_or(Ok(()), |reason| Err(ServeError::Halted(reason))),
         Err(_) => Err(ServeError::Halted(HaltReason::Invariant(
             "internal error: thread zebu-owner panicked, see above".into(),
         ))),
@@ -323,14 +322,14 @@ async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
     Ok(Listeners { client, secure, metrics })
 }
 
-/// How the owner thread ended: with an error of the core, without one, or by a panic.
-type Ended = Result<Option<HaltReason>, oneshot::error::RecvError>;
+/// How the owner thread ended: with an error of the system or the core, without one, or by a panic.
+type Ended = Result<std::io::Result<Option<HaltReason>>, oneshot::error::RecvError>;
 
 /// Waits until the owner thread ends. Stops it if the process gets a signal.
 async fn run_until_stopped(
     context: &ServerContext,
     [mut terminate, mut interrupt]: [Signal; 2],
-    mut end: oneshot::Receiver<Option<HaltReason>>,
+    mut end: oneshot::Receiver<std::io::Result<Option<HaltReason>>>,
 ) -> Ended {
     let name = tokio::select! {
         ended = &mut end => return ended,

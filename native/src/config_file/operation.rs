@@ -68,7 +68,16 @@ fn polls_by_default(allowed_cores: usize, online_cores: Option<usize>) -> bool {
 
 /// Reads `inlineConnections`. With more than two cores, the client threads take no time from the owner thread.
 pub fn inline_connections(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
-    keys.flag("inlineConnections", std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2))
+    keys.flag("inlineConnections", has_few_cores())
+}
+
+/// Reads `inlineSync`. With more than two cores, the storage thread rarely waits for one.
+pub fn inline_sync(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
+    keys.flag("inlineSync", has_few_cores())
+}
+
+fn has_few_cores() -> bool {
+    std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2)
 }
 
 /// Reads a key that only the word `no` turns off.

@@ -43,6 +43,13 @@ fn the_log_size_limit_is_read() {
 }
 
 #[test]
+fn inline_sync_is_read() {
+    for is_on in [false, true] {
+        assert_eq!(read(&format!("{ALONE}inlineSync={is_on}\n")).expect("valid").inline_sync, is_on);
+    }
+}
+
+#[test]
 fn inline_connections_is_read() {
     for is_on in [false, true] {
         assert_eq!(read(&format!("{ALONE}inlineConnections={is_on}\n")).expect("valid").inline_connections, is_on);

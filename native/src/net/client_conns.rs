@@ -320,8 +320,12 @@ impl ClientConns {
     }
 
     /// Wakes the connections that have got messages. After a whole batch, each sends its responses in one write.
-    pub fn wake_queued(&self) {
-        self.queued.lock().drain(..).for_each(|link| link.wake.notify_one());
+    /// Returns whether there were any.
+    pub fn wake_queued(&self) -> bool {
+        let mut queued = self.queued.lock();
+        let has_any = !queued.is_empty();
+        queued.drain(..).for_each(|link| link.wake.notify_one());
+        has_any
     }
 
     /// Calls [`ClientConns::relieve`] if the memory limit is reached.

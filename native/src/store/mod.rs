@@ -12,6 +12,7 @@ pub mod damaged_recovery;
 pub mod dir;
 mod dir_marker;
 pub mod epochs;
+pub mod inline_sync;
 pub mod inspect;
 mod install;
 pub mod log;

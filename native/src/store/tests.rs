@@ -3,6 +3,7 @@
 mod compression;
 mod data_loss;
 mod dir_marker;
+mod inline_sync;
 mod snapshot_process;
 
 use super::compactor::compact;

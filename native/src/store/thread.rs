@@ -1,6 +1,9 @@
 //! The storage thread executes the core's storage effects in order. One sync covers everything that is queued.
+//!
+//! While it has nothing to do, the owner thread may use its log for an [inline sync](super::inline_sync).
 
 use super::compactor::{Compactor, RetryPauses};
+use super::inline_sync::{RecentSyncs, txn_bytes};
 use super::log::LogWriter;
 use super::snapshot_builder::{Budget, SnapshotJob};
 use super::snapshots::seems_valid;
@@ -8,6 +11,7 @@ use super::{damage_marker, epochs, install};
 use crate::config_file::MembershipFiles;
 use crate::files::{self, FileError};
 use crate::metrics::Metrics;
+use parking_lot::{Mutex, MutexGuard};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -52,10 +56,13 @@ pub struct Settings {
 /// Receives the results of the storage thread.
 pub type Deliver = dyn Fn(Input) + Send + Sync;
 
+/// Storage effects of the core, in order.
+pub type Records = Vec<(Lsn, Record)>;
+
 /// A task for the storage thread.
 enum Work {
     /// Effects, and when they were queued.
-    Records(Vec<(Lsn, Record)>, Instant),
+    Records(Records, Instant),
     Compact(Zxid),
     Restore {
         file: PathBuf,
@@ -67,12 +74,27 @@ enum Work {
 }
 
 /// A handle to the storage thread.
-#[derive(Debug)]
 pub struct Storage {
     work: Sender<Work>,
-    /// The number of queued `Records`.
+    /// The number of tasks that the executor has not begun. It only decreases while the executor is locked.
     waiting: Arc<AtomicU64>,
+    executor: Arc<Mutex<Executor>>,
     thread: Option<JoinHandle<()>>,
+}
+
+/// Records that the caller stores itself. Tasks that are queued meanwhile wait for them.
+#[must_use]
+pub struct InlineSync<'a> {
+    executor: MutexGuard<'a, Executor>,
+    work: Work,
+}
+
+impl InlineSync<'_> {
+    /// Writes and syncs the records. The result is delivered like one of the storage thread.
+    pub fn run(mut self) {
+        self.executor.run(std::iter::once(self.work));
+        self.executor.settings.metrics.counters.inline_syncs.fetch_add(1, Relaxed);
+    }
 }
 
 impl Storage {
@@ -80,38 +102,57 @@ impl Storage {
     pub fn start(settings: Settings, deliver: Arc<Deliver>) -> std::io::Result<Storage> {
         let (work, queue) = channel();
         let waiting = Arc::new(AtomicU64::new(0));
-        let queued = waiting.clone();
+        let executor = Arc::new(Mutex::new(Executor::new(settings, deliver.clone(), waiting.clone())));
+        let shared = executor.clone();
         let thread = std::thread::Builder::new().name("zebu-storage".into()).spawn(move || {
-            let _guard = PanicGuard(deliver.clone());
-            let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
-            let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
-            Executor { log, settings, compactor: None, deliver, waiting: queued }.run(&queue);
+            let _guard = PanicGuard(deliver);
+            serve(&shared, &queue);
         })?;
-        Ok(Storage { work, waiting, thread: Some(thread) })
+        Ok(Storage { work, waiting, executor, thread: Some(thread) })
+    }
+
+    fn queue(&self, work: Work) {
+        self.waiting.fetch_add(1, Relaxed);
+        // If the thread has failed, it has reported that.
+        let _ = self.work.send(work);
     }
 
     /// Queues effects.
-    pub fn store(&self, records: Vec<(Lsn, Record)>) {
-        self.waiting.fetch_add(1, Relaxed);
-        // If the thread has failed, it has reported that.
-        let _ = self.work.send(Work::Records(records, Instant::now()));
+    pub fn store(&self, records: Records) {
+        if !records.is_empty() {
+            self.queue(Work::Records(records, Instant::now()));
+        }
+    }
+
+    /// Like [`Storage::store`], but leaves the effects to the caller if no task is before them and they should be quick.
+    pub fn store_or_inline(&self, records: Records) -> Option<InlineSync<'_>> {
+        if let Some(executor) = self.executor.try_lock()
+            && executor.is_idle()
+            && executor.recent.allow_inline(&records)
+        {
+            self.waiting.fetch_add(1, Relaxed);
+            return Some(InlineSync { executor, work: Work::Records(records, Instant::now()) });
+        }
+        self.store(records);
+        None
     }
 
     /// Requests a snapshot of everything up to `upto`.
     pub fn compact(&self, upto: Zxid) {
-        let _ = self.work.send(Work::Compact(upto));
+        self.queue(Work::Compact(upto));
     }
 
     /// Replaces all data by the snapshot `file` after the queued tasks, and waits until that is durable. Nothing is
     /// reported about earlier tasks afterwards. False if the thread has failed, which it reports itself.
     pub fn restore(&self, file: PathBuf, zxid: Zxid, accepted: Epoch) -> bool {
         let (finished, result) = channel();
-        self.work.send(Work::Restore { file, zxid, accepted, finished }).is_ok() && result.recv().is_ok()
+        self.queue(Work::Restore { file, zxid, accepted, finished });
+        result.recv().is_ok()
     }
 
     /// Finishes the queued tasks and ends the thread.
     pub fn stop(mut self) {
-        let _ = self.work.send(Work::Stop);
+        self.queue(Work::Stop);
         if let Some(thread) = self.thread.take() {
             // A panic there has already been logged.
             let _ = thread.join();
@@ -130,66 +171,92 @@ impl Drop for PanicGuard {
     }
 }
 
-/// The state of the storage thread.
+/// The storage thread.
+fn serve(executor: &Mutex<Executor>, queue: &Receiver<Work>) {
+    // An inline sync doesn't wake this thread, so it regularly checks whether the log needs a seal.
+    let mut wait = IDLE_BEFORE_SEAL;
+    loop {
+        let received = queue.recv_timeout(wait);
+        let mut executor = executor.lock();
+        match received {
+            Ok(first) => executor.run(std::iter::once(first).chain(queue.try_iter())),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => executor.has_ended = true,
+        }
+        if executor.has_ended {
+            if let Some(compactor) = executor.compactor.take() {
+                compactor.cancel();
+            }
+            return;
+        }
+        wait = executor.seal_if_due();
+    }
+}
+
+/// Executes tasks, on the storage thread or inline.
 struct Executor {
     log: LogWriter,
     settings: Settings,
     compactor: Option<Compactor>,
     deliver: Arc<Deliver>,
     waiting: Arc<AtomicU64>,
+    recent: RecentSyncs,
+    last_batch: Instant,
+    /// After a failure, a panic or a stop, nothing may be executed.
+    has_ended: bool,
 }
 
 impl Executor {
-    fn run(mut self, queue: &Receiver<Work>) {
-        loop {
-            let done = match self.wait(queue) {
-                Ok(Some(first)) => self.batch(first, queue),
-                Ok(None) => Ok(false),
-                Err(failure) => Err(failure),
-            };
-            match done {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(failure) => {
-                    let what = format!("{failure} ({})", failure.advice());
-                    (self.deliver)(Input::StorageFailed { what });
-                    // Nothing that is queued after a failure may be executed.
-                    break;
-                }
-            }
+    fn new(settings: Settings, deliver: Arc<Deliver>, waiting: Arc<AtomicU64>) -> Executor {
+        let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
+        let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
+        let (recent, last_batch) = (RecentSyncs::new(), Instant::now());
+        Executor { log, settings, compactor: None, deliver, waiting, recent, last_batch, has_ended: false }
+    }
+
+    /// Whether no task waits, and no snapshot keeps the disk busy.
+    fn is_idle(&self) -> bool {
+        self.waiting.load(Relaxed) == 0 && self.compactor.as_ref().is_none_or(Compactor::is_finished)
+    }
+
+    /// Executes a batch and reports the result, unless the executor has ended.
+    fn run(&mut self, tasks: impl Iterator<Item = Work>) {
+        // It stays set if the batch fails or panics.
+        if std::mem::replace(&mut self.has_ended, true) {
+            return;
         }
-        if let Some(compactor) = self.compactor.take() {
-            compactor.cancel();
+        match self.batch(tasks) {
+            Ok(continues) => self.has_ended = !continues,
+            Err(failure) => (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) }),
         }
     }
 
-    /// Waits for a task; `None` if the server has ended.
-    fn wait(&mut self, queue: &Receiver<Work>) -> Result<Option<Work>, FileError> {
-        if self.log.wants_seal() {
-            match queue.recv_timeout(IDLE_BEFORE_SEAL) {
-                Ok(work) => return Ok(Some(work)),
-                Err(RecvTimeoutError::Disconnected) => return Ok(None),
-                Err(RecvTimeoutError::Timeout) => self.log.seal(),
+    /// Seals the log after a time without writes. Returns the time until the next check.
+    fn seal_if_due(&mut self) -> Duration {
+        IDLE_BEFORE_SEAL.checked_sub(self.last_batch.elapsed()).unwrap_or_else(|| {
+            if self.log.wants_seal() {
+                self.log.seal();
             }
-        }
-        Ok(queue.recv().ok())
+            IDLE_BEFORE_SEAL
+        })
     }
 
-    /// Executes everything that is queued, with one sync and one report. Returns `Ok(false)` if the thread should end.
-    fn batch(&mut self, first: Work, queue: &Receiver<Work>) -> Result<bool, FileError> {
-        let mut done = None;
+    /// Executes the tasks with one sync and one report. Returns `Ok(false)` if the thread should end.
+    fn batch(&mut self, tasks: impl Iterator<Item = Work>) -> Result<bool, FileError> {
+        let (begun, mut done, mut bytes) = (Instant::now(), None, 0);
         let mut continues = true;
-        let mut next = Some(first);
         let mut measured = Batch::default();
-        while let Some(work) = next {
+        for work in tasks {
+            let waiting = self.waiting.fetch_sub(1, Relaxed);
             match work {
                 Work::Records(records, queued) => {
-                    measured.took(self.waiting.fetch_sub(1, Relaxed), records.len(), queued);
+                    measured.took(waiting, records.len(), queued);
                     let mut records = records.into_iter();
                     while let Some((lsn, record)) = records.next() {
                         if let Some((_, Record::Txn { txn, .. })) = records.as_slice().get(1) {
                             prefetch(txn);
                         }
+                        bytes += txn_bytes(&record).unwrap_or(0);
                         self.execute(record)?;
                         done = Some(lsn);
                     }
@@ -206,10 +273,13 @@ impl Executor {
                     break;
                 }
             }
-            next = queue.try_recv().ok();
         }
         let flushing = Instant::now();
         let synced = self.log.sync()?;
+        self.last_batch = Instant::now();
+        if bytes > 0 {
+            self.recent.add(self.last_batch - begun, bytes);
+        }
         if let Some(upto) = done {
             (self.deliver)(Input::Synced { upto });
         }

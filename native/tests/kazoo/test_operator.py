@@ -82,6 +82,7 @@ COUNTERS = """
     ttl_node_created_count ttl_node_deleted_count digest_mismatches_count unrecoverable_error_count throttled_ops
     learner_proposal_received_count learner_commit_received_count revalidate_count sync_processor_request_queued
     op_count_total large_requests_rejected tls_handshake_exceeded request_throttle_wait_count stale_requests_dropped
+    inline_syncs
     stale_replies snapshot_error_count snapshot_rate_limited_count restore_error_count restore_rate_limited_count
     prep_processor_request_queued request_commit_queued process_cpu_seconds_total op_count_who_am_i
 """.split()
