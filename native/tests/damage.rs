@@ -7,7 +7,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
+use zebu_core::wire::client::Request;
+use zebu_core::wire::op::OpCode;
 
 /// The log files of a server, ascending.
 fn logs(server: &Server) -> Vec<PathBuf> {
@@ -321,6 +323,16 @@ fn inline_syncs(server: &Server) -> u64 {
     metrics.lines().find_map(|line| line.strip_prefix("zk_inline_syncs\t")?.parse().ok()).expect("the metric")
 }
 
+/// Whether strace holds the owner thread. It also stops a thread briefly at each system call, so one look is not enough.
+fn owner_hangs(server: &Server) -> bool {
+    (0..10).all(|_| {
+        sleep(Duration::from_millis(20));
+        let threads = fs::read_dir(format!("/proc/{}/task", server.pid())).expect("the server runs");
+        let mut states = threads.flatten().filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
+        states.any(|state| state.contains("(zebu-owner) t "))
+    })
+}
+
 #[test]
 fn a_server_keeps_serving_while_its_inline_sync_hangs() {
     // Without `forceSync`, every disk is fast enough for inline syncs.
@@ -334,15 +346,44 @@ fn a_server_keeps_serving_while_its_inline_sync_hangs() {
             let hanging = Failing::inject(server.pid(), "pwrite64:delay_enter=600s")?;
             kept.extend(write(server, &format!("during{}-", kept.len()), 5));
             assert_eq!(server.client().read(kept.last()?).as_ref(), kept.last());
-            let before = inline_syncs(server);
+            let was_inline = owner_hangs(server);
             drop(hanging);
-            std::thread::sleep(std::time::Duration::from_millis(200));
-            Some(inline_syncs(server) > before)
+            Some(was_inline)
         };
         assert!((0..10).any(|_| was_inline() != Some(false)), "no inline sync has hung");
+        wait_for("the metric", || (inline_syncs(server) > 0).then_some(()));
     }
     assert_eq!(ensemble.leader(), leader);
     ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
+    ensemble.start();
+    all_have(&ensemble, &kept);
+}
+
+#[test]
+fn a_shutdown_during_a_hanging_inline_sync_disconnects_clients_and_loses_nothing() {
+    let mut ensemble = Ensemble::new(3, "inlineSync=true\nforceSync=no\n");
+    let mut kept = Vec::new();
+    for attempt in 1.. {
+        assert!(attempt <= 10, "no inline sync has hung");
+        ensemble.start();
+        let leader = ensemble.leader();
+        let server = &ensemble.servers[leader];
+        kept.extend(write(server, &format!("before{}-", kept.len()), 150));
+        let mut client = server.client();
+        let Some(hanging) = Failing::inject(server.pid(), "pwrite64:delay_enter=600s") else { return };
+        kept.extend(write(server, &format!("during{}-", kept.len()), 5));
+        let was_inline = owner_hangs(server);
+        server.terminate();
+        let terminated = Instant::now();
+        let read = Request::Exists { path: "/".into(), watch: false };
+        wait_for("the end of the connection", || client.ask(OpCode::Exists, &read).is_none().then_some(()));
+        assert!(terminated.elapsed() < common::TEST_TIMEOUT / 2, "the connection stayed open, and the read timed out");
+        drop(hanging);
+        ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
+        if was_inline {
+            break;
+        }
+    }
     ensemble.start();
     all_have(&ensemble, &kept);
 }

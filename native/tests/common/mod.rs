@@ -107,10 +107,15 @@ impl Server {
 
     /// SIGTERM, then waits for the end.
     pub fn stop(&mut self) -> ExitStatus {
+        self.terminate();
+        self.wait()
+    }
+
+    /// Sends SIGTERM, and doesn't wait.
+    pub fn terminate(&self) {
         let process = self.process.as_ref().expect("it runs");
         let pid = nix::unistd::Pid::from_raw(process.id() as i32);
         nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM).expect("told");
-        self.wait()
     }
 
     /// Waits for the end.
