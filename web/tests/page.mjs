@@ -40,10 +40,16 @@ export async function serveDist({ gzip = false } = {}) {
     }
   });
   await new Promise((done) => server.listen(0, '127.0.0.1', done));
-  return { url: `http://127.0.0.1:${server.address().port}/`, close: () => new Promise((done) => server.close(done)) };
+  const close = () => new Promise((done) => {
+    server.close(done);
+    server.closeAllConnections();
+  });
+  return { url: `http://127.0.0.1:${server.address().port}/`, close };
 }
 
 export function launch() {
+  // Node sends SIGTERM to a test file that takes too long. Playwright catches it and doesn't exit.
+  process.once('SIGTERM', () => process.exit(1));
   return chromium.launch({
     executablePath: process.env.ZEBU_CHROMIUM ?? '/usr/bin/chromium',
     args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-dev-shm-usage', '--disable-background-networking'],
@@ -60,6 +66,22 @@ export function folder(name) {
 // Long enough that only a hang is caught.
 export const PATIENCE = 60_000;
 
+/**
+ * Gives a time limit to a call that has none in Playwright, such as `evaluate`, `setViewportSize` or `close`.
+ * @template T
+ * @param {string} what
+ * @param {Promise<T>} call
+ * @param {number} patience
+ * @returns {Promise<T>}
+ */
+export function inTime(what, call, patience = PATIENCE) {
+  const error = new Error(`not within ${patience / 1000} s: ${what}`);
+  return new Promise((done, fail) => {
+    const timer = setTimeout(fail, patience, error);
+    call.then(done, fail).finally(() => clearTimeout(timer));
+  });
+}
+
 // Runs in the page. After 16 ms of work, Yew continues in a timer without delay, and input waits for that timer. On a
 // slow machine a test would then read the page before its key or click had any effect. This lets Yew continue at once,
 // as it does on a fast machine.
@@ -75,10 +97,10 @@ function renderWithoutYielding() {
 // A page in a context of its own. With `synchronous`, each input is rendered before the test goes on; measurements
 // leave that off. ZEBU_CPU_SLOWDOWN=6 makes the page six times slower, to find races in tests.
 export async function newPage(browser, { synchronous = false, ...options } = {}) {
-  const context = await browser.newContext({ locale: 'en-GB', ...options });
+  const context = await inTime('a new context', browser.newContext({ locale: 'en-GB', ...options }));
   context.setDefaultTimeout(PATIENCE);
   if (synchronous) await context.addInitScript(renderWithoutYielding);
-  const page = await context.newPage();
+  const page = await inTime('a new page', context.newPage());
   if (process.env.ZEBU_CPU_SLOWDOWN) {
     const devtools = await context.newCDPSession(page);
     await devtools.send('Emulation.setCPUThrottlingRate', { rate: Number(process.env.ZEBU_CPU_SLOWDOWN) });
@@ -89,7 +111,7 @@ export async function newPage(browser, { synchronous = false, ...options } = {})
 // Waits until the stage has its new size and its messages are painted, which takes three frames, and until `ms` of
 // animation have passed. The lab counts at most 100 ms for a frame, so that may take longer on a slow machine.
 export function painted(page, ms = 0) {
-  return page.evaluate(async (left) => {
+  const frames = page.evaluate(async (left) => {
     const frame = () => new Promise((done) => requestAnimationFrame(done));
     let last = await frame();
     for (let frames = 1; frames < 3 || left > 0; frames += 1) {
@@ -99,6 +121,7 @@ export function painted(page, ms = 0) {
     }
     await document.fonts.ready;
   }, ms);
+  return inTime(`the frames and fonts of ${page.url()}`, frames);
 }
 
 // One page of the lab.
@@ -117,7 +140,7 @@ export class Lab {
     await page.goto(url + hash);
     await page.getByTestId('servers').locator('[data-server]').first().waitFor({ state: 'attached' });
     // A busy browser may drop keys that come before it has shown the page.
-    await page.evaluate(() => new Promise((shown) => requestAnimationFrame(() => requestAnimationFrame(shown))));
+    await inTime('the first frames', page.evaluate(() => new Promise((shown) => requestAnimationFrame(() => requestAnimationFrame(shown)))));
     return lab;
   }
 
@@ -128,7 +151,7 @@ export class Lab {
   }
 
   close() {
-    return this.context.close();
+    return inTime('the page closes', this.context.close());
   }
 
   button(name) {
@@ -142,18 +165,19 @@ export class Lab {
   }
 
   async key(name) {
-    await this.page.keyboard.press(name);
+    await inTime(`the key ${name}`, this.page.keyboard.press(name));
     await this.arrived();
   }
 
   // Changes the address, and waits until the lab has followed.
   async go(hash) {
-    await this.page.evaluate((to) => new Promise((done) => {
+    const changed = this.page.evaluate((to) => new Promise((done) => {
       const before = location.href;
       addEventListener('hashchange', () => done(), { once: true });
       location.hash = to;
       if (location.href === before) done();
     }), hash);
+    await inTime(`the address ${hash}`, changed);
     await this.arrived();
   }
 

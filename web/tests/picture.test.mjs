@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
-import { painted } from './page.mjs';
+import { inTime, painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -17,6 +17,8 @@ const SIZES = [
   { width: 1920, height: 1080 },
 ];
 const LEAST = 18;
+// Far more than any lesson needs.
+const MOST_CLICKS = 200;
 const lessons = readdirSync(new URL('../../static/scenarios', import.meta.url)).map((name) => name.replace('.json', ''));
 
 // Runs in the page: what is wrong with the texts of the picture now, and how many there are.
@@ -59,14 +61,14 @@ function faults(least) {
 }
 
 async function look(lab, size, least) {
-  await lab.page.setViewportSize(size);
+  await inTime(`${lab.page.url()} at ${size.width}×${size.height}`, lab.page.setViewportSize(size));
   // The picture is laid out for its size soon after that has changed.
   await lab.page.waitForFunction(() => {
     const svg = document.querySelector('.stage-svg');
     return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2 && Math.abs(svg.viewBox.baseVal.height - svg.clientHeight) < 2;
   });
   await painted(lab.page);
-  const { found, count } = await lab.page.evaluate(faults, least);
+  const { found, count } = await inTime(`the texts of ${lab.page.url()}`, lab.page.evaluate(faults, least));
   assert.ok(count >= 3, 'the servers have numbers');
   return found;
 }
@@ -86,7 +88,7 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
     for (const name of chosen) {
       await lab.go(`#/s/${name}?paused`);
       const next = lab.page.locator('.next-row .primary');
-      for (let over = false; !over; ) {
+      for (let over = false, clicks = 0; !over; clicks += 1) {
         over = await next.isDisabled();
         for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[turn % SIZES.length]]) {
           for (const found of await look(lab, size, least)) {
@@ -96,6 +98,7 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
         }
         turn += 1;
         const chapter = await lab.text('chapter');
+        assert.ok(clicks < MOST_CLICKS, `${name} doesn't get past ${chapter}`);
         steps.add(`${name} ${chapter.split(' ·')[0]}`);
         if (!over) await next.dispatchEvent('click');
         await lab.arrived();

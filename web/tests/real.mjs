@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { PATIENCE, folder } from './page.mjs';
+import { PATIENCE, folder, inTime } from './page.mjs';
 
 export const zebu = process.env.ZEBU ?? 'target/release/zebu';
 const labFiles = process.env.ZEBU_DIST ? ['--lab', process.env.ZEBU_DIST] : [];
@@ -37,12 +37,15 @@ async function freePorts(count) {
 // A `zebu` process that is stopped at the end of the test.
 export function run(context, args) {
   const child = spawn(zebu, args.map(String));
-  const ended = once(child, 'exit');
+  // A test file that takes too long exits without running its hooks.
+  const terminate = () => child.kill('SIGTERM');
+  process.once('exit', terminate);
+  const ended = once(child, 'exit').finally(() => process.off('exit', terminate));
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data));
   const stop = (signal) => {
     child.kill(signal);
-    return ended;
+    return inTime(`zebu ${args[0]} ends after ${signal}\n${output}`, ended);
   };
   context.after(() => stop('SIGTERM'));
   const says = (pattern) => eventually(pattern, () => pattern.exec(output)).catch((error) => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Lab, launch, serveDist } from './page.mjs';
+import { closeAll } from './suite.mjs';
 
 let host;
 let browser;
@@ -16,11 +17,7 @@ before(async () => {
   await lab.leader();
 });
 
-after(async () => {
-  await lab?.close();
-  await browser?.close();
-  await host?.close();
-});
+after(() => closeAll({ host, browser }));
 
 // Starts a recipe on a new client by the form.
 async function run(kind, line) {

@@ -3,7 +3,23 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, afterEach, before } from 'node:test';
-import { Lab, folder, launch, painted, serveDist } from './page.mjs';
+import { Lab, folder, inTime, launch, painted, serveDist } from './page.mjs';
+
+/**
+ * Closes the host and the browser at the end of a file.
+ * @param {{ host?: { close(): Promise<void> }, browser?: { close(): Promise<void> } }} on
+ * @returns {Promise<void>}
+ */
+export async function closeAll({ host, browser }) {
+  await host?.close();
+  try {
+    if (browser) await inTime('the browser closes', browser.close());
+  } catch (error) {
+    // Node would keep waiting for the browser's process, and not show the error.
+    console.error(error);
+    process.exit(1);
+  }
+}
 
 // Call it once in a file; it gives what `fresh` needs.
 export function suite() {
@@ -12,21 +28,21 @@ export function suite() {
     on.host = await serveDist();
     on.browser = await launch();
   });
-  after(async () => {
-    await on.browser?.close();
-    await on.host?.close();
-  });
+  after(() => closeAll(on));
   afterEach(async (context) => {
     const failed = context.passed === false || context.error;
-    const complaints = [];
-    for (const [index, lab] of on.labs.entries()) {
-      if (failed && !lab.page.isClosed()) {
-        await lab.page.screenshot({ path: join(folder('browser'), `${context.name.replaceAll(/\W+/g, '-').slice(0, 60)}-${index}.png`) });
+    // A page that hangs must not fail the next test too.
+    const labs = on.labs.splice(0);
+    const complaints = labs.flatMap((lab) => lab.complaints);
+    try {
+      for (const [index, lab] of labs.entries()) {
+        if (failed && !lab.page.isClosed()) {
+          await lab.page.screenshot({ path: join(folder('browser'), `${context.name.replaceAll(/\W+/g, '-').slice(0, 60)}-${index}.png`) });
+        }
       }
-      complaints.push(...lab.complaints);
-      await lab.close();
+    } finally {
+      await Promise.all(labs.map((lab) => lab.close()));
     }
-    on.labs = [];
     assert.deepEqual(complaints, [], 'the console has complaints');
   });
   return on;

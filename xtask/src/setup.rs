@@ -156,7 +156,7 @@ pub fn node_tools(progress: &ProgressLine) -> Result<PathBuf> {
 pub fn node_with(name: &str, package: &str, progress: &ProgressLine) -> Result<PathBuf> {
     if on_path("node").is_none() || on_path("npm").is_none() {
         bail!(
-            "node 20 or later and npm are needed; run `apt-get install nodejs npm` as root, or use your system's \
+            "node 20.11 or later and npm are needed; run `apt-get install nodejs npm` as root, or use your system's \
              package manager"
         );
     }

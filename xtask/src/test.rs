@@ -15,6 +15,9 @@ use crate::{compat, demo, lab, lint, package, run, setup};
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
+/// The time limit of one file of browser tests. Node then names the file, and continues with the next one.
+const BROWSER_FILE_TIMEOUT: Duration = Duration::from_secs(900);
+
 /// The most bytes that the first picture of the lab may need with gzip.
 const LAB_BYTES: usize = 900_000;
 
@@ -155,6 +158,7 @@ fn browser(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = Command::new("node");
     // The files run one after the other, because they measure response times.
     command.current_dir(root()).args(["--test", "--test-concurrency=1", "--test-reporter=tap"]);
+    command.arg(format!("--test-timeout={}", BROWSER_FILE_TIMEOUT.as_millis()));
     let tests = walk(&root().join("web/tests"))?;
     command.args(tests.iter().filter(|name| name.ends_with(".test.mjs")).map(|name| format!("web/tests/{name}")));
     command.env("ZEBU_CHROMIUM", chromium).env("ZEBU_NODE_TOOLS", tools).env("ZEBU", zebu);
