@@ -71,13 +71,12 @@ export const PATIENCE = 60_000;
  * @template T
  * @param {string} what
  * @param {Promise<T>} call
- * @param {number} patience
  * @returns {Promise<T>}
  */
-export function inTime(what, call, patience = PATIENCE) {
-  const error = new Error(`not within ${patience / 1000} s: ${what}`);
+export function inTime(what, call) {
+  const error = new Error(`not within ${PATIENCE / 1000} s: ${what}`);
   return new Promise((done, fail) => {
-    const timer = setTimeout(fail, patience, error);
+    const timer = setTimeout(fail, PATIENCE, error);
     call.then(done, fail).finally(() => clearTimeout(timer));
   });
 }
