@@ -4,7 +4,7 @@
 // all sizes; with LAB_LANGUAGE=zh-CN, in Chinese.
 
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { inTime, painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
@@ -84,19 +84,18 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
     if (mode === 'classroom') await lab.page.keyboard.press('s');
     const wrong = new Map();
     const steps = new Set();
-    let turn = 0;
-    for (const name of chosen) {
+    for (const [number, name] of chosen.entries()) {
       await lab.go(`#/s/${name}?paused`);
       const next = lab.page.locator('.next-row .primary');
       for (let over = false, clicks = 0; !over; clicks += 1) {
         over = await next.isDisabled();
-        for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[turn % SIZES.length]]) {
+        // A short passage may end by itself and save a click. That must not change the sizes of later lessons.
+        for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[(number + clicks) % SIZES.length]]) {
           for (const found of await look(lab, size, least)) {
             const kind = found.replaceAll(/\d+/g, 'N');
             if (!wrong.has(kind)) wrong.set(kind, `${name}, ${await lab.text('chapter')}, ${size.width}×${size.height}: ${found}`);
           }
         }
-        turn += 1;
         const chapter = await lab.text('chapter');
         assert.ok(clicks < MOST_CLICKS, `${name} doesn't get past ${chapter}`);
         steps.add(`${name} ${chapter.split(' ·')[0]}`);
@@ -104,7 +103,38 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
         await lab.arrived();
       }
     }
-    assert.ok(steps.size > chosen.length * 2, `${steps.size} steps in ${turn} pictures`);
+    assert.ok(steps.size > chosen.length * 2, `${steps.size} steps in ${chosen.length} lessons`);
     assert.deepEqual([...wrong.values()], []);
+  });
+}
+
+const challenges = lessons.filter((name) => JSON.parse(readFileSync(new URL(`../../static/scenarios/${name}.json`, import.meta.url))).challenge);
+for (const language of ['en', 'zh-CN']) {
+  test(`in the classroom, each challenge and its solution fit in all sizes (${language})`, async () => {
+    assert.ok(challenges.includes('split-brain-challenge'));
+    const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${language}')` });
+    await lab.key('s');
+    const next = lab.page.locator('.next-row .primary');
+    const card = lab.page.getByTestId('challenge');
+    const wrong = [];
+    const lookInAllSizes = async (what) => {
+      for (const size of SIZES) {
+        for (const found of await look(lab, size, LEAST)) wrong.push(`${what}, ${size.width}×${size.height}: ${found}`);
+      }
+    };
+    for (const name of challenges) {
+      await lab.go(`#/s/${name}?paused`);
+      for (let clicks = 0; await next.isEnabled(); clicks += 1) {
+        assert.ok(clicks < MOST_CLICKS, `${name} doesn't end`);
+        await next.dispatchEvent('click');
+        await lab.arrived();
+      }
+      await lab.still();
+      await lookInAllSizes(name);
+      await card.getByRole('button').last().dispatchEvent('click');
+      await card.locator('.proof').waitFor();
+      await lookInAllSizes(`the solution of ${name}`);
+    }
+    assert.deepEqual(wrong, []);
   });
 }

@@ -355,7 +355,7 @@ test('the challenge, its broken rule, and a search that finds a short run', asyn
   await lab.page.locator('.proof').waitFor();
   await lab.press('Try again');
   assert.match(await state.textContent(), /attempt 2/);
-  await lab.press('Search for a run that violates an invariant');
+  await lab.press('Search for a violation');
   await lab.page.getByTestId('notice').waitFor();
   const [, events] = (await lab.page.getByTestId('notice').textContent()).match(/(\d+) events are enough/);
   assert.ok(Number(events) <= 20, `${events} events`);
