@@ -138,3 +138,19 @@ for (const language of ['en', 'zh-CN']) {
     assert.deepEqual(wrong, []);
   });
 }
+
+test('in the classroom, the explanation of a term is large and not cut off', async () => {
+  const lab = await fresh(on, { hash: '#/s/split-brain-challenge?paused' });
+  await lab.key('s');
+  await lab.page.locator('.caption .term:visible').last().focus();
+  for (const size of SIZES) {
+    assert.deepEqual(await look(lab, size, LEAST), []);
+    const { pixels, whole } = await lab.page.getByRole('tooltip').evaluate((tip) => {
+      const { left, top, right, bottom } = tip.getBoundingClientRect();
+      const corners = [document.elementFromPoint(left + 5, top + 5), document.elementFromPoint(right - 5, bottom - 5)];
+      return { pixels: Number.parseFloat(getComputedStyle(tip).fontSize), whole: corners.every((found) => found === tip) };
+    });
+    assert.ok(whole, `cut off at ${size.width}×${size.height}`);
+    assert.ok(pixels >= LEAST, `${pixels} px`);
+  }
+});
