@@ -5,6 +5,7 @@ The bare server (`bare_server/`) does only the work that no server can avoid. BA
 
 import contextlib
 import functools
+import json
 import math
 import os
 import pathlib
@@ -12,7 +13,7 @@ import random
 import signal
 import subprocess
 from collections.abc import Iterator, Sequence
-from statistics import median
+from statistics import median, quantiles
 from typing import NamedTuple, TypeVar
 
 import floor
@@ -81,6 +82,8 @@ BARE_OPTIONS = {
 SESSION_OPTIONS = {name: [*options, "--batches"] for name, options in BARE_OPTIONS.items()}
 # One second has only a few thousand sessions, so their p99 varies more than that of other workloads.
 SESSION_ROUNDS = 3 * ROUNDS
+# The time of a sync changes from second to second.
+FLOOR_ROUNDS = 3 * ROUNDS
 
 
 @contextlib.contextmanager
@@ -118,19 +121,19 @@ def turns(systems: Sequence[Turn], number: int) -> list[Turn]:
     return random.Random(number).sample(systems, len(systems))
 
 
+def figures_of(report: dict) -> dict[str, float]:
+    return {metric["name"]: metric["value"] for metric in unrefused(report)["targets"][0]["rounds"][0]["metrics"]}
+
+
 def figures(workload: Workload, addresses: str) -> dict[str, float]:
-    report = unrefused(bench(*workload.arguments, "-s", addresses, show=False))
-    return {metric["name"]: metric["value"] for metric in report["targets"][0]["rounds"][0]["metrics"]}
+    return figures_of(bench(*workload.arguments, "-s", addresses, show=False))
 
 
-def measure(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> Values:
+def measure(workload: Workload, systems: dict[str, str]) -> Values:
     """Measures all systems, and the workload's floor, in each round. An additional first round warms them up."""
     values: Values = {}
     for number in range((SESSION_ROUNDS if workload is SESSIONS else ROUNDS) + 1):
         found = {name: figures(workload, systems[name]) for name in turns(list(systems), number)}
-        if workload is CREATES:
-            trips = 3 * floor.round_trip_ms()
-            found["floor"] = {name: sync_ms(folder) + trips for name, sync_ms in SYNCS.items()}
         if workload is EVENTS:
             found["floor"] = {"us": floor.event_us(WATCHERS, CHANGES)}
         for name, metrics in found.items() if number else []:
@@ -157,13 +160,6 @@ def print_row(workload: Workload, values: Values) -> None:
     print(f"{workload.name:17}{rates}{speed}{latency}   {best}, {min(each):.1f} to {max(each):.1f}")
 
 
-def print_creates(values: Values) -> None:
-    for syncs in SYNCS:
-        least, names = values["floor", syncs], ("zebu", *BARE_OPTIONS)
-        times = (f"{name} {median(ratios(values[name, 'create p50'], least)):.2f}" for name in names)
-        print(f"  times {syncs} and three round trips ({median(least):.2f} ms): {'; '.join(times)}")
-
-
 def print_events(values: Values) -> None:
     cores, each_us = len(os.sched_getaffinity(0)), values["floor", "us"]
     most = ratios([1e6 * cores / us for us in each_us], values["apache", EVENTS.rate])
@@ -185,15 +181,33 @@ def print_pauses(systems: dict[str, str], folder: pathlib.Path) -> None:
         print(f"    sessions, {name}: {pauses.during(load)}")
 
 
-def compare(workload: Workload, systems: dict[str, str], folder: pathlib.Path) -> None:
-    values = measure(workload, systems, folder)
+def compare(workload: Workload, systems: dict[str, str]) -> None:
+    values = measure(workload, systems)
     print_row(workload, values)
-    if workload is CREATES:
-        print_creates(values)
     if workload is EVENTS:
         print_events(values)
     if workload is SESSIONS:
         print_sessions(values)
+
+
+def creates_with_rests(systems: dict[str, str], folder: pathlib.Path) -> None:
+    """Prints how much longer a synchronous create takes than the disk and the network need."""
+    command = [os.environ["ZEBU"], "bench", *map(str, CREATES.arguments), "--json", "-", "-s"]
+    creates: dict[str, list[float]] = {name: [] for name in ("zebu", *BARE_OPTIONS)}
+    floors: dict[str, list[float]] = {syncs: [] for syncs in SYNCS}
+    for number in range(FLOOR_ROUNDS):
+        for name in turns(list(creates), number):
+            report = json.loads(pauses.run_with_rests([*command, systems[name]]))
+            creates[name].append(figures_of(report)["create p50"])
+        trips = 3 * floor.round_trip_ms()
+        for syncs, sync_ms in SYNCS.items():
+            floors[syncs].append(sync_ms(folder) + trips)
+    for syncs, least in floors.items():
+        print(f"a create by {syncs} and three round trips ({median(least):.2f} ms):")
+        for name, times in creates.items():
+            each = ratios(times, least)
+            low, _, high = quantiles(each)
+            print(f"  {name}: {spread(each)}, quartiles {low:.2f} and {high:.2f}")
 
 
 def free_reads(name: str, addresses: str) -> None:
@@ -233,11 +247,12 @@ def main() -> None:
         compared = f"{'zebu/bare':>12}{'bare/apache':>14}{'its best p99':>14}{'of zebu':>12}"
         print(f"{'per second':17}{rates}{compared}   variant, all rounds")
         with all_systems(pair, SESSION_OPTIONS) as systems:
-            steal.watched(functools.partial(compare, SESSIONS, systems, pair.zebu.folder))
+            steal.watched(functools.partial(compare, SESSIONS, systems))
             print_pauses(systems, pair.zebu.folder)
         with all_systems(pair, BARE_OPTIONS) as systems:
             for workload in WORKLOADS:
-                steal.watched(functools.partial(compare, workload, systems, pair.zebu.folder))
+                steal.watched(functools.partial(compare, workload, systems))
+            steal.watched(functools.partial(creates_with_rests, systems, pair.zebu.folder))
             for name in ("zebu", "bare, log thread"):
                 steal.watched(functools.partial(free_reads, name, systems[name]))
     print(f"{len([SESSIONS, *WORKLOADS])} passed, 0 failed")

@@ -8,6 +8,8 @@ steal time look harmless, but such pauses can decide the 99th percentile of a sh
 import itertools
 import os
 import pathlib
+import signal
+import subprocess
 import threading
 import time
 from collections.abc import Callable
@@ -18,6 +20,8 @@ from typing import NamedTuple
 STEP_SECONDS = 0.001
 # Shorter delays are normal for a timer.
 SHORTEST_SECONDS = 0.002
+# Together these are the usual period of a CPU quota.
+RUN_SECONDS, REST_SECONDS = 0.07, 0.03
 
 
 class Pause(NamedTuple):
@@ -67,6 +71,27 @@ def describe(found: list[Pause], seconds: float) -> str:
         return rate
     length = median(pause.seconds for pause in found)
     return f"{rate}; medians: {1000 * length:.1f} ms long, {1000 * median(periods):.0f} ms apart"
+
+
+def run_with_rests(command: list[str]) -> bytes:
+    """Runs a load generator, and stops it regularly so that the machine stays within its quota. Returns its output.
+
+    Each rest delays only the requests in flight. So the median latency is valid, but the rate and the p99 are not.
+    """
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+        while True:
+            try:
+                output, _ = process.communicate(timeout=RUN_SECONDS)
+                break
+            except subprocess.TimeoutExpired:
+                try:
+                    process.send_signal(signal.SIGSTOP)
+                    time.sleep(REST_SECONDS)
+                finally:
+                    process.send_signal(signal.SIGCONT)
+    if process.returncode:
+        raise subprocess.CalledProcessError(process.returncode, command)
+    return output
 
 
 def spin(until: float) -> None:
