@@ -109,10 +109,11 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
 }
 
 const challenges = lessons.filter((name) => JSON.parse(readFileSync(new URL(`../../static/scenarios/${name}.json`, import.meta.url))).challenge);
-for (const language of ['en', 'zh-CN']) {
+for (const [language, showSolution] of [['en', 'Show the solution'], ['zh-CN', '查看解答']]) {
   test(`in the classroom, each challenge and its solution fit in all sizes (${language})`, async () => {
     assert.ok(challenges.includes('split-brain-challenge'));
     const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${language}')` });
+    for (let i = 0; i < 6; i += 1) await lab.key('[');
     await lab.key('s');
     const next = lab.page.locator('.next-row .primary');
     const card = lab.page.getByTestId('challenge');
@@ -131,7 +132,7 @@ for (const language of ['en', 'zh-CN']) {
       }
       await lab.still();
       await lookInAllSizes(name);
-      await card.getByRole('button').last().dispatchEvent('click');
+      await lab.press(showSolution);
       await card.locator('.proof').waitFor();
       await lookInAllSizes(`the solution of ${name}`);
     }
