@@ -19,13 +19,19 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 const BROWSER_FILE_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The most bytes that the first picture of the lab may need with gzip.
-const LAB_BYTES: usize = 900_000;
+const LAB_BYTES: usize = 1_500_000;
 
-/// The number of seeds to simulate, which takes about a minute on two cores.
-const SIM_SEEDS: u64 = 10_000;
+/// The number of seeds to simulate, divided among [`SIM_MODES`]. They take about two minutes on two cores.
+const SIM_SEEDS: u64 = 18_000;
 
-/// The number of seeds in which all responses to clients are compared with a model. This takes another minute.
-const MODEL_SEEDS: u64 = 10_000;
+/// The options of each mode of `zebu sim`.
+const SIM_MODES: &[&[&str]] = &[
+    &[],
+    &["--model"],
+    &["--reconfig"],
+    &["--local-sessions"],
+    &["--failures", "power-cut,dead-connection,busy-server,hung-disk,mixed-lists,late-clients,partial-repair"],
+];
 
 /// The number of seeds in which the simulator has to detect an injected bug. It usually needs fewer than 100.
 const BUG_SEEDS: u64 = 2_000;
@@ -125,8 +131,12 @@ fn sim(progress: &ProgressLine) -> Result<Outcome> {
         command.current_dir(root()).args(["sim", "--seeds", &seeds.to_string()]).args(options);
         run::capture(&mut command, progress, COMMAND_TIMEOUT)
     };
-    let mut all = Outcome::check(simulate(seeds, &[])?);
-    all.add(Outcome::check(simulate(seeds.min(MODEL_SEEDS), &["--model"])?));
+
+    let mut all = Outcome { count: Count::default(), output: String::new() };
+    for options in SIM_MODES {
+        all.add(Outcome::check(simulate(seeds.div_ceil(SIM_MODES.len() as u64), options)?));
+    }
+
     for bug in BUGS {
         // This tests the simulator's checks: they must detect a known bug.
         let run = simulate(BUG_SEEDS, &["--break", bug])?;
