@@ -5,6 +5,8 @@
 #[expect(dead_code, reason = "what is read here is no file")]
 #[path = "../../native/src/config_file/jaas.rs"]
 mod jaas;
+#[path = "../../native/src/config_file/text.rs"]
+mod text;
 
 mod error {
     pub use super::ConfigError;

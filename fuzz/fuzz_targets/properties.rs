@@ -2,6 +2,7 @@
 
 #![no_main]
 
+#[expect(dead_code, reason = "only the parser is used here")]
 #[path = "../../native/src/config_file/properties.rs"]
 mod properties;
 #[expect(dead_code, reason = "what is read here is no file")]

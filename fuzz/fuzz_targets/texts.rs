@@ -15,7 +15,6 @@ fuzz_target!(|text: &str| {
     }
     let _ = Chroot::new(text);
     zebu_core::tree::quota::Limits::parse(text.as_bytes());
-    zebu_core::client::quota::Track::parse(text.as_bytes());
     if ip::is_valid(text) {
         ip::matches(text, "10.0.0.1");
         ip::matches(text, "::1");

@@ -132,3 +132,16 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
     }
     Ok(all)
 }
+
+/// Checks that all fuzz targets compile. They are a workspace of their own, so no other stage sees them.
+///
+/// # Errors
+/// Cargo can't be started.
+pub fn fuzz(progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = cargo();
+    command.current_dir(root().join("fuzz")).args(["check", "--all-targets", "--locked", "--target-dir"]);
+    command.arg(workspace::target().join("test-tools/fuzz"));
+    // Nothing is linked, so libFuzzer isn't needed. Building it would require a C++ compiler.
+    command.env("CUSTOM_LIBFUZZER_PATH", "unused/libfuzzer.a");
+    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
+}

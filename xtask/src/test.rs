@@ -48,6 +48,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "clippy", about: "lints of all crates and tests", run: lint::clippy },
     Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
     Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
+    Stage { name: "fuzz", about: "build of the fuzz targets", run: lint::fuzz },
     Stage { name: "lab", about: "build and size of the lab", run: lab },
     Stage { name: "unit", about: "unit, scenario and property tests", run: unit },
     Stage { name: "doc", about: "examples in the API documentation and in core/examples/", run: doc },
