@@ -8,7 +8,8 @@ import { setTimeout } from 'node:timers/promises';
 import { PATIENCE, folder, newPage } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
-// Hides the Chinese fonts of this computer from the browser.
+// Hides all fonts of this computer that have the character 中 from the browser. Their language is no reliable sign:
+// Droid Sans Fallback has Chinese characters, but a rule for zh-cn does not hide it.
 process.env.FONTCONFIG_FILE = join(folder('fonts'), 'fonts.conf');
 writeFileSync(
   process.env.FONTCONFIG_FILE,
@@ -16,7 +17,7 @@ writeFileSync(
 <!DOCTYPE fontconfig SYSTEM "fonts.dtd">
 <fontconfig>
   <include>/etc/fonts/fonts.conf</include>
-  <selectfont><rejectfont><pattern><patelt name="lang"><string>zh-cn</string></patelt></pattern></rejectfont></selectfont>
+  <selectfont><rejectfont><pattern><patelt name="charset"><charset><int>0x4E2D</int></charset></patelt></pattern></rejectfont></selectfont>
 </fontconfig>
 `,
 );
