@@ -42,7 +42,8 @@ fn a_planted_bug_opens_one_step_before_its_violation_in_every_mode() {
     ];
     let sweeps = modes.map(|options| (Sweep { options, failures: FailureModes::NONE }, 7));
     let failing = Sweep { options: plain, failures: FailureMode::ALL.iter().copied().collect() };
-    for (sweep, from) in sweeps.into_iter().chain((1..=8).map(|from| (failing, from))) {
+    let operated = Sweep { options: plain, failures: FailureModes::OPERATOR };
+    for (sweep, from) in sweeps.into_iter().chain([(operated, 1)]).chain((1..=8).map(|from| (failing, from))) {
         let (seed, (rule, why)) = (from..99).find_map(|seed| Some((seed, sweep.run(seed).violation?))).unwrap();
         let mut state = open(link(&json!(FailedRun::of_seed(&sweep, seed, &mut 0).unwrap())));
         let shared = open(Action::Route(format!("#/r/{}", state.run().to_link())));

@@ -30,6 +30,7 @@ const SIM_MODES: &[&[&str]] = &[
     &["--model"],
     &["--reconfig"],
     &["--local-sessions"],
+    &["--operator"],
     &["--failures", "power-cut,dead-connection,busy-server,hung-disk,mixed-lists,late-clients,partial-repair"],
 ];
 

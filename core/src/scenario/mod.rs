@@ -18,7 +18,7 @@ pub use teaching::{AllowedFault, Challenge, Question, Textbook};
 
 use crate::config::BrokenRule;
 use crate::id::ServerId;
-use crate::sim::command::{ClientId, Command, DiskDamage};
+use crate::sim::command::{ClientId, Command, DiskDamage, Operation};
 use crate::sim::spec::WorldSpec;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -215,6 +215,13 @@ pub enum Action {
     Fault(FaultAction),
     /// A command for a client.
     Client(ClientAction),
+    /// Act on the configurations or data directories of servers, as an operator.
+    Operate {
+        /// The servers.
+        server: Selector,
+        /// The action.
+        what: Operation,
+    },
 }
 
 /// A client by its letter.
@@ -392,6 +399,7 @@ impl fmt::Display for Action {
             Action::Break(rule) => write!(f, "break {rule:?}"),
             Action::Fault(fault) => fault.fmt(f),
             Action::Client(action) => action.fmt(f),
+            Action::Operate { server, what } => write!(f, "operator at {server}: {what}"),
         }
     }
 }

@@ -370,6 +370,9 @@ impl Player {
             Action::CloseSession(client) => alloc::vec![Command::CloseSession { client: client.0 }],
             Action::KillClient(client) => alloc::vec![Command::KillClient { client: client.0 }],
             Action::Break(rule) => alloc::vec![Command::Break { rule: *rule }],
+            Action::Operate { server, what } => {
+                each(server, &|server| Command::Operate { server, what: what.clone() })?
+            }
             Action::Client(action) => action.commands(),
             Action::Fault(fault) => fault
                 .faults(&self.world, &|selector| self.facts.resolve(selector, &self.world.view()))

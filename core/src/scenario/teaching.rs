@@ -82,7 +82,9 @@ impl AllowedFault {
             Command::Pause { .. } => Some(AllowedFault::Pause),
             Command::Cut { .. } | Command::Partition { .. } | Command::Reset { .. } => Some(AllowedFault::Cut),
             Command::Delay { .. } => Some(AllowedFault::Delay),
-            Command::DiskDelay { .. } | Command::DiskFail { .. } | Command::Damage { .. } => Some(AllowedFault::Disk),
+            Command::DiskDelay { .. } | Command::DiskFail { .. } | Command::Damage { .. } | Command::Operate { .. } => {
+                Some(AllowedFault::Disk)
+            }
             Command::KillClient { .. } | Command::CutClient { .. } | Command::PauseClient { .. } => {
                 Some(AllowedFault::Client)
             }

@@ -33,6 +33,9 @@ pub(crate) struct Media {
     /// The configuration, once it differs from the initial one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub members: Option<Box<Membership>>,
+    /// It belongs to another ensemble. Only the checks know this.
+    #[serde(skip)]
+    pub foreign: bool,
     /// Older snapshots, oldest first, each with the log up to the next.
     older: VecDeque<Older>,
 }
@@ -209,6 +212,29 @@ impl Disk {
             }
             DiskDamage::NewestSnapshot if !self.damaged.contains(&what) => self.damaged.push(what),
             DiskDamage::NewestSnapshot => {}
+        }
+    }
+
+    /// Replaces the data directory. The configuration files are not in it.
+    pub fn replace(&mut self, media: Media) {
+        let members = self.media.members.take();
+        self.damage(DiskDamage::Everything);
+        self.media = Media { members, ..media };
+    }
+
+    /// Deletes the transactions of this epoch after the newest snapshot.
+    pub fn delete_log(&mut self, epoch: Epoch) {
+        self.emptied.get_or_insert_with(|| Box::new(self.media.clone()));
+        self.media.entries.retain(|(zxid, _)| zxid.epoch() != epoch);
+        self.corrupted.retain(|zxid| zxid.epoch() != epoch);
+    }
+
+    /// Deletes the newest snapshot. A server notices if it has none left.
+    pub fn delete_snapshot(&mut self) {
+        if !self.fall_back() {
+            self.emptied.get_or_insert_with(|| Box::new(self.media.clone()));
+            self.media.snapshot = None;
+            self.media.lost_data = true;
         }
     }
 

@@ -43,7 +43,7 @@ impl World {
         process.halted = false;
         let seed = process.rng.next_u64();
         let now = process.clock.now(self.now);
-        self.checks.on_start(index, &recovered);
+        self.checks.on_start(index, &recovered, &process.disk.media);
         process.read = Some(ReadView {
             snapshot: recovered.snapshot,
             last: recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid),
@@ -194,6 +194,7 @@ impl World {
                 Effect::Drop { conn, .. } => self.close(conn.0, Place::Server(server), false),
                 Effect::Store { lsn, record } => {
                     let leading = self.processes[index].server.as_ref().is_some_and(leads);
+                    self.checks.check_foreign_write(&self.processes[index], &record);
                     self.checks.on_stored(index, leading, &record);
                     if leading {
                         self.check_session_expiry(index, &record);

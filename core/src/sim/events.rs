@@ -180,6 +180,10 @@ impl World {
             Place::Server(id) => self.index(id).is_some_and(|i| self.processes[i].is_running()),
             Place::Client(_) => false,
         };
+        let listening = match (from, to) {
+            (Place::Server(from), Place::Server(to)) => listening && self.knows_ports(from, to),
+            _ => listening,
+        };
         let up = self.net.decide_dial(self.now, conn, listening, &mut self.queue);
         match (from, to) {
             (Place::Server(from), Place::Server(to)) => {

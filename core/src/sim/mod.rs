@@ -50,6 +50,7 @@ use crate::rng::Rng;
 use crate::sim::actor::Actor;
 use crate::sim::check::Checks;
 use crate::sim::command::ClientId;
+use crate::sim::disk::Media;
 use crate::sim::fault::MessageRule;
 use crate::sim::fault::RandomFaults;
 use crate::sim::model::Model;
@@ -93,6 +94,8 @@ pub struct World {
     sweep: Option<Box<SweepDriver>>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     origin: Option<Arc<(Bytes, Tree)>>,
+    /// The data directory that a restore of the operator's backup makes.
+    backup: Option<Box<Media>>,
     records: Vec<TraceRecord>,
     fx: Effects,
 }
@@ -150,6 +153,7 @@ impl World {
             model: None,
             sweep: None,
             origin: None,
+            backup: None,
             processes,
             clients: BTreeMap::new(),
             rng: root.fork(3),

@@ -8,12 +8,13 @@ use crate::input::Input;
 use crate::rng::Rng;
 use crate::server::{Server, Unshared};
 use crate::sim::clock::Clock;
-use crate::sim::disk::Disk;
+use crate::sim::disk::{Disk, Media};
 use crate::sim::view::ReadView;
 use crate::state_hash::StateHash;
 use crate::time::Instant;
 use crate::wire::client::Request;
 use crate::wire::notification::Notification;
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::fmt::{self, Write};
@@ -57,8 +58,22 @@ pub(crate) struct Process {
     pub committed: Zxid,
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
+    pub setup: Setup,
+    /// An operator's copy of its data directory.
+    pub copy: Option<Box<Media>>,
     /// A deadline (in the server's own time) that is noticed late, and how late.
     stretched: Option<(Instant, Duration)>,
+}
+
+/// How a server was configured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Setup {
+    /// By the world.
+    World,
+    /// By an operator, with a member list and `standaloneEnabled=false`.
+    Listed,
+    /// By an operator, without quorum and election ports.
+    Standalone,
 }
 
 /// The election connection to another server, with the newest notification that waits for it.
@@ -94,6 +109,8 @@ impl Process {
             read: None,
             committed: Zxid::ZERO,
             own_config: None,
+            setup: Setup::World,
+            copy: None,
             stretched: None,
         }
     }
@@ -101,6 +118,18 @@ impl Process {
     /// Whether the process runs (paused or not).
     pub fn is_running(&self) -> bool {
         self.server.is_some()
+    }
+
+    /// Whether its server serves clients.
+    pub fn serves(&self) -> bool {
+        self.server.as_ref().is_some_and(|server| server.service().serving().is_some())
+    }
+
+    /// Replaces its configuration files, including those that the server has written.
+    pub fn configure(&mut self, setup: Setup, members: Ensemble) {
+        self.setup = setup;
+        self.own_config = Some(members);
+        self.disk.media.members = None;
     }
 
     /// When its server wants a tick.

@@ -56,6 +56,7 @@ rules! {
     SessionsEnd = "sessions-end", "the session of a client that is gone ends within its timeout and a few ticks";
     WaitingEnds = "waiting-ends", "a leader disconnects learners that its messages no longer reach";
     SpaceIsBounded = "space-is-bounded", "logs in memory, logs on disk and queues stay within their limits";
+    ForeignStaysOut = "foreign-stays-out", "the data of another ensemble is neither served nor changed";
 }
 
 impl Rule {

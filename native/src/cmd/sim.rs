@@ -44,6 +44,9 @@ pub struct Args {
     /// Comma-separated failure modes to add to the usual faults [default: none]
     #[arg(long, value_name = "MODES", value_parser = failure_modes, long_help = failures_help())]
     failures: Option<FailureModes>,
+    /// Let an operator grow, shrink and restore the ensemble, and make mistakes with data directories.
+    #[arg(long, conflicts_with_all = ["servers", "model", "reconfig", "failures"])]
+    operator: bool,
     /// Print the digest of each seed's event log, one per line, for comparison with another build.
     #[arg(long, conflicts_with_all = ["broken", "seed"])]
     log_digests: bool,
@@ -118,7 +121,8 @@ pub fn run(args: Args) -> ExitCode {
     };
     // The seeds that are known to detect a broken rule do so without further failure modes.
     let usual = if args.broken.is_some() { FailureModes::NONE } else { FailureModes::default() };
-    let sweep = Sweep { options, failures: args.failures.unwrap_or(usual) };
+    let failures = if args.operator { FailureModes::OPERATOR } else { args.failures.unwrap_or(usual) };
+    let sweep = Sweep { options, failures };
     if args.broken == Some(Broken::OldQuorumOnly) && !args.reconfig {
         say_error!("error: --break old-quorum-only needs --reconfig, since only a reconfiguration has an old quorum");
         return ExitCode::from(2);
@@ -344,6 +348,7 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     let model = if args.model { " --model" } else { "" };
     let local = if args.local_sessions { " --local-sessions" } else { "" };
     let reconfig = if args.reconfig { " --reconfig" } else { "" };
+    let operator = if args.operator { " --operator" } else { "" };
     let failures = args.failures.map(|modes| format!(" --failures {modes}")).unwrap_or_default();
-    say!("  zebu sim --seed {seed}{servers}{broken}{model}{local}{reconfig}{failures} --trace");
+    say!("  zebu sim --seed {seed}{servers}{broken}{model}{local}{reconfig}{operator}{failures} --trace");
 }

@@ -193,6 +193,7 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         | Command::PauseClient { .. }
         | Command::ResumeClient { .. } => recipes::command(t, command)?,
         Command::NewServer | Command::Reconfig { .. } | Command::ReplaceMembers { .. } => members::command(t, command)?,
+        Command::Operate { server, what } => (t.fill("ev.operate", &[("s", server)]), what.to_string()),
         Command::Fault(fault) => faults::words(t, fault),
     };
     Some(Caption { text, why })

@@ -157,7 +157,16 @@ impl History {
         self.order.iter().skip(from).map(|placed| &placed.txn)
     }
 
-    fn last(&self) -> Zxid {
+    /// A server commits up to `upto`. If it is the first, and its list isn't from a reconfiguration, then that list
+    /// says what a quorum is.
+    pub fn use_list(&mut self, upto: Zxid, list: &Ensemble) {
+        let is_known = self.members.last().is_some_and(|(_, members)| members.is_like(list));
+        if upto > self.last() && Zxid(list.version()).counter() == 0 && !is_known {
+            self.members.push((upto, list.clone()));
+        }
+    }
+
+    pub fn last(&self) -> Zxid {
         self.order.last().map_or(Zxid::ZERO, |p| p.zxid)
     }
 

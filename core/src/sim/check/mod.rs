@@ -15,7 +15,7 @@ use crate::id::{Epoch, ServerId, SessionId, Zxid};
 use crate::server::Recovered;
 use crate::sim::check::ledger::Ledger;
 use crate::sim::disk::Media;
-use crate::sim::process::Process;
+use crate::sim::process::{Process, Setup};
 pub use crate::sim::rule::Rule;
 use crate::sim::spec::WorldSpec;
 use crate::state_hash::StateHash;
@@ -104,6 +104,21 @@ impl Checks {
         self.history = History::new(members);
     }
 
+    /// Forgets the history while all servers are stopped. A new one begins with the snapshot at `base`, if not zero.
+    pub(crate) fn begin_again(&mut self, members: Ensemble, base: Zxid) {
+        self.begins_with(members);
+        self.leaders.clear();
+        self.candidates.clear();
+        if base > Zxid::ZERO {
+            self.inherit(base, &[], &[]);
+        }
+    }
+
+    /// The last committed transaction.
+    pub(crate) fn last_committed(&self) -> Zxid {
+        self.history.last()
+    }
+
     /// Begins with the disks of a real ensemble. The snapshot at `base` and the transactions `committed` are committed.
     pub(crate) fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
         self.history.inherit(base, committed, disks);
@@ -174,10 +189,10 @@ impl Checks {
     }
 
     /// A server starts from its disk.
-    pub(crate) fn on_start(&mut self, index: usize, recovered: &Recovered) {
+    pub(crate) fn on_start(&mut self, index: usize, recovered: &Recovered, media: &Media) {
         let logged = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
         // A learner may have a snapshot of a history that was never committed.
-        let known = self.history.knows(recovered.snapshot);
+        let known = !media.foreign && self.history.knows(recovered.snapshot);
         let committed = if known { recovered.snapshot } else { Zxid::ZERO };
         self.servers[index] =
             ServerRecord { committed, logged, promised: recovered.accepted, ..ServerRecord::default() };
@@ -204,6 +219,19 @@ impl Checks {
         if !(self.servers[index].disk_failed && matches!(why, HaltReason::Storage(_))) {
             self.violate(Rule::NoHalt, format!("server {} exits: {why}", index + 1));
         }
+    }
+
+    /// A server must not change the history of another ensemble.
+    pub(crate) fn check_foreign_write(&mut self, process: &Process, record: &Record) {
+        let change = match record {
+            _ if !process.disk.media.foreign => return,
+            Record::Txn { .. } => "appends to",
+            Record::Truncate { .. } => "truncates",
+            Record::Install { .. } => "replaces",
+            Record::CurrentEpoch(_) => "enters an epoch with",
+            Record::AcceptedEpoch(_) | Record::DiskIntact | Record::Membership(_) => return,
+        };
+        self.violate(Rule::ForeignStaysOut, format!("server {} {change} the data of another ensemble", process.id));
     }
 
     /// A server writes a record to its disk.
@@ -374,6 +402,9 @@ impl Checks {
     pub(crate) fn on_serving(&mut self, index: usize, serving: Option<Serving>, processes: &[Process]) {
         let Some(serving) = serving else { return };
         let (process, id) = (&processes[index], processes[index].id);
+        if process.disk.media.foreign {
+            self.violate(Rule::ForeignStaysOut, format!("server {id} serves the data of another ensemble"));
+        }
         if serving.role != ServerState::Leading {
             return;
         }
@@ -423,6 +454,9 @@ impl Checks {
             last = entry.zxid;
         }
         let tree = &server.store().0.tree;
+        if process.setup != Setup::World {
+            self.history.use_list(now, &server.peer().members().committed);
+        }
         if let Err(Mismatch { rule, why }) = self.history.follow(id, before, now, own, processes) {
             self.violate(rule, why);
         }

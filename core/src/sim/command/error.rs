@@ -93,6 +93,13 @@ pub enum CommandError {
     OnlyWrites,
     /// The typed request can't be read.
     Line(CommandLineError),
+    /// An operator's action doesn't fit the state of the server.
+    CantOperate {
+        /// The server.
+        server: ServerId,
+        /// What is wrong, or what to do.
+        why: &'static str,
+    },
 }
 
 impl CommandError {
@@ -132,6 +139,7 @@ impl CommandError {
             CommandError::NotInThisProtocol => "not-in-this-protocol",
             CommandError::OnlyWrites => "only-writes",
             CommandError::Line(e) => e.code(),
+            CommandError::CantOperate { .. } => "cant-operate",
         }
     }
 }
@@ -187,6 +195,7 @@ impl fmt::Display for CommandError {
             CommandError::NotInThisProtocol => f.write_str("this protocol doesn't support the command"),
             CommandError::OnlyWrites => f.write_str("this protocol only supports writes, like set /x A"),
             CommandError::Line(e) => e.fmt(f),
+            CommandError::CantOperate { server, why } => write!(f, "can't do this with server {server}: {why}"),
         }
     }
 }

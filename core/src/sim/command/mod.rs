@@ -3,9 +3,11 @@
 
 mod error;
 pub(super) mod fault;
+mod operation;
 
 pub use crate::sim::client_id::ClientId;
 pub use error::CommandError;
+pub use operation::{MemberList, Operation};
 
 use crate::config::{BrokenRule, MemberKind};
 use crate::id::ServerId;
@@ -89,4 +91,6 @@ pub enum Command {
     Reconfig { client: ClientId, join: Vec<(ServerId, MemberKind)>, leave: Vec<ServerId> },
     /// Replace the whole configuration.
     ReplaceMembers { client: ClientId, members: Vec<(ServerId, MemberKind)> },
+    /// Act on a server's configuration or data directory, as an operator.
+    Operate { server: ServerId, what: Operation },
 }

@@ -1,5 +1,6 @@
 //! Carries out commands.
 
+pub(super) mod operation;
 mod recipes;
 pub(super) mod reconfig;
 
@@ -88,10 +89,7 @@ impl World {
             }
             Command::DiskFail { server } => self.on_index(*server, |w, i| w.processes[i].disk.fail_next = true),
             Command::Damage { server, what } => self.on_index(*server, |w, i| w.processes[i].disk.damage(*what)),
-            Command::Connect { client, server } => {
-                self.clients.insert(*client, Actor::new(*client, *server, self.spec.session_ms));
-                self.redial(*client, Duration::ZERO);
-            }
+            Command::Connect { client, server } => self.connect(*client, *server),
             Command::CloseSession { client } => self.ask(*client, Request::CloseSession, "close".into()),
             Command::KillClient { client } => self.kill_client(*client),
             Command::Ask { client, line, via } => {
@@ -117,8 +115,14 @@ impl World {
             Command::NewServer => self.new_server(),
             Command::Reconfig { client, join, leave } => self.reconfig(*client, join, leave),
             Command::ReplaceMembers { client, members } => self.replace_members(*client, members),
+            Command::Operate { server, what } => self.on_index(*server, |w, i| w.operate(i, what)),
         }
         Ok(())
+    }
+
+    fn connect(&mut self, client: ClientId, server: ServerId) {
+        self.clients.insert(client, Actor::new(client, server, self.spec.session_ms));
+        self.redial(client, Duration::ZERO);
     }
 
     fn on_index(&mut self, server: ServerId, f: impl FnOnce(&mut World, usize)) {
@@ -211,6 +215,7 @@ impl World {
             Command::ReplaceMembers { client, members } => {
                 self.check_reconfig(*client, members.iter().map(|(server, _)| *server))
             }
+            Command::Operate { server, what } => self.check_operation(known(*server)?, what),
             Command::HealAll | Command::Break { .. } => Ok(()),
         }
     }

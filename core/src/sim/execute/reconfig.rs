@@ -1,11 +1,11 @@
 //! Changes the configuration at runtime: new servers, and a superuser's requests.
 
 use crate::client::Credential;
-use crate::config::{Config, Ensemble, Member, MemberKind, Membership};
+use crate::config::{Config, Ensemble, Member, MemberKind, Membership, Reconfig};
 use crate::id::ServerId;
 use crate::rng::Rng;
 use crate::sim::command::ClientId;
-use crate::sim::process::Process;
+use crate::sim::process::{Process, Setup};
 use crate::sim::spec::{SUPERUSER, WorldSpec};
 use crate::sim::{CommandError, World};
 use crate::wire::client::Request;
@@ -69,7 +69,7 @@ impl World {
         self.ask_as_superuser(client, Request::Reconfig { joining: None, leaving: None, members, config: -1 });
     }
 
-    fn ask_as_superuser(&mut self, client: ClientId, request: Request) {
+    pub(super) fn ask_as_superuser(&mut self, client: ClientId, request: Request) {
         self.authenticate(
             client,
             Credential { scheme: "digest".into(), auth: Some(Bytes::from_static(SUPERUSER.as_bytes())) },
@@ -94,6 +94,12 @@ impl World {
         let mut config = self.spec.config(process.id);
         if let Some(own) = &process.own_config {
             config.ensemble = own.clone();
+        }
+        config.standalone = process.setup == Setup::Standalone;
+        match process.setup {
+            Setup::Listed if self.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
+            Setup::Standalone if self.spec.reconfig => config.reconfig = Reconfig::Alone,
+            Setup::World | Setup::Listed | Setup::Standalone => {}
         }
         if let Some(members) = &process.disk.media.members {
             config.ensemble = members.committed.clone();

@@ -32,6 +32,7 @@ impl World {
             self.record(|| TraceEvent::SnapshotRefused { server, refused: newest, why, used });
         }
         let disk = &mut self.processes[index].disk;
+        unreadable |= has_gap(&disk.media);
         if !(unreadable || disk.has_corruption() || disk.media.lost_data || disk.torn.is_some()) {
             return Ok(None);
         }
@@ -48,6 +49,11 @@ impl World {
         disk.media.lost_data = true;
         Ok(Some(end.filter(|_| still_there).map_or(DiskIntegrity::lost(known), |last| DiskIntegrity::Damaged { last })))
     }
+}
+
+/// Whether the replay of the log shows that transactions are missing.
+fn has_gap(media: &Media) -> bool {
+    media.entries.iter().try_fold(media.base(), |last, (zxid, _)| zxid.follows(last).then_some(*zxid)).is_none()
 }
 
 /// The error when the newest snapshot is read with a corrupted byte.

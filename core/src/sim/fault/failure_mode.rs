@@ -63,6 +63,10 @@ impl FailureModes {
     /// None of them.
     pub const NONE: FailureModes = FailureModes(0);
 
+    /// Instead of failure modes, an operator changes members and data directories (`zebu sim --operator`). Each seed
+    /// draws its own members and whether it uses `reconfig`, and there is no model.
+    pub const OPERATOR: FailureModes = FailureModes(1 << 31);
+
     /// The form in links to the lab. So new failure modes must be added after the others.
     pub(crate) const fn bits(self) -> u32 {
         self.0

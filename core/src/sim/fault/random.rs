@@ -120,6 +120,19 @@ impl RandomFaults {
         RandomFaults { next: now + drawn.next.since(Instant::ZERO), ..drawn }
     }
 
+    /// Without the fault whose end starts a server that may have been stopped on purpose.
+    pub(crate) fn without_failing_disks(mut self) -> RandomFaults {
+        self.kinds.retain(|kind| *kind != Kind::DiskFail);
+        self
+    }
+
+    /// Ends its own faults now. One that has ended otherwise is skipped.
+    pub(crate) fn end(self, world: &mut World) {
+        for end in self.ends.values() {
+            let _ = world.command(end);
+        }
+    }
+
     /// When the next fault begins or ends.
     pub fn next_at(&self) -> Instant {
         self.ends.keys().next().map_or(self.next, |(at, _)| (*at).min(self.next))

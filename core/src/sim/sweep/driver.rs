@@ -11,6 +11,7 @@ use crate::sim::fault::schedule::{self, FaultSchedule};
 use crate::sim::fault::{FailureMode, FailureModes, RandomFaults, bound};
 use crate::sim::rule::Rule;
 use crate::sim::spec::{SweepSpec, WorldSpec};
+use crate::sim::sweep::operator::{MACHINES, Operator};
 use crate::sim::sweep::reconfig::RandomReconfig;
 use crate::sim::workload::model::ModelWorkload;
 use crate::sim::workload::plain::PlainWorkload;
@@ -39,6 +40,8 @@ enum Phase {
     NewServer,
     /// A history on all other servers.
     OldServers,
+    /// The operator's next step, or the next request.
+    Operator(Box<Operator>),
     /// The next fault or request.
     Faults,
     /// A write after only this quorum was repaired.
@@ -84,7 +87,14 @@ impl World {
     pub(in crate::sim) fn begin_sweep(&mut self) {
         let Some(sweep) = &self.spec.sweep else { return };
         let mut driver = Box::new(SweepDriver::new(&self.spec, sweep));
-        if driver.modes.has(FailureMode::MixedLists) && !self.spec.reconfig && self.spec.servers.is_multiple_of(2) {
+        if FailureModes::from_bits(sweep.failures) == FailureModes::OPERATOR && self.spec.servers == MACHINES {
+            driver.load = PlainWorkload::draw(self.spec.seed, 0);
+            driver.phase = Phase::Operator(Box::new(Operator::draw(&self.spec)));
+            driver.next = Some(Instant::ZERO);
+        } else if driver.modes.has(FailureMode::MixedLists)
+            && !self.spec.reconfig
+            && self.spec.servers.is_multiple_of(2)
+        {
             self.begin_to_grow();
         } else {
             driver.begin_faults(self);
@@ -164,7 +174,20 @@ impl SweepDriver {
 
     fn act(&mut self, world: &mut World) {
         let new = ServerId(world.spec.servers.into());
-        match &self.phase {
+        match &mut self.phase {
+            Phase::Operator(operator) => {
+                let now = world.now();
+                if self.load.next_at() <= now {
+                    self.load.act(world);
+                }
+                if operator.next_at() <= Some(now) {
+                    operator.act(world);
+                }
+                match operator.next_at() {
+                    Some(at) => self.next = Some(at.min(self.load.next_at()).max(now)),
+                    None => self.phase = Phase::Done,
+                }
+            }
             Phase::NewServer => {
                 if world.command(&Command::Kill { server: new }).is_ok() {
                     self.phase = Phase::OldServers;

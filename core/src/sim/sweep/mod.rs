@@ -2,6 +2,7 @@
 //! recover.
 
 pub(super) mod driver;
+mod operator;
 mod reconfig;
 
 use crate::config::{BrokenRule, ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
@@ -9,7 +10,7 @@ use crate::sim::World;
 use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
 use crate::sim::model::Counts;
 use crate::sim::rule::Rule;
-use crate::sim::spec::{FirstVote, SweepSpec, WorldSpec};
+use crate::sim::spec::{FirstVote, StartMode, SweepSpec, WorldSpec};
 use crate::sim::trace::TraceRecord;
 use crate::state_hash::StateHash;
 use crate::time::Instant;
@@ -192,6 +193,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     // An ensemble grows from an odd number of voters (see `begin_to_grow`).
     if modes.has(FailureMode::MixedLists) && !spec.reconfig && !options.fixed_size {
         spec.servers = 4;
+    }
+    if FailureModes::from_bits(options.failures) == FailureModes::OPERATOR {
+        (spec.servers, spec.observers, spec.start) = (operator::MACHINES, 0, StartMode::None);
+        spec.reconfig = crate::rng::Rng::new(seed).fork(95).below(3) == 0;
     }
     spec.sweep = Some(options);
     spec

@@ -6,13 +6,11 @@ use crate::config::MemberKind;
 use crate::id::ServerId;
 use crate::rng::Rng;
 use crate::sim::World;
-use crate::sim::command::{ClientId, Command};
+use crate::sim::command::Command;
+use crate::sim::execute::operation::OPERATOR;
 use crate::sim::spec::Span;
 use crate::time::Instant;
 use alloc::vec::Vec;
-
-/// The client that requests them.
-const OPERATOR: ClientId = ClientId(1_000_001);
 
 /// The largest number of servers that are added.
 const NEW_SERVERS: usize = 3;

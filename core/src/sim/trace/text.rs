@@ -147,6 +147,7 @@ impl fmt::Display for Command {
             Command::HealClient { client } => write!(f, "reconnect client {client} to all servers"),
             Command::PauseClient { client } => write!(f, "pause client {client}"),
             Command::ResumeClient { client } => write!(f, "resume client {client}"),
+            Command::Operate { server, what } => write!(f, "operator at server {server}: {what}"),
             Command::NewServer => f.write_str("start a new server"),
             Command::Reconfig { client, join, leave } => {
                 write!(f, "client {client}: reconfig")?;
