@@ -13,7 +13,6 @@
 
 #[cfg(feature = "checkpoint")]
 mod checkpoint;
-mod digest_check;
 mod liveness;
 mod local;
 mod local_state;

@@ -4,7 +4,6 @@
 //! the leader. The server that received the write answers it when it applies the transaction, which carries the session
 //! and the client's request number.
 
-use super::digest_check::DigestTolerance;
 use super::local_state::LocalState;
 use super::proposal_buffer::ProposalBuffer;
 use super::trigger::SnapshotTrigger;
@@ -18,6 +17,7 @@ use crate::protocol_event::ProtocolEvent;
 use crate::rng::Rng;
 use crate::status::Deadline;
 use crate::time::{Instant, Now};
+use crate::tree::digest_tolerance::DigestTolerance;
 use crate::tree::{Tree, path};
 use crate::wire::client::{ConnectRequest, ConnectResponse, Outcome};
 use crate::zab::Peer;

@@ -9,7 +9,9 @@ mod containers_ttl;
 #[cfg(any(test, target_arch = "wasm32"))]
 mod crc32;
 pub mod digest;
+mod digest_check;
 mod digest_log;
+pub(crate) mod digest_tolerance;
 mod loader;
 pub mod node;
 mod nodes;
@@ -23,6 +25,7 @@ mod touched;
 mod walk;
 
 pub use apply::Applied;
+pub use digest_check::{DigestCheck, DigestMismatch};
 pub use digest_log::DigestLog;
 pub use loader::TreeLoader;
 #[allow(deprecated)]

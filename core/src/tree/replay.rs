@@ -9,7 +9,7 @@
 //! committed. If the next leader doesn't have them, this server can't truncate its log and asks for the whole state
 //! instead. A reconfiguration in the tree counts as proposed until a leader says that it is committed.
 
-use super::Tree;
+use super::{DigestCheck, DigestMismatch, Tree};
 use crate::id::Zxid;
 use crate::wire::txn::Txn;
 use alloc::collections::VecDeque;
@@ -49,6 +49,7 @@ impl Volume {
 #[derive(Clone, Debug)]
 pub struct Replay {
     tree: Tree,
+    check: DigestCheck,
     applied: Volume,
     tail: VecDeque<(Txn, Bytes)>,
     tail_volume: Volume,
@@ -72,10 +73,15 @@ impl Replay {
         Replay::with_tail(tree, TAIL_MAX)
     }
 
+    /// Like [`Replay::new`], with a check that knows the digest in the snapshot's file.
+    pub fn with_check(tree: Tree, check: DigestCheck) -> Replay {
+        Replay { check, ..Replay::new(tree) }
+    }
+
     /// Like [`Replay::new`], with another limit for the part outside the tree.
     fn with_tail(tree: Tree, tail_max: Volume) -> Replay {
         let (applied, tail, tail_volume) = (Volume::default(), VecDeque::new(), Volume::default());
-        Replay { tree, applied, tail, tail_volume, tail_max }
+        Replay { check: DigestCheck::new(&tree, None), tree, applied, tail, tail_volume, tail_max }
     }
 
     /// Adds the next transaction of the log. `entry` contains its bytes.
@@ -84,10 +90,15 @@ impl Replay {
             let Some((oldest, entry)) = self.tail.pop_front() else { break };
             self.tail_volume.remove(entry.len());
             self.applied.add(entry.len());
-            self.tree.apply_for(&oldest, &|_| false);
+            self.check.apply(&mut self.tree, &oldest);
         }
         self.tail_volume.add(entry.len());
         self.tail.push_back((txn, entry));
+    }
+
+    /// The damage that the digests show if the log ends here, including the transactions outside the tree.
+    pub fn mismatch(&self) -> Option<DigestMismatch> {
+        self.check.clone().finish(&self.tree, self.tail.iter().map(|(txn, _)| txn))
     }
 
     /// Ends the replay.

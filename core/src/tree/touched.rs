@@ -1,11 +1,12 @@
 //! Determines which znodes some transactions can read or change. To bring a snapshot up to date, only these have to be
 //! in memory.
 
-use super::{digest, path};
+use super::{Node, Tree, Walk, acl, digest, path};
 use crate::id::SessionId;
 use crate::wire::snapshot_body::SnapshotNode;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem::size_of;
 use foldhash::fast::FixedState;
@@ -126,6 +127,31 @@ impl Touched {
             self.missed |= self.touch(path);
         }
         ends
+    }
+
+    /// A copy of the touched znodes of `tree`, without ACLs. The transactions change its digest like that of `tree`.
+    pub(super) fn part_of(mut self, tree: &Tree) -> Tree {
+        for session in core::mem::take(&mut self.closed) {
+            tree.ephemerals_of(session).for_each(|path| self.delete(path));
+        }
+        for deleted in core::mem::take(&mut self.deleted) {
+            Walk::below(tree, &deleted).for_each(|(path, _)| self.give(path, None));
+        }
+
+        // Parents come before their children.
+        let mut paths: Vec<_> = self.paths.into_keys().collect();
+        paths.sort_unstable();
+
+        let mut part = Tree { kinds: tree.kinds, ..Tree::empty() };
+        for (path, node) in paths.iter().filter_map(|path| Some((path, tree.get(path)?))) {
+            if let Some((parent, name)) = path::split(path)
+                && let Some(parent) = part.nodes.get_mut(parent)
+            {
+                parent.children_mut().insert(name);
+            }
+            part.insert(path, Node::new(path, node.data_now().as_ref(), acl::OPEN, node.stored_stat(), tree.kinds));
+        }
+        Tree { digest: tree.digest, ..part }
     }
 
     /// Whether the snapshot has to be read again from the start, because a znode turned out to be touched after its

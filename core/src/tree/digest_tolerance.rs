@@ -31,7 +31,7 @@ const MAX_CANDIDATES: usize = 4096;
 /// The current error in the leader's digests, as far as the bug explains it.
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) struct DigestTolerance {
+pub(crate) struct DigestTolerance {
     /// Whether a digest has matched since this tree was installed.
     had_match: bool,
     offset: i64,
@@ -64,7 +64,7 @@ impl MistypedNode {
 
 impl DigestTolerance {
     /// A digest matched, so the leader has started from its tree again.
-    pub(super) fn on_match(&mut self) {
+    pub(crate) fn on_match(&mut self) {
         self.had_match = true;
         if self.offset != 0 {
             self.offset = 0;
@@ -73,7 +73,7 @@ impl DigestTolerance {
     }
 
     /// Whether the bug explains the wrong digest of `txn`. `tree` is the tree after `txn`.
-    pub(super) fn explains(&mut self, txn: &Txn, tree: &Tree) -> bool {
+    pub(crate) fn explains(&mut self, txn: &Txn, tree: &Tree) -> bool {
         let Some(expected) = txn.digest else { return false };
         let offset = expected.tree.wrapping_sub(tree.digest());
         // All possible errors, each with the mistyped znodes that it implies. The leader has started either from its

@@ -1,0 +1,221 @@
+//! Compares the digests in a log with the tree while the log is replayed.
+//!
+//! A new epoch may follow any transaction, so the zxids don't show a gap before it. The digests do. But not every
+//! mismatch is damage:
+//!
+//! * Apache's server writes a snapshot while the tree changes. The digests only match once the replay has passed all
+//!   transactions that are partly in it.
+//! * Apache's leader can send wrong digests while its pipeline is busy. Not all of them can be explained, since the
+//!   cause may lie before the snapshot. So a mismatch within an epoch doesn't count if a later digest matches.
+
+use super::digest_tolerance::DigestTolerance;
+use super::{Touched, Tree, digest};
+use crate::disk::snapshot::SnapshotDigest;
+use crate::id::{Epoch, Zxid};
+use crate::wire::txn::Txn;
+use core::fmt;
+
+/// From this transaction on, the replayed tree is not the one that the leader had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DigestMismatch {
+    /// The first transaction with another digest.
+    pub zxid: Zxid,
+    /// The last transaction before it that has a digest, or the snapshot.
+    pub after: Zxid,
+    /// Whether an earlier digest of the log has matched, which shows that the snapshot is the right one.
+    pub follows_match: bool,
+}
+
+impl DigestMismatch {
+    /// Whether it is the first digest of another leader.
+    pub fn begins_epoch(&self) -> bool {
+        self.zxid.epoch() != self.after.epoch()
+    }
+}
+
+impl fmt::Display for DigestMismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "digest mismatch at transaction {}, which follows {}", self.zxid, self.after)
+    }
+}
+
+impl core::error::Error for DigestMismatch {}
+
+/// Applies the transactions after a snapshot and checks their digests.
+#[derive(Clone, Debug)]
+pub struct DigestCheck {
+    /// The tree may contain parts of later transactions, up to the end of this epoch.
+    fuzzy_in: Option<Epoch>,
+    tolerance: DigestTolerance,
+    last_checked: Zxid,
+    matches: u64,
+    agrees: Option<bool>,
+    mismatch: Option<DigestMismatch>,
+}
+
+impl DigestCheck {
+    /// Starts with the tree of a snapshot. `stored` is the digest in its file, if there is one.
+    pub fn new(tree: &Tree, stored: Option<SnapshotDigest>) -> DigestCheck {
+        let zxid = tree.applied();
+        let stored = stored.filter(|stored| stored.version == digest::VERSION && stored.tree != 0);
+        let agrees = stored.map(|stored| stored.zxid <= zxid && stored.tree == tree.digest());
+        let finished_at = stored.map_or(zxid, |stored| stored.zxid.max(zxid));
+
+        DigestCheck {
+            fuzzy_in: (agrees != Some(true)).then_some(finished_at.epoch()),
+            tolerance: DigestTolerance::default(),
+            last_checked: zxid,
+            matches: 0,
+            agrees,
+            mismatch: None,
+        }
+    }
+
+    /// Applies the next transaction of the log.
+    pub fn apply(&mut self, tree: &mut Tree, txn: &Txn) {
+        let (zxid, before) = (txn.header.zxid, tree.digest());
+        let diverged = tree.apply_for(txn, &|_| false).diverged;
+        if txn.digest.is_none_or(|expected| expected.version != digest::VERSION) {
+            self.agrees = self.agrees.filter(|_| tree.digest() == before);
+            return;
+        }
+
+        let after = core::mem::replace(&mut self.last_checked, zxid);
+        if !diverged {
+            self.on_match();
+        } else if !self.tolerance.explains(txn, tree) {
+            self.on_mismatch(DigestMismatch { zxid, after, follows_match: self.matches > 0 });
+        }
+    }
+
+    fn on_match(&mut self) {
+        self.tolerance.on_match();
+        self.matches += 1;
+        (self.fuzzy_in, self.agrees) = (None, Some(true));
+        // Later writes can hide a gap in the znodes, but sessions and learners would still lack its transactions.
+        self.mismatch = self.mismatch.filter(DigestMismatch::begins_epoch);
+    }
+
+    fn on_mismatch(&mut self, mismatch: DigestMismatch) {
+        self.agrees = Some(false);
+        if self.fuzzy_in.is_none_or(|epoch| mismatch.zxid.epoch() > epoch) {
+            self.mismatch.get_or_insert(mismatch);
+        }
+    }
+
+    /// Checks the `rest` of the log without changing `tree`, and returns [`DigestCheck::mismatch`]. Copies only the
+    /// znodes that these transactions touch.
+    pub fn finish<'a>(mut self, tree: &Tree, rest: impl Iterator<Item = &'a Txn> + Clone) -> Option<DigestMismatch> {
+        let mut touched = Touched::new();
+        rest.clone().for_each(|txn| touched.add(txn));
+
+        let mut part = touched.part_of(tree);
+        rest.for_each(|txn| self.apply(&mut part, txn));
+        self.mismatch
+    }
+
+    /// The damage that the digests show, if the log ends here.
+    pub fn mismatch(&self) -> Option<DigestMismatch> {
+        self.mismatch
+    }
+
+    /// Whether the tree has the right digest now. `None` if the files have none to compare it with.
+    pub fn agrees(&self) -> Option<bool> {
+        self.agrees
+    }
+
+    /// How many digests have matched.
+    pub fn matches(&self) -> u64 {
+        self.matches
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::SessionId;
+    use crate::wire::record::Acl;
+    use crate::wire::txn::{TxnBody, TxnDigest, TxnHeader};
+    use alloc::vec::Vec;
+
+    fn create(path: &str, ephemeral: bool, parent_cversion: i32) -> TxnBody {
+        TxnBody::Create { v2: false, path: path.into(), data: None, acl: Acl::open(), ephemeral, parent_cversion }
+    }
+
+    /// Three epochs of three transactions, and the tree before each transaction and after the last.
+    fn history() -> (Vec<Txn>, Vec<Tree>) {
+        let set = |version| TxnBody::SetData { reconfig: false, path: "/a".into(), data: Some("x".into()), version };
+        let bodies = [
+            create("/a", false, 1),
+            create("/a/ephemeral", true, 1),
+            create("/b", false, 2),
+            TxnBody::Delete { container: false, path: "/b".into() },
+            create("/b", false, 3),
+            set(1),
+            create("/b/c", false, 1),
+            set(2),
+            TxnBody::CloseSession { paths: None },
+        ];
+        let (mut log, mut tree, mut trees) = (Vec::new(), Tree::new(), alloc::vec![Tree::new()]);
+        for (n, body) in (0_u32..).zip(bodies) {
+            let zxid = Zxid::new(Epoch(i64::from(n / 3 + 1)), n % 3 + 1);
+            let txn =
+                Txn { header: TxnHeader { session: SessionId(5), cxid: 1, zxid, time_ms: 7 }, body, digest: None };
+            tree.apply(&txn);
+            log.push(Txn { digest: Some(TxnDigest { version: digest::VERSION, tree: tree.digest() }), ..txn });
+            trees.push(tree.clone());
+        }
+        (log, trees)
+    }
+
+    fn stored(tree: &Tree) -> Option<SnapshotDigest> {
+        Some(SnapshotDigest { zxid: tree.applied(), version: digest::VERSION, tree: tree.digest() })
+    }
+
+    /// The mismatch, which must not depend on how much of the log is applied to the tree itself.
+    fn mismatch(snapshot: &Tree, stored: Option<SnapshotDigest>, log: &[Txn]) -> Option<Zxid> {
+        let (mut check, mut tree) = (DigestCheck::new(snapshot, stored), snapshot.clone());
+        let found = check.clone().finish(&tree, log.iter());
+        for (at, txn) in log.iter().enumerate() {
+            check.apply(&mut tree, txn);
+            assert_eq!(check.clone().finish(&tree, log[at + 1..].iter()), found);
+        }
+        found.map(|found| found.zxid)
+    }
+
+    #[test]
+    fn every_gap_before_an_epoch_is_found() {
+        let (log, trees) = history();
+        for (from, to) in [3, 6].into_iter().flat_map(|to| (0..to).map(move |from| (from, to))) {
+            for base in 0..=from {
+                let rest = [&log[base..from], &log[to..]].concat();
+                for stored in [None, stored(&trees[base])] {
+                    assert_eq!(mismatch(&trees[base], stored, &rest), Some(log[to].header.zxid), "{base} {from} {to}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_snapshot_that_is_ahead_of_its_name_is_no_damage() {
+        let (log, trees) = history();
+        for (begun, ended) in (0..trees.len()).flat_map(|ended| (0..=ended).map(move |begun| (begun, ended))) {
+            let fuzzy = Tree::read_body(trees[ended].write_body(), trees[begun].applied()).expect("a tree");
+            for end in begun..=log.len() {
+                assert_eq!(mismatch(&fuzzy, stored(&trees[ended]), &log[begun..end]), None, "{begun} {ended} {end}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_wrong_digest_within_an_epoch_counts_unless_a_later_one_matches() {
+        let (mut log, trees) = history();
+        log[4].digest = Some(TxnDigest { version: digest::VERSION, tree: 1 });
+        assert_eq!(mismatch(&trees[0], None, &log), None);
+        assert_eq!(mismatch(&trees[0], None, &log[..5]), Some(log[4].header.zxid));
+
+        log[4].digest = None;
+        assert_eq!(mismatch(&trees[0], None, &log[..5]), None);
+    }
+}
