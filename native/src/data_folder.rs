@@ -10,9 +10,9 @@ pub use error::DataFolderError;
 
 use crate::files::{self, ReadAhead};
 use crate::output::say_error;
+use crate::store::epochs;
 use crate::store::inspect::Folders;
-use crate::store::recovery::{LogReader, RecoveryError, Repair};
-use crate::store::{epochs, snapshots};
+use crate::store::recovery::{RecoveryError, Repair, open_newest};
 use settings::{Settings, Timing};
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ use tracing::debug;
 use zebu_core::config::{Ensemble, MemberKind};
 use zebu_core::id::ServerId;
 use zebu_core::sim::origin::{Origin, OriginServer};
-use zebu_core::tree::{Tree, path};
+use zebu_core::tree::path;
 
 /// A log doesn't say what is committed. This many transactions at its end are left to the simulated leader to decide.
 /// As many before them are kept for servers that lag behind.
@@ -113,8 +113,7 @@ fn read_with_retries(folders: &Folders) -> Result<Data, RecoveryError> {
 }
 
 fn read(folders: &Folders) -> Result<Data, RecoveryError> {
-    let (from, tree) = snapshots::newest(&folders.snapshots, ReadAhead::Off)?.unzip();
-    let mut tree: Tree = tree.unwrap_or_default();
+    let (mut reader, mut check, mut tree) = open_newest(&folders.snapshots, &folders.logs, ReadAhead::Off)?;
     if files::logs(&folders.logs)?.is_empty() {
         say_error!(
             "{} has no transaction log, so only the snapshot is used. If the server has a separate dataLogDir, pass \
@@ -122,17 +121,17 @@ fn read(folders: &Folders) -> Result<Data, RecoveryError> {
             folders.logs.display()
         );
     }
-    let mut reader = LogReader::new(&folders.logs, from)?;
     let (mut applied, mut tail) = (Tail::new(), Tail::new());
     while let Some((txn, entry)) = reader.next_txn(Repair::No)? {
         tail.push(txn, entry);
         while let Some((txn, entry)) = tail.pop_excess() {
-            tree.apply(&txn);
+            check.apply(&mut tree, &txn);
             applied.push(txn.header.zxid, entry);
             while applied.pop_excess().is_some() {}
         }
     }
-    if let Some(damage) = reader.possible_damage() {
+    let mismatch = reader.check_digests(check.finish(&tree, tail.entries.iter().map(|(txn, _)| txn))).err();
+    if let Some(damage) = reader.possible_damage().or(mismatch.as_ref()) {
         say_error!("{}; continuing, but transactions may be missing", damage.fact());
     }
     let (snapshot, body) = (tree.applied(), tree.write_body());

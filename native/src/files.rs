@@ -4,6 +4,7 @@ use nix::errno::Errno;
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read as _, Write as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::names::{Compression, DataFile, parse};
 use zebu_core::id::Zxid;
@@ -110,6 +111,16 @@ pub fn sync_dir(dir: &Path) -> Result<(), FileError> {
     File::open(dir).and_then(|d| d.sync_all()).map_err(FileError::new("can't sync the directory", dir))
 }
 
+/// The folder that a file is in.
+pub fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Whether two paths lead to the same existing file or folder.
+pub fn is_same(one: &Path, other: &Path) -> bool {
+    matches!((one.metadata(), other.metadata()), (Ok(a), Ok(b)) if (a.dev(), a.ino()) == (b.dev(), b.ino()))
+}
+
 /// Removes a file if it exists.
 pub fn remove(path: &Path) -> Result<(), FileError> {
     match fs::remove_file(path) {
@@ -193,6 +204,14 @@ pub fn logs(dir: &Path) -> Result<Vec<(Zxid, PathBuf)>, FileError> {
         DataFile::Snapshot(..) => None,
     };
     Ok(data_files(dir)?.into_iter().filter_map(log).collect())
+}
+
+/// The logs of a folder that can have transactions after `zxid`, ascending.
+pub fn logs_after(dir: &Path, zxid: Zxid) -> Result<Vec<(Zxid, PathBuf)>, FileError> {
+    let mut all = logs(dir)?;
+    // If there is a file `log.<successor>`, earlier files are not needed.
+    let first = all.iter().rposition(|(first, _)| first.0 <= zxid.0.saturating_add(1));
+    Ok(all.split_off(first.unwrap_or(0)))
 }
 
 /// The snapshots of a folder by the last transaction in each, ascending.

@@ -90,7 +90,7 @@ enum Command {
     /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
     #[cfg(feature = "tools")]
     Recipe(Box<cmd::recipe::Args>),
-    /// Download a verified copy of all data from a running server.
+    /// Save a verified copy of all data, from a running server or from a data directory.
     Backup(Box<cmd::backup::save::Args>),
     /// Restore a backup into the empty data directory of a stopped server.
     Restore(cmd::backup::restore::Args),

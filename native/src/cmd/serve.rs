@@ -79,9 +79,12 @@ enum ServeError {
     Kerberos(#[from] KerberosError),
     #[error("can't create a thread or socket: {0}")]
     System(#[from] std::io::Error),
-    #[error("{0}")]
+    #[error("{0}{advice}", advice = if matches!(.0, HaltReason::Diverged(_)) { DIVERGED_ADVICE } else { "" })]
     Halted(HaltReason),
 }
+
+const DIVERGED_ADVICE: &str = ". Either of them may be wrong, so don't delete any data. Run `zebu data verify` on every \
+     server. If several servers stop with this message, stop the leader and start them again";
 
 impl ServeError {
     /// The exit code: that of Apache's server if it has one for the case.
@@ -163,10 +166,10 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         trust_empty(&dirs)?;
     }
     let recovered = if cfg.standalone {
-        recover(&dirs, &metrics, ServerMode::Standalone)?
+        recover(&dirs, &metrics, ServerMode::Standalone, cfg.check_digests)?
     } else {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
-        recover_in_ensemble(&dirs, &metrics, &initialize, cfg.autocreate)?
+        recover_in_ensemble(&dirs, &metrics, &initialize, cfg.autocreate, cfg.check_digests)?
     };
     let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
     let runtime = runtime_of("zebu-clients", std::thread::available_parallelism().map_or(2, |n| n.get().clamp(2, 8)))?;
@@ -190,6 +193,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         log_dir: dirs.logs.clone(),
         compression: cfg.compression,
         program: this_program(),
+        check_digests: cfg.check_digests,
+        tree: Some(context.tree.clone()),
         pre_alloc: cfg.pre_alloc,
         log_limit: cfg.log_limit,
         force_sync: cfg.force_sync,

@@ -1,7 +1,7 @@
-//! Makes snapshots from the last snapshot and the log after it ([`super::snapshot_builder`]). The server's own tree is not used, and
-//! the result is exactly the state at its zxid.
+//! Makes snapshots from the last snapshot and the log after it ([`super::snapshot_builder`]). The result is exactly the
+//! state at its zxid. The server's own tree is only used if the files lack data.
 
-use super::snapshot_builder::{SnapshotBuildError, SnapshotJob, build};
+use super::snapshot_builder::{SnapshotBuildError, SnapshotJob};
 use super::snapshot_process::{self, Outcome, SnapshotRun};
 use super::snapshots;
 use crate::files::{self, FileError};
@@ -11,8 +11,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 use zebu_core::id::Zxid;
+use zebu_core::server::ReadStore as _;
 
 /// How long to wait before the next try to make a snapshot: twice as long each time.
 #[derive(Clone, Copy, Debug)]
@@ -48,7 +49,8 @@ impl Compactor {
         let running = Arc::new(SnapshotRun::default());
         let here = running.clone();
         let thread = std::thread::Builder::new().name("zebu-snapshot".into()).spawn(move || {
-            let result = compact_in_process(&job, program.as_deref(), pauses, &here);
+            let result = compact_in_process(&job, program.as_deref(), pauses, &here)
+                .or_else(|error| save_from_memory(&job, error, &here.cancelled));
             // The files may have been replaced while they were read, so the result means nothing.
             done(if here.cancelled.load(Relaxed) { Ok(false) } else { result });
         })?;
@@ -94,7 +96,7 @@ fn compact_in_process(
             }
             Outcome::NotNeeded => return Ok(true),
             Outcome::Cancelled => return Ok(false),
-            Outcome::Failed(why) => return Err(SnapshotBuildError::Process(why)),
+            Outcome::Failed(error) => return Err(error),
             Outcome::NoProcess(error) => {
                 warn!(
                     "can't start {} to make the snapshot at zxid {}: {error}. Making the snapshot in the server's \
@@ -121,6 +123,39 @@ fn compact_in_process(
     compact(job, &running.cancelled)
 }
 
+/// Writes the server's tree as a snapshot if `error` says that the files lack data. Stopping would lose the only copy if
+/// the same files were removed on every server.
+fn save_from_memory(
+    job: &SnapshotJob,
+    error: SnapshotBuildError,
+    cancelled: &AtomicBool,
+) -> Result<bool, SnapshotBuildError> {
+    let (Some(tree), Some(missing)) = (&job.tree, error.missing_data()) else { return Err(error) };
+    error!(
+        "{missing}. Making the snapshot from memory instead, which delays requests. Remove old files only with \
+         autopurge or `zebu purge`"
+    );
+
+    // Writes wait for the lock, so it is not held while the disk works.
+    let mut pieces = Vec::new();
+    let zxid = tree.read(|state| {
+        state.tree.write_file(|piece| pieces.push(piece));
+        state.tree.applied()
+    });
+    if zxid < job.upto {
+        // A leader's older state has replaced the tree, and is about to replace the files.
+        return Ok(false);
+    }
+
+    Ok(snapshots::write_whole(&job.path(zxid), |file| {
+        let file = snapshots::pack(file, job.compression, cancelled, |take| {
+            pieces.into_iter().for_each(take);
+            Ok(())
+        })?;
+        Ok((!cancelled.load(Relaxed)).then_some(file))
+    })?)
+}
+
 /// Whether the new snapshot at `zxid` is the one that was asked for. If not, the next one continues from it; it is then
 /// the `step` that is removed as soon as there is a later one.
 fn is_last(job: &SnapshotJob, zxid: Zxid, step: &mut Option<PathBuf>) -> Result<bool, FileError> {
@@ -135,7 +170,7 @@ pub fn compact(job: &SnapshotJob, cancelled: &AtomicBool) -> Result<bool, Snapsh
     let begun = Instant::now();
     let mut step = None;
     loop {
-        let built = build(&job.snapshot_dir, &job.log_dir, job.upto, job.budget, cancelled)?;
+        let built = job.build(cancelled)?;
         let Some(mut built) = built else { return Ok(false) };
         if built.from >= job.upto {
             return Ok(true);

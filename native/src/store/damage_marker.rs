@@ -31,10 +31,13 @@ pub fn unmark(snapshot_dir: &Path, log_dir: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Renames a damaged file, so that the damage can be examined later.
+/// Renames a damaged file, so that the damage can be examined later. Never replaces an earlier one.
 pub fn set_aside(path: &Path) -> Result<(), FileError> {
-    let Some(name) = path.file_name() else { return Ok(()) };
-    let mut other = std::ffi::OsString::from(PREFIX);
-    other.push(name);
-    fs::rename(path, path.with_file_name(other)).map_err(FileError::new("can't rename the damaged file", path))
+    let name = path.file_name().unwrap_or_default().display();
+    let (mut other, mut number) = (path.with_file_name(format!("{PREFIX}{name}")), 1);
+    while other.exists() {
+        number += 1;
+        other.set_file_name(format!("{PREFIX}{name}.{number}"));
+    }
+    fs::rename(path, other).map_err(FileError::new("can't rename the damaged file", path))
 }

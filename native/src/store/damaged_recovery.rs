@@ -7,6 +7,7 @@ use super::dir::Dirs;
 use super::epochs;
 use super::install;
 use super::log::source::FileSource;
+use super::log_index::LogIndex;
 use super::recovery::{RecoveryError, ServerMode, recover};
 use crate::files::{self, ReadAhead};
 use crate::metrics::Metrics;
@@ -27,13 +28,14 @@ pub fn recover_in_ensemble(
     metrics: &Metrics,
     initialize: &[PathBuf],
     autocreate: bool,
+    check_digests: bool,
 ) -> Result<Recovered, RecoveryError> {
     let meant_empty = initialize.iter().any(|file| file.exists());
     for file in initialize.iter().filter(|file| file.exists()) {
         files::remove(file)?;
         files::sync_dir(file.parent().unwrap_or(Path::new(".")))?;
     }
-    let found = match recover(dirs, metrics, ServerMode::Ensemble) {
+    let found = match recover(dirs, metrics, ServerMode::Ensemble, check_digests) {
         Ok(found) if is_marked(&dirs.snapshots) || is_marked(&dirs.logs) => {
             let last = found.entries.last().map_or(found.snapshot, |(zxid, _)| *zxid);
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
@@ -83,9 +85,11 @@ fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryErr
         epochs = None;
     }
     // Without its epochs the server doesn't know what it has promised, however far its history went.
-    // Nor does it know what a missing folder contained.
+    // Nor does it know what a missing folder or a missing last file contained.
+    let has_its_end =
+        dirs.mismatch.is_none() && LogIndex::read(&dirs.snapshots, &dirs.logs)?.next_after(known).is_none();
     let integrity = match end {
-        Some(last) if epochs.is_some() && dirs.mismatch.is_none() => DiskIntegrity::Damaged { last },
+        Some(last) if epochs.is_some() && has_its_end => DiskIntegrity::Damaged { last },
         _ => DiskIntegrity::lost(known),
     };
     damage_marker::mark(&dirs.snapshots, &damage.fact())?;

@@ -71,20 +71,34 @@ struct Mark {
 
 /// Reads the marker of a folder, which has to belong to server `id`.
 fn read(dir: &Path, id: ServerId) -> Result<Option<Mark>, MarkerError> {
-    let mark = dir.join(NAME);
-    let bytes = match fs::read(&mark) {
+    let Some((owner, mark)) = read_with_owner(dir)? else { return Ok(None) };
+    if owner != id.to_string() {
+        return Err(MarkerError::OfAnotherServer { mark: dir.join(NAME), owner, id });
+    }
+    Ok(Some(mark))
+}
+
+fn read_with_owner(dir: &Path) -> Result<Option<(String, Mark)>, FileError> {
+    let path = dir.join(NAME);
+    let bytes = match fs::read(&path) {
         Ok(bytes) => bytes,
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        Err(e) => return Err(FileError::new("can't read", &mark)(e).into()),
+        Err(e) => return Err(FileError::new("can't read", &path)(e)),
     };
     let text = String::from_utf8_lossy(&bytes);
     let mut lines = text.lines().map(str::trim);
-    let owner = lines.next().unwrap_or_default();
-    if owner != id.to_string() {
-        let owner = owner.chars().take(40).collect();
-        return Err(MarkerError::OfAnotherServer { mark, owner, id });
+    let owner = lines.next().unwrap_or_default().chars().take(40).collect();
+    Ok(Some((owner, Mark { pair: lines.next().filter(|word| !word.is_empty()).map(String::from) })))
+}
+
+/// Whether the markers show that the logs for the folder `snapshots` are not in the folder `logs`.
+pub fn has_logs_elsewhere(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
+    let Some((_, own @ Mark { pair: Some(_) })) = read_with_owner(snapshots)? else { return Ok(false) };
+    match read_with_owner(logs)? {
+        Some((_, other)) if logs != snapshots => Ok(other != own),
+        // An operator may have copied the logs there.
+        _ => Ok(files::logs(logs)?.is_empty()),
     }
-    Ok(Some(Mark { pair: lines.next().filter(|word| !word.is_empty()).map(String::from) }))
 }
 
 /// Whether a folder of snapshots comes from a server that had data.

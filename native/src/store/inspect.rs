@@ -3,11 +3,11 @@
 //! A start also repairs what a crash left incomplete. This uses the same code, but only reports.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
-use super::epochs;
 use super::install;
 use super::log::source::FileSource;
-use super::recovery::{LogReader, RecoveryError, Repair};
-use super::snapshots::{self, SnapshotFile};
+use super::recovery::{RecoveryError, Repair, open_newest, require_no_history};
+use super::snapshots::SnapshotFile;
+use super::{dir_marker, epochs};
 use crate::files::{self, FileError, ReadAhead};
 use nix::fcntl::{Flock, FlockArg};
 use std::fs::File;
@@ -62,7 +62,7 @@ fn version_2(dir: &Path) -> Result<PathBuf, NoData> {
     let below = dir.join("version-2");
     if below.is_dir() {
         Ok(below)
-    } else if dir.is_dir() && files::data_files(dir).is_ok_and(|files| !files.is_empty()) {
+    } else if dir.join(dir_marker::NAME).exists() || files::data_files(dir).is_ok_and(|files| !files.is_empty()) {
         Ok(dir.into())
     } else {
         Err(NoData(dir.into()))
@@ -190,8 +190,10 @@ pub struct StartFacts {
     pub epochs: (Epoch, Epoch),
     /// The number of digests in the log that matched the tree.
     pub digests: u64,
-    /// The first transaction with a digest mismatch after an earlier match.
+    /// The first transaction with a digest mismatch that counts.
     pub diverged: Option<Zxid>,
+    /// The error of the start, if that mismatch is damage of this disk.
+    pub refusal: Option<RecoveryError>,
     /// An incomplete last record that would be cut off, since it was never acknowledged.
     pub torn: Option<(PathBuf, LogEnd)>,
     /// Where transactions may be missing. In an ensemble the server would then copy all data from the leader.
@@ -229,36 +231,40 @@ impl From<FileError> for StartError {
     }
 }
 
+/// Checks that no leader's state is about to replace the files.
+pub(super) fn require_no_install(folders: &Folders) -> Result<(), StartError> {
+    match install::pending(&folders.snapshots)? {
+        Some(zxid) => Err(Interrupted { dir: folders.snapshots.clone(), zxid }.into()),
+        None => Ok(()),
+    }
+}
+
 /// Recovers the data as a start does, but changes nothing.
 ///
 /// # Errors
 /// The start would fail.
 pub fn start(folders: &Folders) -> Result<StartFacts, StartError> {
-    if let Some(zxid) = install::pending(&folders.snapshots)? {
-        return Err(Interrupted { dir: folders.snapshots.clone(), zxid }.into());
-    }
-    let base = snapshots::newest(&folders.snapshots, ReadAhead::Off).map_err(RecoveryError::from)?;
-    let snapshot = base.as_ref().map(|(zxid, _)| *zxid);
-    let mut tree = base.map_or_else(Tree::new, |(_, tree)| tree);
-    let mut reader = LogReader::new(&folders.logs, snapshot)?;
-    let (mut replayed, mut digests, mut diverged) = (0, 0, None);
-    let mut last = snapshot.unwrap_or(Zxid::ZERO);
+    require_no_install(folders)?;
+    let (mut reader, mut check, mut tree) = open_newest(&folders.snapshots, &folders.logs, ReadAhead::Off)?;
+    let mut replayed = 0;
     while let Some((txn, _)) = reader.next_txn(Repair::No)? {
-        last = txn.header.zxid;
-        match (tree.apply(&txn).diverged, txn.digest) {
-            (false, Some(_)) => digests += 1,
-            // Before the first match, the snapshot may be one that was made while the tree changed.
-            (true, _) if digests > 0 => drop(diverged.get_or_insert(last)),
-            _ => {}
-        }
+        check.apply(&mut tree, &txn);
         replayed += 1;
     }
+    let (snapshot, last) = (reader.snapshot(), tree.applied());
+    if snapshot.is_none() {
+        require_no_history(&folders.snapshots)?;
+    }
+
     let epochs = epochs::read_both(&folders.snapshots, last.epoch()).map_err(RecoveryError::from)?;
     let epochs = (epochs.accepted, epochs.current);
     if last.epoch() > epochs.0 {
         let dir = folders.snapshots.clone();
         return Err(RecoveryError::EpochBehindLog { dir, last, accepted: epochs.0 }.into());
     }
+
+    let (digests, diverged) = (check.matches(), check.mismatch().map(|mismatch| mismatch.zxid));
+    let refusal = reader.check_digests(check.mismatch()).err();
     let (torn, possible_damage) = (reader.torn().cloned(), reader.possible_damage().map(RecoveryError::fact));
-    Ok(StartFacts { snapshot, replayed, last, epochs, digests, diverged, torn, possible_damage, tree })
+    Ok(StartFacts { snapshot, replayed, last, epochs, digests, diverged, refusal, torn, possible_damage, tree })
 }

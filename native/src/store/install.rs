@@ -1,12 +1,15 @@
 //! Replaces all data by a state that the leader sent, atomically.
 //!
 //! The state is written as `install.<zxid>` (compressed: `install.<zxid>.gz`). As soon as that file exists, only it
-//! counts. Then the older logs and snapshots are removed, which may hold transactions that were never committed (see
-//! [`replaced_files`]). Finally the file is renamed to a snapshot. If a crash interrupts this, the next start finishes it.
+//! counts. Then the older logs and snapshots are set aside ([`replaced_files`]), unless the state certainly contains
+//! them. Finally the file is renamed to a snapshot. If a crash interrupts this, the next start finishes it.
 
-use super::{damage_marker, replaced_files, snapshots};
-use crate::files::{self, FileError};
+use super::log_index::LogIndex;
+use super::snapshots::{self, SnapshotFile};
+use super::{containment, damage_marker, replaced_files};
+use crate::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
+use tracing::warn;
 use zebu_core::disk::names::{self, Compression};
 use zebu_core::id::Zxid;
 
@@ -22,12 +25,15 @@ pub fn install(
 ) -> Result<(), FileError> {
     let path = snapshot_dir.join(format!("{PREFIX}{:x}{}", zxid.0, compression.suffix()));
     snapshots::write_around(&path, body, compression)?;
-    finish(snapshot_dir, log_dir, &Begun { zxid, compression, path })
+
+    let state = Begun { zxid, compression, path };
+    keep_old_files(snapshot_dir, log_dir, &state)?;
+    finish(snapshot_dir, log_dir, &state)
 }
 
 /// Replaces all data by an uncompressed, durable snapshot `file` in the folder of snapshots. Keeps the old files.
 pub fn install_file(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid, file: &Path) -> Result<(), FileError> {
-    replaced_files::make_folders(snapshot_dir, log_dir, zxid)?;
+    replaced_files::keep_all(snapshot_dir, log_dir, zxid)?;
     let path = snapshot_dir.join(format!("{PREFIX}{:x}", zxid.0));
     files::rename(file, &path)?;
     finish(snapshot_dir, log_dir, &Begun { zxid, compression: Compression::None, path })
@@ -41,23 +47,33 @@ struct Begun {
     path: PathBuf,
 }
 
+fn is_damaged(snapshot_dir: &Path, log_dir: &Path) -> bool {
+    damage_marker::is_marked(snapshot_dir) || damage_marker::is_marked(log_dir)
+}
+
+/// Sets the old files aside, unless the state certainly contains them.
+fn keep_old_files(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
+    if !is_damaged(snapshot_dir, log_dir) {
+        let file = SnapshotFile::open(&state.path, state.compression, ReadAhead::On)?;
+        match containment::contains_all(&file, state.zxid, snapshot_dir, log_dir) {
+            Ok(true) => return Ok(()),
+            Ok(false) => {}
+            Err(error) => warn!("can't compare the old files with the state at {}: {error}; keeping them", state.zxid),
+        }
+    }
+    replaced_files::keep_all(snapshot_dir, log_dir, state.zxid)
+}
+
 fn finish(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
-    // Damaged files are kept, so that the damage can be examined.
-    let aside = damage_marker::is_marked(snapshot_dir) || damage_marker::is_marked(log_dir);
-    let keep = !aside && replaced_files::begin(snapshot_dir, log_dir, state.zxid)?;
+    let remove = if is_damaged(snapshot_dir, log_dir) { damage_marker::set_aside } else { files::remove };
     for dir in [log_dir, snapshot_dir] {
-        for (_, old) in files::data_files(dir)? {
-            match (aside, keep) {
-                (true, _) => damage_marker::set_aside(&old)?,
-                (false, true) => replaced_files::keep(&old, state.zxid)?,
-                (false, false) => files::remove(&old)?,
-            }
-        }
-        if keep {
-            replaced_files::sync(dir, state.zxid)?;
-        }
+        files::data_files(dir)?.iter().try_for_each(|(_, old)| remove(old))?;
         files::sync_dir(dir)?;
     }
+
+    let mut index = LogIndex::new(snapshot_dir);
+    index.insert(state.zxid);
+    index.write(log_dir)?;
     files::rename(&state.path, &snapshot_dir.join(names::snapshot(state.zxid, state.compression)))
 }
 
@@ -96,6 +112,7 @@ pub fn resume(snapshot_dir: &Path, log_dir: &Path) -> Result<Option<Zxid>, FileE
     for older in begun {
         files::remove(&older.path)?;
     }
+    keep_old_files(snapshot_dir, log_dir, &state)?;
     finish(snapshot_dir, log_dir, &state)?;
     Ok(Some(state.zxid))
 }

@@ -6,15 +6,16 @@ mod tests;
 
 use super::log_file::{self, LogFile};
 use super::write_buffer::{HUGE_PAGE, WriteBuffer};
+use super::{log_index, replaced_files, snapshots};
 use crate::entropy;
 use crate::files::{self, FileError, ReadAhead};
 use bytes::{Bytes, BytesMut};
 use std::fs::{File, OpenOptions};
-use std::io;
-use std::os::unix::fs::FileExt as _;
+use std::io::{self, Read as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 use zebu_core::disk::names;
 use zebu_core::disk::txn_log::{HEADER_SIZE, LogEncoder, LogEnd, MAX_STORED, padded_size, seal};
 use zebu_core::id::Zxid;
@@ -58,6 +59,12 @@ struct OpenLog {
     file: LogFile,
     path: PathBuf,
     encoder: LogEncoder,
+    /// The first transaction, as in the file's name.
+    first: Zxid,
+    /// The last transaction that was appended.
+    appended: Option<Zxid>,
+    /// The last transaction that was synced.
+    durable: Option<Zxid>,
     /// The end of the last record written.
     position: u64,
     /// The file's size, including padding.
@@ -99,6 +106,7 @@ impl LogWriter {
         let Some(log) = &mut self.file else { return Ok(()) };
         let appended = log.encoder.put_with(txn, |parts| parts.into_iter().try_for_each(|part| log.file.append(part)));
         appended.map_err(|error| FileError::new("can't write", &log.path)(error))?;
+        log.appended = Some(zxid);
         if log.pending() >= WRITE_SIZE { self.write_out() } else { Ok(()) }
     }
 
@@ -126,8 +134,21 @@ impl LogWriter {
         file.append(&header).map_err(FileError::new("can't write", &path))?;
         let size = HEADER_SIZE as u64;
         let (new, unsynced, sealed) = (true, true, false);
-        self.file =
-            Some(OpenLog { file, path, encoder, position: 0, size, zeroed: 0, usual_write: 0, new, unsynced, sealed });
+        self.file = Some(OpenLog {
+            file,
+            path,
+            encoder,
+            first: zxid,
+            appended: None,
+            durable: None,
+            position: 0,
+            size,
+            zeroed: 0,
+            usual_write: 0,
+            new,
+            unsynced,
+            sealed,
+        });
         self.flush().map(drop)
     }
 
@@ -195,6 +216,11 @@ impl LogWriter {
         log.unsynced = false;
         if self.force_sync {
             log.encoder.set_synced();
+            let is_first = log.durable.is_none() && log.appended.is_some();
+            log.durable = log.appended;
+            if is_first {
+                log_index::add(&self.dir, log.first)?;
+            }
         }
         Ok(synced)
     }
@@ -205,27 +231,39 @@ impl LogWriter {
     }
 
     /// Writes the seal if everything in the file is durable. Each record already marks the ones before it as durable, so
-    /// this is for the last records, when no other follows soon. Nothing waits for the seal, and it is not synced. It does
-    /// no harm if a full disk has no room for it.
-    pub fn seal(&mut self) {
-        let Some(log) = self.file.as_mut().filter(|log| !log.sealed) else { return };
-        if let Some(seal) = log.encoder.seal() {
-            log.sealed = true;
-            if let Err(error) = log.file.write_ahead(&seal) {
-                warn!("{}: can't write the sync mark: {error}; the transactions are on disk", log.path.display());
-            }
+    /// this is for the last records, when no other follows soon. Nothing waits for the seal, and it is not synced.
+    ///
+    /// # Errors
+    /// The write failed. That is a failure of the disk, since the seal shares its block with synced records.
+    pub fn seal(&mut self) -> Result<(), FileError> {
+        let Some(log) = self.file.as_mut().filter(|log| !log.sealed) else { return Ok(()) };
+        let Some(seal) = log.encoder.seal() else { return Ok(()) };
+        log.sealed = true;
+        log.file.write_ahead(&seal).map_err(FileError::new("can't write the sync mark to", &log.path))
+    }
+
+    /// Gives the file up after a failure. A failed write can destroy the synced records in its block, so this notes how
+    /// far the log went. The next start then reports a shorter log as damage.
+    pub fn abandon(&mut self) {
+        let Some(OpenLog { durable: Some(last), .. }) = self.file.take() else { return };
+        if let Err(failure) = log_index::end_at(&self.dir, last) {
+            error!(
+                "{failure}. The log was synced up to {:#x}. Before you start this server again, check that `zebu data \
+                 verify` reports this zxid or a later one",
+                last.0
+            );
         }
     }
 
     /// Seals the file, releases unused space and closes it.
     fn close(&mut self) -> Result<(), FileError> {
-        self.seal();
+        self.seal()?;
         let Some(log) = self.file.take() else { return Ok(()) };
         if let Err(error) = log.file.release(log.position + SEAL_SIZE) {
             warn!("{}: can't release unused space after the last record: {error}", log.path.display());
         }
         self.spare = Some(log.file.into_buffer());
-        Ok(())
+        log.durable.map_or(Ok(()), |last| log_index::add(&self.dir, last))
     }
 
     /// Ends the current file. The next record begins a new one.
@@ -235,39 +273,42 @@ impl LogWriter {
     }
 
     /// Removes every record after `to`, durably. A crash in the middle leaves a longer prefix of the same history.
-    /// `is_snapshot` means that there is a snapshot of exactly `to`, so that its record may be missing.
+    /// The records are set aside first, together with a snapshot from `snapshot_dir`.
     ///
     /// # Errors
     /// Also if `to` can't be found. Its record was then damaged after it was written, and truncating there would remove
     /// acknowledged transactions.
-    pub fn truncate(&mut self, to: Zxid, is_snapshot: bool) -> Result<(), FileError> {
+    pub fn truncate(&mut self, to: Zxid, snapshot_dir: &Path) -> Result<(), FileError> {
         self.roll()?;
+        // With a snapshot of exactly `to`, its record may be missing.
+        let is_snapshot = files::snapshots(snapshot_dir)?
+            .iter()
+            .any(|(zxid, kind, path)| *zxid == to && snapshots::seems_valid(path, *kind));
         let (mut keep, above): (Vec<_>, Vec<_>) =
             files::logs(&self.dir)?.into_iter().partition(|(first, _)| *first <= to);
         let last = match keep.pop() {
-            Some((_, path)) => Some((end_after(&path, to, is_snapshot)?, path)),
+            Some((_, path)) => end_after(&path, to, is_snapshot)?.map(|end| (end, path)),
             None if is_snapshot => None,
             None => return Err(missing(&self.dir, to, "all log files begin with later transactions")),
         };
+        if last.is_none() && above.is_empty() {
+            return Ok(());
+        }
+
+        replaced_files::keep_tail(snapshot_dir, &self.dir, to)?;
+        log_index::end_at(&self.dir, to)?;
+
         for (_, path) in above.into_iter().rev() {
-            info!("truncating the log after {to}: removing {}", path.display());
             files::remove(&path)?;
             // Before the next older file is removed, or a crash could leave a gap.
             files::sync_dir(&self.dir)?;
         }
         last.map_or(Ok(()), |(end, path)| cut(&path, end))
     }
-
-    /// Closes the file without syncing it, since all files are about to be removed.
-    pub fn discard(&mut self) {
-        if let Some(log) = self.file.take() {
-            self.spare = Some(log.file.into_buffer());
-        }
-    }
 }
 
-/// The length of a file that is truncated after `to`.
-fn end_after(path: &Path, to: Zxid, is_snapshot: bool) -> Result<usize, FileError> {
+/// The length of a file that is truncated after `to`. `None` if it ends there already.
+fn end_after(path: &Path, to: Zxid, is_snapshot: bool) -> Result<Option<usize>, FileError> {
     let mut records = source::scan(path, ReadAhead::On)?;
     let (mut end, mut reached) = (HEADER_SIZE, is_snapshot);
     while let Some(record) = records.next_record()? {
@@ -279,7 +320,8 @@ fn end_after(path: &Path, to: Zxid, is_snapshot: bool) -> Result<usize, FileErro
         end = record.end;
     }
     match records.end() {
-        _ if reached => Ok(end),
+        Some(LogEnd::Clean { .. }) if reached => Ok(None),
+        _ if reached => Ok(Some(end)),
         Some(LogEnd::Clean { .. }) | None => Err(missing(path, to, "the file ends before that transaction")),
         Some(fault) => Err(missing(path, to, &fault.to_string())),
     }
@@ -296,38 +338,52 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> Result<Bytes, FileError> {
 
 /// Truncates a file to `end` bytes, durably. Everything before `end` has to be durable already.
 pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
-    let file = open(path)?;
-    file.set_len(end as u64).and_then(|()| file.sync_all()).map_err(FileError::new("can't truncate", path))?;
-    if let Err(error) = write_seal(&file, end) {
-        warn!("{}: the log is truncated and synced, but its end mark can't be written: {error}", path.display());
+    let mut file = open(path)?;
+    // The other name may be that of data that was set aside.
+    if file.metadata().map_err(FileError::new("can't get the attributes of", path))?.nlink() > 1 {
+        replace_by_copy(&file, path, end)?;
+        file = open(path)?;
     }
-    Ok(())
+
+    file.set_len(end as u64).and_then(|()| file.sync_all()).map_err(FileError::new("can't truncate", path))?;
+    write_seal(&file, end).map(drop).map_err(FileError::new("can't write the sync mark to", path))
+}
+
+/// Replaces `file` at `path` by a copy of its first `length` bytes, atomically.
+fn replace_by_copy(file: &File, path: &Path, length: usize) -> Result<(), FileError> {
+    // Apache's server takes every name that begins with "log" for a log.
+    let beside = path.with_file_name("zebu.cut.tmp");
+    let copied = File::create(&beside).and_then(|mut copy| {
+        copy.set_permissions(file.metadata()?.permissions())?;
+        io::copy(&mut file.take(length as u64), &mut copy)?;
+        copy.sync_all()
+    });
+    copied.map_err(FileError::new("can't write", &beside))?;
+    files::rename(&beside, path)
 }
 
 /// Finishes a file of an earlier run whose records end at `end` and are durable: releases the space after them, and seals
 /// the file if it is the last one. Logs a line if the end was not certain.
-pub fn finish_old_file(path: &Path, end: usize, is_last: bool) {
-    let settled = open(path).and_then(|file| {
-        let written = if is_last { write_seal(&file, end) } else { Ok(Sealed::Before) };
-        let settled = written.and_then(|written| {
-            log_file::release(&file, end as u64 + SEAL_SIZE)?;
-            Ok(written)
-        });
-        settled.map_err(FileError::new("can't release unused space of", path))
-    });
-    let path = path.display();
-    match settled {
-        Ok(Sealed::Before) => {}
-        Ok(Sealed::Now) => {
-            info!("{path}: the log was not closed cleanly; using all complete records, up to byte {end}")
-        }
-        Ok(Sealed::Never) => info!(
-            "{path}: the log has no sync mark at its end (normal for files of Apache's server or an older version); \
+pub fn finish_old_file(path: &Path, end: usize, is_last: bool) -> Result<(), FileError> {
+    // A file that can't be changed can still be read.
+    let keeps_its_space = |error: &FileError| warn!("{error}; the file uses more disk space than it needs");
+    let Ok(file) = open(path).inspect_err(keeps_its_space) else { return Ok(()) };
+
+    let sealed = if is_last { write_seal(&file, end) } else { Ok(Sealed::Before) };
+    let name = path.display();
+    match sealed.map_err(FileError::new("can't write the sync mark to", path))? {
+        Sealed::Before => {}
+        Sealed::Now => info!("{name}: the log was not closed cleanly; using all complete records, up to byte {end}"),
+        Sealed::Never => info!(
+            "{name}: the log has no sync mark at its end (normal for files of Apache's server or an older version); \
              using all complete records, up to byte {end}"
         ),
-        // It can still be read.
-        Err(error) => warn!("{error}; the file uses more disk space than it needs"),
     }
+
+    if let Err(error) = log_file::release(&file, end as u64 + SEAL_SIZE) {
+        keeps_its_space(&FileError::new("can't release unused space of", path)(error));
+    }
+    Ok(())
 }
 
 fn open(path: &Path) -> Result<File, FileError> {

@@ -9,6 +9,7 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
+use tracing::warn;
 
 /// For `O_DIRECT`, addresses, offsets and lengths must be multiples of this. No common disk has larger blocks.
 const BLOCK: usize = 4096;
@@ -99,8 +100,16 @@ impl LogFile {
         if let Some(direct) = &self.direct {
             let blocks = &mut self.buffer[..end.next_multiple_of(BLOCK)];
             blocks[end..].fill(0);
-            match direct.write_all_at(blocks, self.written - tail as u64) {
+            let start = self.written - tail as u64;
+            match direct.write_all_at(blocks, start) {
                 Err(error) if is_unsupported(&error) => self.direct = None,
+                Err(error) if tail > 0 => {
+                    // The first block has synced records, and its content on disk is now undefined.
+                    if let Err(again) = direct.write_all_at(&blocks[..BLOCK], start).and_then(|()| direct.sync_data()) {
+                        warn!("can't repair the block at byte {start} after a failed write: {again}");
+                    }
+                    return Err(error);
+                }
                 result => return result,
             }
         }

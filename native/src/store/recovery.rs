@@ -5,9 +5,10 @@ use super::dir::Dirs;
 use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
 use super::log::source::FileSource;
+use super::log_index::{self, LogIndex};
 use super::pipeline;
 use super::snapshots::{self, SnapshotsError};
-use super::{install, log};
+use super::{install, log, replaced_files};
 use crate::files::{self, FileError, ReadAhead};
 use crate::metrics::Metrics;
 use bytes::Bytes;
@@ -21,15 +22,15 @@ use zebu_core::disk::names::{Compression, DataFile};
 use zebu_core::disk::txn_log::{HEADER_SIZE, LogEnd, LogScanner};
 use zebu_core::id::{Epoch, Zxid};
 use zebu_core::server::Recovered;
-use zebu_core::tree::Tree;
 use zebu_core::tree::replay::{Replay, Replayed};
+use zebu_core::tree::{DigestCheck, DigestMismatch, Tree};
 use zebu_core::wire::txn::Txn;
 use zebu_core::zab::disk_integrity::DiskIntegrity;
 
 /// What to do when a server's data can't be trusted any more.
-const ADVICE: &str = "Don't repair the files by hand. In an ensemble, move this server's data directory away \
-     (keep myid) and restart the server: it then copies all data from the leader. On a standalone server, \
-     restore a backup";
+const ADVICE: &str = "Don't delete any files, and put back those that were moved. A member of an ensemble copies all \
+     data from the leader at its next start. On a standalone server, restore a backup; `zebu backup FILE --from DIR` \
+     says how much of this directory can be saved";
 
 /// Why a server can't start from its disk.
 #[derive(Debug, thiserror::Error)]
@@ -60,6 +61,19 @@ pub enum RecoveryError {
     /// A complete record that is not a valid transaction here.
     #[error("{path}: the record at byte {at} (transaction {zxid}) {why}. {ADVICE}", path = path.display())]
     Record { path: PathBuf, at: usize, zxid: Zxid, why: String },
+    /// The log lacks a transaction that it once had.
+    #[error(
+        "{dir}: transactions after {last} are missing. The history went on to {missing} (see {index}), so a log file or \
+         a snapshot was removed or has lost its end. {ADVICE}",
+        dir = dir.display(), index = log_index::NAME
+    )]
+    Missing { dir: PathBuf, last: Zxid, missing: Zxid },
+    /// The snapshot and the log don't result in the data that the leader had.
+    #[error(
+        "{dir}: {mismatch}: a log file is missing, or the snapshot doesn't belong to this log. {ADVICE}",
+        dir = dir.display()
+    )]
+    Digest { dir: PathBuf, mismatch: DigestMismatch },
     /// The log is ahead of the accepted epoch.
     #[error(
         "{dir}: the log ends with transaction {last}, but acceptedEpoch is {accepted}: the epoch files are old copies \
@@ -109,6 +123,8 @@ impl RecoveryError {
             | RecoveryError::NoSnapshot { .. }
             | RecoveryError::Damaged { .. }
             | RecoveryError::Record { .. }
+            | RecoveryError::Missing { .. }
+            | RecoveryError::Digest { .. }
             | RecoveryError::EpochBehindLog { .. }
             | RecoveryError::DataMissing { .. }
             | RecoveryError::MismatchedDirs(_) => true,
@@ -131,11 +147,16 @@ pub enum ServerMode {
     Ensemble,
 }
 
-/// Reads all data and repairs what a crash left incomplete.
+/// Reads all data and repairs what a crash left incomplete. `check_digests` is `digest.enabled`.
 ///
 /// # Errors
 /// See [`RecoveryError`]. No durable data has been changed then.
-pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recovered, RecoveryError> {
+pub fn recover(
+    dirs: &Dirs,
+    metrics: &Metrics,
+    mode: ServerMode,
+    check_digests: bool,
+) -> Result<Recovered, RecoveryError> {
     let begun = Instant::now();
     if let Some(mismatch) = &dirs.mismatch {
         return Err(RecoveryError::MismatchedDirs(mismatch.clone()));
@@ -144,9 +165,10 @@ pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recov
     if let Some(zxid) = install::resume(&dirs.snapshots, &dirs.logs)? {
         info!("finished an interrupted copy of the leader's data (zxid {zxid})");
     }
-    let (from, tree) = snapshots::newest(&dirs.snapshots, ReadAhead::On)?.unzip();
+    replaced_files::remind(&dirs.snapshots)?;
+    let (mut reader, check, tree) = open_newest(&dirs.snapshots, &dirs.logs, ReadAhead::On)?;
     let with_snapshot = begun.elapsed();
-    let Replayed { tree, applied, tail } = replay(&dirs.logs, from, tree.unwrap_or_default(), mode)?;
+    let Replayed { tree, applied, tail } = replay(&mut reader, Replay::with_check(tree, check), mode, check_digests)?;
     {
         let mut group = metrics.disk.lock();
         group.startup_snap_load_time.took(with_snapshot);
@@ -154,11 +176,8 @@ pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recov
         group.startup_txns_load_time.took(begun.elapsed().saturating_sub(with_snapshot));
         group.dbinittime.took(begun.elapsed());
     }
-    if from.is_none() {
-        let current = epochs::read_both(&dirs.snapshots, Epoch(0))?.current;
-        if current > Epoch(0) {
-            return Err(RecoveryError::DataMissing { dir: dirs.snapshots.clone(), current });
-        }
+    if reader.snapshot().is_none() {
+        require_no_history(&dirs.snapshots)?;
         // Apache's server does not start without a snapshot either.
         snapshots::write(&dirs.snapshots, &tree, Compression::None, &AtomicBool::new(false))?;
     }
@@ -170,8 +189,29 @@ pub fn recover(dirs: &Dirs, metrics: &Metrics, mode: ServerMode) -> Result<Recov
         return Err(RecoveryError::EpochBehindLog { dir: dirs.snapshots.clone(), last, accepted });
     }
     epochs.repair(&dirs.snapshots)?;
+    reader.index.write(&dirs.logs)?;
     let integrity = DiskIntegrity::of_disk(current, last);
     Ok(Recovered { accepted, current, tree, snapshot, replayed: applied, entries: tail, integrity })
+}
+
+/// Loads the newest valid snapshot, or else an empty tree, and opens the log after it.
+pub fn open_newest(
+    snapshot_dir: &Path,
+    log_dir: &Path,
+    read_ahead: ReadAhead,
+) -> Result<(LogReader, DigestCheck, Tree), RecoveryError> {
+    let newest = snapshots::newest(snapshot_dir, read_ahead)?;
+    let from = newest.as_ref().map(|(_, tree)| tree.applied());
+    let (check, tree) = newest.unwrap_or_else(|| (DigestCheck::new(&Tree::new(), None), Tree::new()));
+    Ok((LogReader::new(log_dir, from, LogIndex::read(snapshot_dir, log_dir)?)?, check, tree))
+}
+
+/// Checks that a server without snapshots and logs never had any.
+pub(super) fn require_no_history(snapshot_dir: &Path) -> Result<(), RecoveryError> {
+    match epochs::read_both(snapshot_dir, Epoch(0))?.current {
+        Epoch(0) => Ok(()),
+        current => Err(RecoveryError::DataMissing { dir: snapshot_dir.into(), current }),
+    }
 }
 
 /// Writes an empty snapshot before a log that has none (`snapshot.trust.empty`). Servers before ZooKeeper 3.5 made
@@ -222,12 +262,19 @@ pub enum Repair {
     No,
 }
 
-/// Applies the log after the snapshot `from` to its tree. Without a snapshot (`None`) there must be no log.
-fn replay(dir: &Path, from: Option<Zxid>, tree: Tree, mode: ServerMode) -> Result<Replayed, RecoveryError> {
-    let mut replay = Replay::new(tree);
-    let mut reader = LogReader::new(dir, from)?;
+/// Applies the log to the tree of the snapshot.
+fn replay(
+    reader: &mut LogReader,
+    mut replay: Replay,
+    mode: ServerMode,
+    check_digests: bool,
+) -> Result<Replayed, RecoveryError> {
     pipeline::run(|| reader.next_txn(Repair::Yes), |(_, entry)| entry.len(), |(txn, entry)| replay.push(txn, entry))?;
-    match reader.possible_damage {
+    if check_digests {
+        reader.check_digests(replay.mismatch())?;
+    }
+
+    match reader.possible_damage.take() {
         Some(damage) if mode == ServerMode::Ensemble => return Err(damage),
         Some(damage) => {
             warn!("{}; continuing, since a standalone server can't copy the data from elsewhere", damage.fact())
@@ -246,7 +293,13 @@ pub struct LogReader {
     /// The bytes of that transaction, to recognise a repetition.
     last_entry: Option<Bytes>,
     /// The files that are not read yet, the next one last.
-    files: Vec<PathBuf>,
+    files: Vec<(Zxid, PathBuf)>,
+    /// What the log must contain. The end of each file that was read is added.
+    index: LogIndex,
+    /// The first transaction after `last` that the index lists.
+    expected: Option<Zxid>,
+    /// Whether the index knew the newest file, and so would show the loss of any other.
+    is_indexed: bool,
     open: Option<(PathBuf, LogScanner<FileSource>)>,
     dir: PathBuf,
     torn: Option<(PathBuf, LogEnd)>,
@@ -256,24 +309,58 @@ pub struct LogReader {
 }
 
 impl LogReader {
-    /// Starts with the newest file that can hold the transaction after `from`.
-    pub fn new(dir: &Path, from: Option<Zxid>) -> Result<LogReader, FileError> {
-        let all = files::logs(dir)?;
+    /// Starts after the snapshot `from`. Without a snapshot there must be no log.
+    pub fn new(dir: &Path, from: Option<Zxid>, mut index: LogIndex) -> Result<LogReader, FileError> {
         let last = from.unwrap_or(Zxid::ZERO);
-        // If there is a file `log.<successor>`, earlier files are not needed.
-        let newest_below = all.iter().rposition(|(first, _)| first.0 <= last.0.saturating_add(1)).unwrap_or(0);
-        let files = all.into_iter().skip(newest_below).map(|(_, path)| path).rev().collect();
+        let mut files = files::logs_after(dir, last)?;
+        files.reverse();
+        let is_indexed = files.first().is_some_and(|(first, _)| index.next_after(Zxid(first.0 - 1)).is_some());
+        index.insert(last);
         Ok(LogReader {
             from,
             last,
             last_entry: None,
             files,
+            expected: index.next_after(last),
+            index,
+            is_indexed,
             open: None,
             dir: dir.into(),
             torn: None,
             torn_within: None,
             possible_damage: None,
         })
+    }
+
+    /// The snapshot after which it reads.
+    pub fn snapshot(&self) -> Option<Zxid> {
+        self.from
+    }
+
+    /// Decides whether a mismatch in the transactions that were read is damage of this disk.
+    pub fn check_digests(&self, mismatch: Option<DigestMismatch>) -> Result<(), RecoveryError> {
+        match mismatch {
+            // Otherwise a leader with damaged data would make all healthy servers give up theirs.
+            Some(mismatch) if self.is_indexed && mismatch.follows_match && mismatch.begins_epoch() => {
+                warn!(
+                    "{}: {mismatch}. No file is missing here, so the leader of epoch {} had other data. Keeping this \
+                     server's data; check that leader with `zebu data verify`",
+                    self.dir.display(),
+                    mismatch.zxid.epoch()
+                );
+                Ok(())
+            }
+            Some(mismatch) => Err(RecoveryError::Digest { dir: self.dir.clone(), mismatch }),
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if the log must have a transaction after the last one and before `next`.
+    fn require_none_before(&self, next: Option<Zxid>) -> Result<(), RecoveryError> {
+        match self.expected.filter(|expected| next.is_none_or(|next| *expected < next)) {
+            Some(missing) => Err(RecoveryError::Missing { dir: self.dir.clone(), last: self.last, missing }),
+            None => Ok(()),
+        }
     }
 
     /// Possible damage: a file ends with an incomplete record, and the next file begins with a new epoch. Apache's server
@@ -292,7 +379,7 @@ impl LogReader {
     pub fn next_txn(&mut self, repair: Repair) -> Result<Option<(Txn, Bytes)>, RecoveryError> {
         loop {
             let Some((path, scanner)) = &mut self.open else {
-                let Some(path) = self.files.pop() else { return Ok(None) };
+                let Some((_, path)) = self.files.pop() else { return self.require_none_before(None).map(|()| None) };
                 let read_ahead = if repair == Repair::Yes { ReadAhead::On } else { ReadAhead::Off };
                 self.open = Some((path.clone(), log::source::scan(&path, read_ahead)?));
                 continue;
@@ -327,6 +414,10 @@ impl LogReader {
             {
                 self.possible_damage.get_or_insert(RecoveryError::Damaged { path, end, last });
             }
+            self.require_none_before(Some(zxid))?;
+            if self.expected == Some(zxid) {
+                self.expected = self.index.next_after(zxid);
+            }
             self.last = zxid;
             self.last_entry = Some(entry.clone());
             return Ok(Some((txn, entry)));
@@ -336,6 +427,12 @@ impl LogReader {
     /// Handles the end of a file.
     fn file_ended(&mut self, path: PathBuf, end: LogEnd, repair: Repair) -> Result<(), RecoveryError> {
         let is_last = self.files.is_empty();
+        self.index.insert(self.last);
+        if is_last && !matches!(end, LogEnd::Damaged { .. }) {
+            // Before the rest of a synced record is cut off as an incomplete write.
+            self.require_none_before(None)?;
+        }
+
         match end {
             LogEnd::Damaged { .. } => return Err(RecoveryError::Damaged { path, end, last: self.last }),
             // Apache's server leaves incomplete records in the file. Within an epoch, the next file's first zxid shows
@@ -358,7 +455,7 @@ impl LogReader {
                 files::sync_dir(&self.dir)?;
             }
             LogEnd::Torn { .. } => {}
-            LogEnd::Clean { at } => log::finish_old_file(&path, at, is_last),
+            LogEnd::Clean { at } => log::finish_old_file(&path, at, is_last)?,
         }
         Ok(())
     }

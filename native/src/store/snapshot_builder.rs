@@ -4,9 +4,11 @@
 //! file to the new one, so a large tree needs no more memory than a small one. If the transactions touch too many znodes,
 //! only the first part of the log is applied, and the next snapshot continues from there.
 
+use super::log_index::LogIndex;
 use super::recovery::{LogReader, RecoveryError, Repair};
 use super::snapshots::{self, Parts, SnapshotFile, Unusable};
 use crate::files::{FileError, ReadAhead};
+use crate::shared_tree::SharedTree;
 use bytes::Bytes;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +17,7 @@ use zebu_core::disk::body::SnapshotNode;
 use zebu_core::disk::names::{self, Compression};
 use zebu_core::disk::snapshot::SnapshotPart;
 use zebu_core::id::Zxid;
-use zebu_core::tree::{Touched, Tree, TreeLoader};
+use zebu_core::tree::{DigestCheck, Touched, Tree, TreeLoader};
 use zebu_core::wire::txn::Txn;
 
 /// Why no snapshot was made.
@@ -39,6 +41,9 @@ pub enum SnapshotBuildError {
     /// The snapshot process found a fault in the files.
     #[error("{0}")]
     Process(String),
+    /// The snapshot process found that data is missing in the files.
+    #[error("{0}")]
+    Incomplete(String),
 }
 
 impl SnapshotBuildError {
@@ -51,7 +56,25 @@ impl SnapshotBuildError {
             SnapshotBuildError::Read(_)
             | SnapshotBuildError::Short { .. }
             | SnapshotBuildError::Changed { .. }
-            | SnapshotBuildError::Process(_) => false,
+            | SnapshotBuildError::Process(_)
+            | SnapshotBuildError::Incomplete(_) => false,
+        }
+    }
+
+    /// What is missing, if the files lack data although the disk works.
+    pub fn missing_data(&self) -> Option<String> {
+        match self {
+            SnapshotBuildError::Read(
+                error @ (RecoveryError::NoSnapshot { .. }
+                | RecoveryError::Record { .. }
+                | RecoveryError::Missing { .. }
+                | RecoveryError::Digest { .. }),
+            ) => Some(error.fact()),
+            SnapshotBuildError::Short { .. } | SnapshotBuildError::Incomplete(_) => Some(self.to_string()),
+            SnapshotBuildError::Read(_)
+            | SnapshotBuildError::File(_)
+            | SnapshotBuildError::Changed { .. }
+            | SnapshotBuildError::Process(_) => None,
         }
     }
 
@@ -62,7 +85,8 @@ impl SnapshotBuildError {
             SnapshotBuildError::Read(_)
             | SnapshotBuildError::Short { .. }
             | SnapshotBuildError::Changed { .. }
-            | SnapshotBuildError::Process(_) => self.to_string(),
+            | SnapshotBuildError::Process(_)
+            | SnapshotBuildError::Incomplete(_) => self.to_string(),
         }
     }
 }
@@ -80,9 +104,22 @@ pub struct SnapshotJob {
     pub compression: Compression,
     /// How much memory the work may use.
     pub budget: Budget,
+    /// `digest.enabled`.
+    pub check_digests: bool,
+    /// The server's tree. It is only used if the files lack data.
+    pub tree: Option<SharedTree>,
 }
 
 impl SnapshotJob {
+    /// Like [`build`], and checks the result against the digests in the log.
+    pub fn build(&self, cancelled: &AtomicBool) -> Result<Option<NewState>, SnapshotBuildError> {
+        let built = build(&self.snapshot_dir, &self.log_dir, self.upto, self.budget, cancelled)?;
+        match built.as_ref().and_then(|built| built.check.mismatch()).filter(|_| self.check_digests) {
+            Some(mismatch) => Err(RecoveryError::Digest { dir: self.log_dir.clone(), mismatch }.into()),
+            None => Ok(built),
+        }
+    }
+
     /// The path of a snapshot at `zxid`.
     pub fn path(&self, zxid: Zxid) -> PathBuf {
         self.snapshot_dir.join(names::snapshot(zxid, self.compression))
@@ -108,6 +145,7 @@ pub struct NewState {
     pub from: Zxid,
     /// The tree, without the znodes that have not changed since the old snapshot.
     tree: Tree,
+    check: DigestCheck,
     touched: Touched,
     /// How many znodes have not changed.
     left_out: u64,
@@ -164,7 +202,7 @@ impl LeftOut<'_> {
 
 /// Builds the state at `upto`, which the log has to reach. If there is already a later snapshot, the result is that one.
 /// If the `budget` is too small, the result is an earlier state, but later than the last snapshot. `Ok(None)` if it was
-/// cancelled.
+/// cancelled. The caller has to check the digest.
 ///
 /// # Errors
 /// The files are damaged or can't be read.
@@ -194,9 +232,9 @@ pub fn build(
         return Err(RecoveryError::NoSnapshot { log: log_dir.into() }.into());
     };
     let Some(mut built) = built? else { return Ok(None) };
-    let NewState { from, tree, touched, base, .. } = &mut built;
+    let NewState { from, tree, check, touched, base, .. } = &mut built;
     for_each(log_dir, *from, reached, cancelled, |txn| {
-        tree.apply(txn);
+        check.apply(tree, txn);
         true
     })?;
     if tree.quotas().next().is_some() {
@@ -221,7 +259,7 @@ fn load(
         touched.begin_again();
         let (mut parts, mut left_out) = (base.parts()?, 0);
         let mut loader = TreeLoader::new::<Vec<_>>(&[], &[]);
-        loop {
+        let end = loop {
             match parts.next_part()? {
                 SnapshotPart::Lists { sessions, acls } => loader = TreeLoader::new(&sessions, &acls),
                 SnapshotPart::Node(node) => match touched.has(&node) {
@@ -232,16 +270,17 @@ fn load(
                         left_out += 1;
                     }
                 },
-                SnapshotPart::End(_) => break,
+                SnapshotPart::End(end) => break end,
             }
             if cancelled.load(Relaxed) {
                 return Ok(None);
             }
-        }
+        };
         drop(parts);
         if !touched.missed_some() {
             let tree = loader.finish(from)?;
-            return Ok(Some(NewState { from, tree, touched, left_out, base }));
+            let check = DigestCheck::new(&tree, end.digest);
+            return Ok(Some(NewState { from, tree, check, touched, left_out, base }));
         }
     }
 }
@@ -259,7 +298,7 @@ fn for_each(
     if last >= upto {
         return Ok(last);
     }
-    let mut reader = LogReader::new(log_dir, Some(from))?;
+    let mut reader = LogReader::new(log_dir, Some(from), LogIndex::read_own(log_dir)?)?;
     while last < upto {
         if cancelled.load(Relaxed) {
             return Ok(last);

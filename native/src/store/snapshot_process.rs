@@ -7,7 +7,7 @@
 //! The child only reads files. It sends the bytes of the new snapshot to the server, which writes them: a writing process
 //! of low priority would hold file system locks that the log's syncs need.
 
-use super::snapshot_builder::{SnapshotBuildError, SnapshotJob, build};
+use super::snapshot_builder::{SnapshotBuildError, SnapshotJob};
 use super::snapshots;
 use crate::files::{self, AT_ONCE, FileError};
 use nix::sys::signal::{SigSet, Signal};
@@ -38,6 +38,9 @@ const CHILD_EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sent instead of a length: the next piece says why there is no snapshot.
 const FAILED: u32 = u32::MAX;
+
+/// Like [`FAILED`], if the files lack data.
+const INCOMPLETE: u32 = u32::MAX - 1;
 
 /// A snapshot that is being made; allows to cancel it.
 #[derive(Debug, Default)]
@@ -138,7 +141,7 @@ pub enum Outcome {
     /// It was cancelled.
     Cancelled,
     /// It found a fault in the files.
-    Failed(String),
+    Failed(SnapshotBuildError),
     /// The child can't be started, and trying again would not help.
     NoProcess(io::Error),
     /// It ended too early; another try may succeed. The text continues "the snapshot process …".
@@ -153,8 +156,9 @@ pub enum Outcome {
 pub fn make(job: &SnapshotJob, program: &Path, running: &SnapshotRun) -> Result<Outcome, FileError> {
     let name = names::snapshot(job.upto, job.compression);
     let mut command = Command::new(program);
+    command.args(["snapshot", "build"]).args((!job.check_digests).then_some("--ignore-digests"));
     // A folder's name may begin with a dash.
-    command.args(["snapshot", "build", "--", &name]).arg(&job.snapshot_dir).arg(&job.log_dir);
+    command.args(["--", &name]).arg(&job.snapshot_dir).arg(&job.log_dir);
     // Its standard error goes to the server's log.
     command.stdin(Stdio::null()).stdout(Stdio::piped());
     // Ctrl+C must reach only the server.
@@ -223,14 +227,14 @@ enum Frame {
     Piece(Vec<u8>),
     /// The snapshot is complete. The exit code can't show that: it is lost if the server was started with SIGCHLD ignored.
     End,
-    Failed(String),
+    Failed(SnapshotBuildError),
 }
 
 fn read_frame(input: &mut impl Read) -> io::Result<Frame> {
     let mut head = [0; 4];
     input.read_exact(&mut head)?;
-    let failed = u32::from_be_bytes(head) == FAILED;
-    if failed {
+    let kind = u32::from_be_bytes(head);
+    if matches!(kind, FAILED | INCOMPLETE) {
         input.read_exact(&mut head)?;
     }
     let length = u32::from_be_bytes(head);
@@ -239,9 +243,11 @@ fn read_frame(input: &mut impl Read) -> io::Result<Frame> {
     }
     let mut piece = Vec::new();
     input.take(u64::from(length)).read_to_end(&mut piece)?;
+    let why = || String::from_utf8_lossy(&piece).into_owned();
     match piece.len() {
         len if len as u64 != u64::from(length) => Err(io::ErrorKind::UnexpectedEof.into()),
-        _ if failed => Ok(Frame::Failed(String::from_utf8_lossy(&piece).into_owned())),
+        _ if kind == FAILED => Ok(Frame::Failed(SnapshotBuildError::Process(why()))),
+        _ if kind == INCOMPLETE => Ok(Frame::Failed(SnapshotBuildError::Incomplete(why()))),
         0 => Ok(Frame::End),
         _ => Ok(Frame::Piece(piece)),
     }
@@ -262,8 +268,9 @@ impl Frames<'_> {
         self.0.flush()
     }
 
-    fn failed(&mut self, why: &str) -> io::Result<()> {
-        self.0.write_all(&FAILED.to_be_bytes())?;
+    fn failed(&mut self, error: &SnapshotBuildError) -> io::Result<()> {
+        let (kind, why) = error.missing_data().map_or_else(|| (FAILED, error.with_advice()), |what| (INCOMPLETE, what));
+        self.0.write_all(&kind.to_be_bytes())?;
         self.frame(why.as_bytes().get(..AT_ONCE).unwrap_or(why.as_bytes()))?;
         self.0.flush()
     }
@@ -319,7 +326,7 @@ pub(super) fn send_snapshot(out: &mut dyn Write, job: &SnapshotJob) -> io::Resul
         Err(SendError::Output(error)) => Err(error),
         // The server tries again when the child ends without an error frame.
         Err(SendError::Files(error)) if error.is_shortage() => Err(io::Error::other(error)),
-        Err(SendError::Files(error)) => Frames(out).failed(&error.with_advice()),
+        Err(SendError::Files(error)) => Frames(out).failed(&error),
     }
 }
 
@@ -331,7 +338,7 @@ enum SendError {
 
 fn send_file(out: &mut dyn Write, job: &SnapshotJob) -> Result<(), SendError> {
     let never = AtomicBool::new(false);
-    let built = build(&job.snapshot_dir, &job.log_dir, job.upto, job.budget, &never).map_err(SendError::Files)?;
+    let built = job.build(&never).map_err(SendError::Files)?;
     let Some(mut built) = built else { return Ok(()) };
     let mut frames = Frames(out);
     if built.from >= job.upto {

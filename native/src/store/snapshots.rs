@@ -17,7 +17,7 @@ use zebu_core::disk::names::{self, Compression};
 use zebu_core::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, SnapshotWriter, looks_whole};
 use zebu_core::id::Zxid;
 use zebu_core::tree::preload::PRELOAD_COUNT;
-use zebu_core::tree::{SnapshotError, Tree, TreeLoader};
+use zebu_core::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
 use zebu_core::wire::snapshot_body::SnapshotNode;
 
 /// How many snapshots are tried, as in Apache's server.
@@ -40,9 +40,9 @@ pub enum SnapshotsError {
     NoneValid { dir: PathBuf, count: usize, newest: PathBuf, why: String },
 }
 
-/// Loads the newest valid snapshot and returns its zxid and tree; `None` if there is no snapshot.
-pub fn newest(dir: &Path, read_ahead: ReadAhead) -> Result<Option<(Zxid, Tree)>, SnapshotsError> {
-    newest_with(dir, |zxid, compression, path| load(zxid, compression, path, read_ahead).map(|tree| (zxid, tree)))
+/// Loads the newest valid snapshot like [`load`]; `None` if there is no snapshot.
+pub fn newest(dir: &Path, read_ahead: ReadAhead) -> Result<Option<(DigestCheck, Tree)>, SnapshotsError> {
+    newest_with(dir, |zxid, compression, path| load(zxid, compression, path, read_ahead))
 }
 
 /// Calls `load` for the snapshots, newest first, until one is valid; `None` if there is no snapshot.
@@ -222,14 +222,19 @@ impl Parts<'_> {
     }
 }
 
-/// Loads a snapshot.
-fn load(zxid: Zxid, compression: Compression, path: &Path, read_ahead: ReadAhead) -> Result<Tree, Unusable> {
+/// Loads a snapshot. Returns the check for the log after it, and its tree.
+pub(super) fn load(
+    zxid: Zxid,
+    compression: Compression,
+    path: &Path,
+    read_ahead: ReadAhead,
+) -> Result<(DigestCheck, Tree), Unusable> {
     let (tree, SnapshotEnd { digest, .. }) = SnapshotFile::open(path, compression, read_ahead)?.tree(Some(zxid))?;
     // Apache's server writes snapshots while the tree changes, so their digest may belong to another zxid.
     if digest.is_some_and(|d| d.zxid == zxid && d.tree != 0 && d.tree != tree.digest()) {
         warn!("{}: the snapshot may be damaged (digest mismatch); loading it anyway", path.display());
     }
-    Ok(tree)
+    Ok((DigestCheck::new(&tree, digest), tree))
 }
 
 /// Writes `snapshot.<applied>` atomically and durably. If `cancelled` becomes true before the end, no file is written and

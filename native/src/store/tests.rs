@@ -4,14 +4,18 @@ mod compression;
 mod data_loss;
 mod dir_marker;
 mod inline_sync;
+mod missing_files;
+mod past_state;
+mod replaced_files;
 mod snapshot_process;
 
 use super::compactor::compact;
 use super::dir::Dirs;
+use super::inspect::Folders;
 use super::recovery::{ServerMode, recover};
 use super::snapshot_builder::{Budget, SnapshotBuildError, SnapshotJob, build};
 use super::thread::{Settings, Storage};
-use super::{purge, snapshots};
+use super::{log_index, purge, snapshots};
 use crate::files;
 use crate::metrics::Metrics;
 use bytes::Bytes;
@@ -29,7 +33,7 @@ use zebu_core::server::Recovered;
 use zebu_core::tree::Tree;
 use zebu_core::tree::replay::Volume;
 use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_core::wire::txn::{Txn, TxnBody, TxnDigest, TxnHeader};
 
 /// A data directory for several runs.
 struct Disk {
@@ -49,15 +53,34 @@ impl Disk {
         Dirs::open(self.folder.path(), self.folder.path(), ServerId(1)).expect("free")
     }
 
+    fn folders(&self) -> Folders {
+        Folders { snapshots: self.dir(), logs: self.dir() }
+    }
+
+    fn copy(&self) -> Disk {
+        let copy = Disk::new();
+        fs::create_dir(copy.dir()).expect("made");
+        for (name, path) in files::listing(&self.dir()).expect("listed") {
+            fs::copy(path, copy.dir().join(name)).expect("copied");
+        }
+        copy
+    }
+
+    /// Makes the log look like one that another program wrote.
+    fn forget_index(&self) {
+        files::remove(&self.dir().join(log_index::NAME)).expect("removed");
+    }
+
     /// Removes the log.
     fn reset(&self) {
+        self.forget_index();
         for (_, log) in files::logs(&self.dir()).expect("listed") {
             fs::remove_file(log).expect("removed");
         }
     }
 
     fn recover(&self) -> Result<Recovered, String> {
-        recover(&self.open(), &Metrics::new(), ServerMode::Standalone).map_err(|e| e.to_string())
+        recover(&self.open(), &Metrics::new(), ServerMode::Standalone, true).map_err(|e| e.to_string())
     }
 
     /// The last zxid of the log, or the error of the start.
@@ -91,6 +114,8 @@ impl Disk {
             log_dir: self.dir(),
             compression: Compression::None,
             program: None,
+            check_digests: true,
+            tree: None,
             pre_alloc: 4096,
             log_limit: 0,
             force_sync: true,
@@ -107,6 +132,8 @@ impl Disk {
             upto,
             compression: Compression::None,
             budget: Budget::USUAL,
+            check_digests: true,
+            tree: None,
         }
     }
 
@@ -164,6 +191,41 @@ fn three() -> (Disk, Vec<u8>, Vec<usize>) {
     let record = OVERHEAD + txn(z(1), 20).len();
     let places = (0..=3).map(|n| 16 + n * record).collect();
     (disk, file, places)
+}
+
+fn at(epoch: i64, counter: u32) -> Zxid {
+    Zxid::new(Epoch(epoch), counter)
+}
+
+/// The time of a transaction of [`epoch_of`].
+fn time_of(zxid: Zxid) -> i64 {
+    zxid.epoch().0 * 1000 + i64::from(zxid.counter()) * 10
+}
+
+/// An epoch of three transactions with digests, from a leader that has `tree`.
+fn epoch_of(epoch: i64, tree: &mut Tree) -> Vec<Record> {
+    let mut records = vec![Record::AcceptedEpoch(Epoch(epoch)), Record::CurrentEpoch(Epoch(epoch))];
+    for zxid in (1..=3).map(|counter| at(epoch, counter)) {
+        let mut txn = Txn::decode(txn(zxid, 20)).expect("valid");
+        txn.header.time_ms = time_of(zxid);
+        if let TxnBody::Create { parent_cversion, .. } = &mut txn.body {
+            *parent_cversion = tree.get("/").expect("a root").stored_stat().cversion + 1;
+        }
+        tree.apply(&txn);
+        txn.digest = Some(TxnDigest { version: 2, tree: tree.digest() });
+        records.push(Record::Txn { zxid, txn: txn.encode() });
+    }
+    records
+}
+
+/// A disk with one log file for each of three epochs, and its tree.
+fn three_epochs() -> (Disk, Tree) {
+    let (disk, mut tree) = (Disk::new(), Tree::new());
+    for epoch in 1..=3 {
+        disk.recover().expect("all is well");
+        disk.run(epoch_of(epoch, &mut tree));
+    }
+    (disk, tree)
 }
 
 /// The tree after all transactions.

@@ -6,11 +6,11 @@ use super::compactor::{Compactor, RetryPauses};
 use super::inline_sync::{RecentSyncs, txn_bytes};
 use super::log::LogWriter;
 use super::snapshot_builder::{Budget, SnapshotJob};
-use super::snapshots::seems_valid;
-use super::{damage_marker, epochs, install};
+use super::{damage_marker, epochs, install, log_index};
 use crate::config_file::MembershipFiles;
-use crate::files::{self, FileError};
+use crate::files::FileError;
 use crate::metrics::Metrics;
+use crate::shared_tree::SharedTree;
 use parking_lot::{Mutex, MutexGuard};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -39,6 +39,10 @@ pub struct Settings {
     pub compression: Compression,
     /// This program's file, to make snapshots in a child process. Without it a thread makes them.
     pub program: Option<PathBuf>,
+    /// `digest.enabled`.
+    pub check_digests: bool,
+    /// The server's tree, for a snapshot if files are missing.
+    pub tree: Option<SharedTree>,
     /// `preAllocSize` in bytes; 0 to disable preallocation.
     pub pre_alloc: u64,
     /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
@@ -227,15 +231,23 @@ impl Executor {
         }
         match self.batch(tasks) {
             Ok(continues) => self.has_ended = !continues,
-            Err(failure) => (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) }),
+            Err(failure) => self.fail(&failure),
         }
+    }
+
+    fn fail(&mut self, failure: &FileError) {
+        self.has_ended = true;
+        self.log.abandon();
+        (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
     }
 
     /// Seals the log after a time without writes. Returns the time until the next check.
     fn seal_if_due(&mut self) -> Duration {
         IDLE_BEFORE_SEAL.checked_sub(self.last_batch.elapsed()).unwrap_or_else(|| {
-            if self.log.wants_seal() {
-                self.log.seal();
+            if self.log.wants_seal()
+                && let Err(failure) = self.log.seal()
+            {
+                self.fail(&failure);
             }
             IDLE_BEFORE_SEAL
         })
@@ -293,11 +305,7 @@ impl Executor {
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
         match record {
             Record::Txn { zxid, txn } => self.log.append(zxid, &txn),
-            Record::Truncate { to } => {
-                let snapshots = files::snapshots(&self.settings.snapshot_dir)?;
-                self.log
-                    .truncate(to, snapshots.iter().any(|(zxid, kind, path)| *zxid == to && seems_valid(path, *kind)))
-            }
+            Record::Truncate { to } => self.log.truncate(to, &self.settings.snapshot_dir),
             Record::AcceptedEpoch(epoch) => self.write_epoch(epochs::ACCEPTED, epoch),
             Record::CurrentEpoch(epoch) => self.write_epoch(epochs::CURRENT, epoch),
             Record::DiskIntact => {
@@ -324,7 +332,7 @@ impl Executor {
                 if let Some(compactor) = compactor {
                     compactor.cancel();
                 }
-                self.log.discard();
+                self.log.roll()?;
                 let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
                 install::install(snapshot_dir, log_dir, zxid, &body, *compression)?;
                 if compacted {
@@ -343,14 +351,14 @@ impl Executor {
         // First, so that no crash leaves znodes whose zxids are above those of the next epoch.
         self.write_epoch(epochs::ACCEPTED, accepted)?;
         self.log.roll()?;
-        self.log.discard();
         install::install_file(&self.settings.snapshot_dir, &self.settings.log_dir, zxid, file)
     }
 
     /// Writes an epoch file. The log before it is synced first.
     fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
         let _ = self.log.sync()?;
-        epochs::write(&self.settings.snapshot_dir, name, epoch)
+        epochs::write(&self.settings.snapshot_dir, name, epoch)?;
+        log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir)
     }
 
     fn compact(&mut self, upto: Zxid) -> Result<(), FileError> {
@@ -366,6 +374,8 @@ impl Executor {
             upto,
             compression: self.settings.compression,
             budget: Budget::USUAL,
+            check_digests: self.settings.check_digests,
+            tree: self.settings.tree.clone(),
         };
         let (metrics, begun) = (self.settings.metrics.clone(), Instant::now());
         let program = self.settings.program.clone();

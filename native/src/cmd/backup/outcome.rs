@@ -1,31 +1,97 @@
 //! Prints the result of `zebu backup` or `zebu restore`.
 
+use crate::cmd::disk::show;
 use crate::output::{say, say_error};
 use crate::store::backup::Backup;
-use serde_json::json;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde_json::{Value, json};
 use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use zebu_core::wire::txn::{Txn, TxnBody};
+
+/// A file that was written.
+pub struct Outcome {
+    /// Its path.
+    pub file: PathBuf,
+    /// Its content.
+    pub backup: Backup,
+    /// The last transaction that was taken from a log.
+    pub last: Option<Txn>,
+    /// The first transaction of the log that was left out.
+    pub next: Option<Txn>,
+    /// Why the file may not have what the operator expects.
+    pub warnings: Vec<String>,
+}
 
 /// Prints which file was written and what it contains, or the error. Returns the exit code.
-pub fn print(command: &str, result: Result<(PathBuf, Backup), impl Display>, json: bool) -> ExitCode {
-    match result {
-        Ok((file, Backup { zxid, znodes, sessions, digest, consistency, .. })) if json => {
-            let object = json!({
-                "file": file.display().to_string(),
-                "zxid": format!("0x{:x}", zxid.0),
-                "znodes": znodes,
-                "sessions": sessions,
-                "digest": digest,
-                "consistency": consistency,
-            });
-            say!("{object}");
-        }
-        Ok((file, backup)) => say!("wrote {}: {backup}", file.display()),
+pub fn print(command: &str, result: Result<Outcome, impl Display>, json: bool) -> ExitCode {
+    let outcome = match result {
+        Ok(outcome) => outcome,
         Err(error) => {
             say_error!("zebu {command}: {error}");
             return ExitCode::FAILURE;
         }
+    };
+
+    say!("{}", if json { outcome.json().to_string() } else { outcome.text() });
+    for warning in &outcome.warnings {
+        say_error!("zebu {command}: warning: {warning}");
     }
     ExitCode::SUCCESS
+}
+
+impl Outcome {
+    /// A file for which no log was read.
+    pub fn new(file: PathBuf, backup: Backup) -> Outcome {
+        Outcome { file, backup, last: None, next: None, warnings: Vec::new() }
+    }
+
+    fn text(&self) -> String {
+        let mut lines = vec![format!("wrote {}: {}", self.file.display(), self.backup)];
+        lines.extend(self.last.iter().map(|txn| format!("last transaction included:  {}", describe(txn))));
+        lines.extend(self.next.iter().map(|txn| format!("first transaction left out: {}", describe(txn))));
+        lines.join("\n")
+    }
+
+    fn json(&self) -> Value {
+        let txn = |Txn { header, body, .. }: &Txn| json!({ "zxid": show::hex(header.zxid), "time": header.time_ms, "type": show::kind(body), "path": path(body) });
+        json!({
+            "file": self.file.display().to_string(),
+            "zxid": show::hex(self.backup.zxid),
+            "znodes": self.backup.znodes,
+            "sessions": self.backup.sessions,
+            "digest": self.backup.digest,
+            "consistency": self.backup.consistency,
+            "lastIncluded": self.last.as_ref().map(txn),
+            "firstLeftOut": self.next.as_ref().map(txn),
+            "warnings": self.warnings,
+        })
+    }
+}
+
+/// A transaction with its local time, and without its data, which may be secret.
+fn describe(Txn { header, body, .. }: &Txn) -> String {
+    let time = Timestamp::from_millisecond(header.time_ms).map_or_else(
+        |_| format!("{} ms", header.time_ms),
+        |time| format!("{:.3}", time.display_with_offset(TimeZone::system().to_offset(time))),
+    );
+    let path = path(body).map(|path| format!(" {path:?}")).unwrap_or_default();
+    format!("{}  {time}  {}{path}", show::hex(header.zxid), show::kind(body))
+}
+
+/// The first znode that a transaction names.
+fn path(body: &TxnBody) -> Option<&str> {
+    match body {
+        TxnBody::Create { path, .. }
+        | TxnBody::CreateContainer { path, .. }
+        | TxnBody::CreateTtl { path, .. }
+        | TxnBody::Delete { path, .. }
+        | TxnBody::SetData { path, .. }
+        | TxnBody::SetAcl { path, .. }
+        | TxnBody::Check { path, .. } => Some(path),
+        TxnBody::Multi { txns } => txns.iter().find_map(path),
+        TxnBody::CreateSession { .. } | TxnBody::CloseSession { .. } | TxnBody::Error { .. } => None,
+    }
 }

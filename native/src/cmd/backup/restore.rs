@@ -1,11 +1,16 @@
 //! `zebu restore`: writes a backup into the empty data directory of a stopped server.
 
-use super::outcome;
+use super::directory::{self, DirectoryError};
+use super::outcome::{self, Outcome};
 use crate::config_file::{ConfigError, JavaArgs, ZooCfg};
+use crate::entropy;
 use crate::files::{self, FileError};
 use crate::store::backup::Backup;
 use crate::store::dir::{DirError, Dirs};
+use crate::store::dir_marker;
 use crate::store::epochs;
+use crate::store::inspect::{LogFacts, kind_of_snapshot};
+use crate::store::past_state::Until;
 use crate::store::snapshots::{self, Unusable};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
@@ -22,10 +27,14 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Stop all servers, run this command on each of them with the same backup, then start them.")]
 pub struct Args {
-    /// The backup: a file written by `zebu backup`, or a snapshot of Zebu or Apache ZooKeeper.
+    /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, or a data directory
+    /// with its logs.
     file: PathBuf,
     /// The zoo.cfg of the server to restore. Its data directories must not contain snapshots or logs.
     config: PathBuf,
+    /// The transaction logs of the data directory to restore from, if its server had a dataLogDir.
+    #[arg(long, value_name = "DATALOGDIR")]
+    log_dir: Option<PathBuf>,
     /// Print the result as a JSON object.
     #[arg(long)]
     json: bool,
@@ -41,6 +50,10 @@ enum RestoreError {
     Dir(#[from] DirError),
     #[error(transparent)]
     File(#[from] FileError),
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error("{} is not a directory; to restore with --log-dir, give the directory of the snapshots", .0.display())]
+    LogsForFile(PathBuf),
     #[error("{} is not a usable backup: {}", .0.display(), .1)]
     Invalid(PathBuf, Unusable),
     #[error("{} is not empty; stop the server and move this directory away first", .0.display())]
@@ -57,11 +70,12 @@ pub fn run(args: &Args) -> ExitCode {
     outcome::print("restore", restore(args), args.json)
 }
 
-fn restore(args: &Args) -> Result<(PathBuf, Backup), RestoreError> {
+fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
-    let backup = Backup::open(&args.file).map_err(invalid)?;
-    let zxid = if cfg.standalone { backup.zxid } else { member_zxid(&backup) };
+    let source = if args.file.is_dir() { open_directory(args, &cfg)? } else { open_file(args)? };
+    let backup = &source.backup;
+    let zxid = if cfg.standalone { backup.zxid } else { member_zxid(backup) };
     let tree = backup.load(zxid).map_err(invalid)?;
     if let Some(id) = running_member(&cfg) {
         return Err(RestoreError::Running(id));
@@ -75,7 +89,53 @@ fn restore(args: &Args) -> Result<(PathBuf, Backup), RestoreError> {
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
     snapshots::write(&dirs.snapshots, &tree, cfg.compression, &AtomicBool::new(false))?;
-    Ok((dirs.snapshots.join(names::snapshot(zxid, cfg.compression)), backup))
+    Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.compression)), ..source })
+}
+
+/// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
+fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<Outcome, RestoreError> {
+    let folders = directory::find(&args.file, args.log_dir.as_deref(), &args.java)?;
+    let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
+    let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
+
+    let saved = directory::save(&folders, Until::End, false, &file);
+    // The backup keeps the file open.
+    files::remove(&file)?;
+    Ok(saved?)
+}
+
+fn open_file(args: &Args) -> Result<Outcome, RestoreError> {
+    if args.log_dir.is_some() {
+        return Err(RestoreError::LogsForFile(args.file.clone()));
+    }
+    let backup = Backup::open(&args.file).map_err(|why| RestoreError::Invalid(args.file.clone(), why))?;
+
+    let warning = later_transactions(&args.file, &backup)
+        .unwrap_or_else(|error| Some(format!("{error}; if newer logs are there, they were not restored")));
+    Ok(Outcome { warnings: warning.into_iter().collect(), ..Outcome::new(args.file.clone(), backup) })
+}
+
+/// A warning if the backup is a snapshot in a data directory whose history goes further.
+fn later_transactions(file: &Path, backup: &Backup) -> Result<Option<String>, FileError> {
+    let (dir, (named, _)) = (files::folder_of(file), kind_of_snapshot(file)?);
+    let zxid = named.unwrap_or(backup.zxid);
+    let logged = match files::logs(dir)?.pop() {
+        Some((first, log)) => Some(LogFacts::gather(&log, |_, _| true)?.span.map_or(first, |(_, last)| last)),
+        None => None,
+    };
+
+    let is_data_dir = dir.ends_with("version-2") || dir_marker::has_logs_elsewhere(dir, dir)?;
+    let (fact, option) = match logged {
+        Some(last) if last > zxid => (format!("the logs beside it have newer transactions, up to {:#x}", last.0), ""),
+        None if is_data_dir => ("the logs in a dataLogDir may have newer transactions".into(), " --log-dir DATALOGDIR"),
+        Some(_) | None => return Ok(None),
+    };
+    Ok(Some(format!(
+        "the snapshot ends at {:#x}, but {fact}. They were NOT restored. To include them, move the new version-2 away \
+         and run `zebu restore {} ZOO_CFG{option}`",
+        zxid.0,
+        dir.display()
+    )))
 }
 
 /// The zxid with which a restored member starts. Its epoch is 0, so it loses an election against any member that still

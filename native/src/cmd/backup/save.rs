@@ -1,25 +1,49 @@
-//! `zebu backup`: saves the state of a running ensemble in a file.
+//! `zebu backup`: saves the state of a running ensemble, or of a data directory, in a file.
 
+use super::directory::{self, DirectoryError};
 use super::download::{AdminClient, AdminUrl, DownloadError};
-use super::outcome;
+use super::outcome::{self, Outcome};
+use super::time;
 use crate::cmd::cli::access::TlsAccess;
+use crate::cmd::disk;
+use crate::config_file::JavaArgs;
 use crate::entropy;
 use crate::files::{self, FileError};
 use crate::output::say_error;
 use crate::store::backup::{Backup, Consistency};
+use crate::store::past_state::Until;
 use crate::store::snapshots::Unusable;
 use axum::http::HeaderValue;
+use jiff::Timestamp;
 use std::fs::{self, File};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
+use zebu_core::id::Zxid;
+
+/// The options that can't be combined with those for a directory.
+const DOWNLOAD_OPTIONS: [&str; 3] = ["server", "auth_file", "timeout"];
 
 /// Arguments of `zebu backup`.
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("until").requires("from").conflicts_with_all(DOWNLOAD_OPTIONS))]
 pub struct Args {
     /// The file to write. It is created only when the backup is complete and verified.
     file: PathBuf,
+    /// Read the snapshots and logs of a stopped server instead of asking a running one. Give its data directory, a copy
+    /// of it, or its zoo.cfg. Nothing is changed there.
+    #[arg(long, value_name = "DIR|ZOO_CFG", conflicts_with_all = DOWNLOAD_OPTIONS)]
+    from: Option<PathBuf>,
+    /// With --from DIR: the transaction log directory, if the server has a dataLogDir.
+    #[arg(long, value_name = "DATALOGDIR", requires = "from", conflicts_with_all = DOWNLOAD_OPTIONS)]
+    log_dir: Option<PathBuf>,
+    /// With --from: the last transaction to include, in hex (0x100000001) or as EPOCH:COUNTER (1:1).
+    #[arg(long, value_name = "ZXID", group = "until", value_parser = disk::zxid)]
+    until_zxid: Option<Zxid>,
+    /// With --from: leave out everything after this time, such as 14:02, "2026-03-01 14:02:30" or 2026-03-01T13:02Z.
+    /// Without a zone, it is the local time of this machine.
+    #[arg(long, value_name = "TIME", group = "until", value_parser = time::parse)]
+    until_time: Option<Timestamp>,
     /// Comma-separated AdminServer addresses (host:port or URL). They are tried in order until a backup succeeds.
     #[arg(short, long, value_name = "HOST:PORT,…", value_delimiter = ',', default_value = "127.0.0.1:8080")]
     server: Vec<AdminUrl>,
@@ -42,6 +66,8 @@ pub struct Args {
     /// Print the result as a JSON object.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    java: JavaArgs,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -60,6 +86,10 @@ enum SaveError {
     File(#[from] FileError),
     #[error(transparent)]
     Download(#[from] DownloadError),
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error("{} would be among the files that are read; write the backup to another directory", .0.display())]
+    InSource(PathBuf),
     #[error("the snapshot is not usable: {0}")]
     Invalid(#[from] Unusable),
     #[error(
@@ -73,33 +103,62 @@ enum SaveError {
 
 /// Runs the command.
 pub fn run(args: &Args) -> ExitCode {
-    outcome::print("backup", save(args).map(|backup| (args.file.clone(), backup)), args.json)
+    outcome::print("backup", save(args), args.json)
 }
 
-fn save(args: &Args) -> Result<Backup, SaveError> {
+fn save(args: &Args) -> Result<Outcome, SaveError> {
     match args.file.symlink_metadata() {
         Ok(found) if !found.is_file() => return Err(SaveError::NotAFile(args.file.clone())),
         Ok(_) if !args.overwrite => return Err(SaveError::Exists(args.file.clone())),
         // Creating the file reports other errors.
         Ok(_) | Err(_) => {}
     }
+
+    // The name is random, so that two runs never write to the same file.
+    let mut partial = args.file.clone();
+    partial.as_mut_os_string().push(format!(".{:x}.tmp", entropy::seed()));
+    let Some(source) = &args.from else { return Ok(Outcome::new(args.file.clone(), download(args, &partial)?)) };
+
+    let saved = from_directory(args, source, &partial);
+    let removed = files::remove(&partial);
+    let outcome = saved?;
+    removed?;
+    Ok(outcome)
+}
+
+fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<Outcome, SaveError> {
+    let folders = directory::find(source, args.log_dir.as_deref(), &args.java)?;
+    if [&folders.snapshots, &folders.logs].iter().any(|dir| files::is_same(dir, files::folder_of(&args.file))) {
+        return Err(SaveError::InSource(args.file.clone()));
+    }
+
+    let time = args.until_time.map(|time| Until::Time(time.as_millisecond()));
+    let until = args.until_zxid.map(Until::Zxid).or(time).unwrap_or(Until::End);
+    let mut outcome = directory::save(&folders, until, args.allow_fuzzy, partial)?;
+    if let (Some(time), None) = (args.until_time, &outcome.next) {
+        outcome
+            .warnings
+            .push(format!("no transaction is later than {time}, so none was left out; check the time zone"));
+    }
+
+    files::rename(partial, &args.file)?;
+    Ok(Outcome { file: args.file.clone(), ..outcome })
+}
+
+fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
     let client = AdminClient {
         authorization: args.auth_file.as_deref().map_or(Ok(HeaderValue::from_static("ip")), authorization)?,
         tls: args.tls.tls().map_err(SaveError::Tls)?,
         patience: Duration::from_millis(args.timeout.into()),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(SaveError::Runtime)?;
-    // The name is random, so that two runs never write to the same file.
-    let partial = args.file.with_extension(format!("{:x}.tmp", entropy::seed()));
     for url in &args.server {
-        // Only for its owner: it contains all znodes, whatever their ACLs are.
-        let file = File::options().write(true).create_new(true).mode(0o600).open(&partial);
-        let file = file.map_err(FileError::new("can't create", &args.file))?;
-        match runtime.block_on(fetch(&client, url, file, &partial, args)) {
+        let file = directory::create_private(partial)?;
+        match runtime.block_on(fetch(&client, url, file, partial, args)) {
             Ok(backup) => return Ok(backup),
             Err(error) => say_error!("zebu backup: {url}: {error}"),
         }
-        files::remove(&partial)?;
+        files::remove(partial)?;
     }
     Err(SaveError::NoServer)
 }

@@ -5,7 +5,7 @@
 
 use super::{CheckStatus, Failed, line, show};
 use crate::files::{self, FileError, ReadAhead};
-use crate::store::{damage_marker, epochs, log};
+use crate::store::{damage_marker, epochs, log, log_index};
 use nix::fcntl::{Flock, FlockArg};
 use serde_json::{Value, json};
 use std::fs::File;
@@ -38,7 +38,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
     let Some(DataFile::Log(first)) = names::parse(name) else {
         return Err(format!("{}: not a transaction log file; expected a name such as log.100000001", path.display()));
     };
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder = files::folder_of(path);
     let _lock = lock(folder)?;
     if let Some((_, later)) = files::logs(folder).map_err(text)?.into_iter().find(|(other, _)| *other > first) {
         let (path, later) = (path.display(), later.display());
@@ -60,6 +60,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
                 format!("{}: everything after {} was removed by `zebu log cut`", path.display(), show::hex(after));
             damage_marker::mark(folder, &fact).map_err(text)?;
         }
+        log_index::end_at(folder, after).map_err(text)?;
         log::cut(path, plan.end).map_err(text)?;
     }
     if json {

@@ -91,9 +91,11 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
 
 fn start_text(start: &Result<StartFacts, StartError>) -> String {
     let start = match start {
-        Ok(start) => start,
         Err(StartError::Interrupted(why)) => return why.to_string(),
-        Err(StartError::Recovery(why)) => return format!("a server would not start: {why}"),
+        Err(StartError::Recovery(why)) | Ok(StartFacts { refusal: Some(why), .. }) => {
+            return format!("a server would not start: {why}");
+        }
+        Ok(start) => start,
     };
     let base = start.snapshot.map_or("an empty tree".into(), |zxid| format!("snapshot {}", show::hex(zxid)));
     let mut text = format!(
@@ -119,8 +121,8 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
     }
     if let Some(zxid) = start.diverged {
         text += &format!(
-            "\ndigest mismatch starting at transaction {}: this server's data differs from what the leader had at \
-             that point",
+            "\ndigest mismatch starting at transaction {}: no file is missing here, so the leader of that epoch had \
+             other data",
             show::hex(zxid)
         );
     }
@@ -131,7 +133,8 @@ fn start_json(start: &Result<StartFacts, StartError>) -> Value {
     match start {
         Err(why) => json!({ "starts": matches!(why, StartError::Interrupted(_)), "why": why.to_string() }),
         Ok(start) => json!({
-            "starts": true,
+            "starts": start.refusal.is_none(),
+            "why": start.refusal.as_ref().map(ToString::to_string),
             "snapshot": start.snapshot.map(show::hex),
             "replayed": start.replayed,
             "last": show::hex(start.last),

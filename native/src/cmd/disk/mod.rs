@@ -5,7 +5,7 @@ mod cut;
 pub mod data;
 pub mod log;
 pub mod purge;
-mod show;
+pub(super) mod show;
 pub mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -44,7 +44,7 @@ fn end(command: &str, work: impl FnOnce(&mut dyn Write) -> Result<CheckStatus, F
 }
 
 /// Parses a zxid: 0x and hexadecimal digits, a decimal number, or epoch:counter.
-fn zxid(text: &str) -> Result<Zxid, String> {
+pub(super) fn zxid(text: &str) -> Result<Zxid, String> {
     let number = match (text.strip_prefix("0x"), text.split_once(':')) {
         (Some(hex), _) => i64::from_str_radix(hex, 16).ok(),
         (None, Some((epoch, counter))) => match (epoch.parse::<i32>(), counter.parse::<u32>()) {

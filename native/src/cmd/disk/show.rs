@@ -44,7 +44,7 @@ pub fn acl(list: &[Acl]) -> String {
 }
 
 /// Apache's name for a transaction's type.
-fn kind(body: &TxnBody) -> &'static str {
+pub fn kind(body: &TxnBody) -> &'static str {
     match body {
         TxnBody::Create { v2: false, .. } => "create",
         TxnBody::Create { v2: true, .. } => "create2",

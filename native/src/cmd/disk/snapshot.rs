@@ -67,6 +67,9 @@ enum Action {
         /// The directory with the transaction logs.
         #[arg(value_name = "LOG_DIR")]
         logs: PathBuf,
+        /// Don't compare the data with the digests in the log.
+        #[arg(long)]
+        ignore_digests: bool,
     },
 }
 
@@ -89,9 +92,17 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
         Action::Dump { path, json } => dump(out, &path, json),
         Action::Verify { paths, json } => verify(out, &paths, json),
         Action::Diff { one, other, json } => diff(out, &one, &other, json),
-        Action::Build { name: (upto, compression), snapshots, logs } => {
+        Action::Build { name: (upto, compression), snapshots, logs, ignore_digests } => {
             start_log(Some("warn"))?;
-            let job = SnapshotJob { snapshot_dir: snapshots, log_dir: logs, upto, compression, budget: Budget::USUAL };
+            let job = SnapshotJob {
+                snapshot_dir: snapshots,
+                log_dir: logs,
+                upto,
+                compression,
+                budget: Budget::USUAL,
+                check_digests: !ignore_digests,
+                tree: None,
+            };
             let sent = snapshot_process::run(out, &job).map(|()| CheckStatus::Ok);
             sent.map_err(|e| format!("can't send the snapshot to the server: {e}"))
         }

@@ -2,6 +2,7 @@
 
 use crate::files::{self, FileError, ReadAhead};
 use crate::store::log::source::{FileSource, scan};
+use crate::store::log_index::LogIndex;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::os::unix::fs::MetadataExt as _;
@@ -31,6 +32,7 @@ pub struct LogStream {
     /// Whether the last file ended with an incomplete record.
     torn: bool,
     further_files: u64,
+    index: LogIndex,
 }
 
 impl LogStream {
@@ -39,6 +41,7 @@ impl LogStream {
     /// # Errors
     /// The files can't be listed.
     pub fn open(dir: &Path, after: Zxid) -> Result<LogStream, FileError> {
+        let index = LogIndex::read_own(dir)?;
         let all = files::logs(dir)?;
         let first = all.iter().rposition(|(first, _)| *first <= after).unwrap_or(0);
         let (mut files, mut further_files) = (VecDeque::new(), 0);
@@ -49,7 +52,7 @@ impl LogStream {
             }
             files.push_back(path);
         }
-        Ok(LogStream { after, before: None, last: None, files, open: None, torn: false, further_files })
+        Ok(LogStream { after, before: None, last: None, files, open: None, torn: false, further_files, index })
     }
 
     /// The last transaction in the log up to `after`; known after the first call of [`LogStream::next_entry`].
@@ -92,7 +95,11 @@ impl LogStream {
             // If a new epoch follows an incomplete file, the zxids would not show missing transactions.
             let last = self.last.or(self.before);
             let ends_torn = last.is_some_and(|last| self.torn && zxid.epoch() != last.epoch());
-            if ends_torn || self.last.is_some_and(|last| !zxid.follows(last)) {
+            // Nor would they show a missing file.
+            let previous = self.last.unwrap_or(self.after);
+            let skips =
+                zxid.epoch() != previous.epoch() && self.index.next_after(previous).is_some_and(|next| next < zxid);
+            if ends_torn || (skips && zxid.follows(previous)) || self.last.is_some_and(|last| !zxid.follows(last)) {
                 let last = last.unwrap_or(self.after);
                 return Err(LogStreamError::Hole { path: path.clone(), found: zxid, last });
             }

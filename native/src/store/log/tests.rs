@@ -66,9 +66,9 @@ fn a_record_may_be_larger_than_the_buffer() {
     for force_sync in [true, false] {
         let folder = Folder::new();
         let mut writer = folder.writer(force_sync);
-        // Nothing of a discarded file may reach the next one, which gets its buffer.
+        // Nothing of a closed file may reach the next one, which gets its buffer.
         writer.append(z(9), &txn(9, 5000)).expect("appended");
-        writer.discard();
+        writer.roll().expect("left");
         let sizes = [WRITE_SIZE - 1000, HUGE_PAGE - 1000, 100, 2 * HUGE_PAGE, 100];
         for (counter, size) in (1..).zip(sizes) {
             writer.append(z(counter), &txn(counter, size)).expect("appended");
@@ -96,7 +96,7 @@ fn a_closed_file_is_sealed_and_has_no_unused_space() {
     }
     let (end, synced) = folder.end();
     assert!(synced.is_some_and(|synced| (HEADER_SIZE..end).contains(&synced)), "{synced:?} of {end}");
-    writer.seal();
+    writer.seal().expect("sealed");
     assert!(!writer.wants_seal());
     assert_eq!(folder.end(), (end, Some(end)));
     // Appending to a sealed file is possible.

@@ -43,8 +43,9 @@ fn a_start_uses_the_newest_valid_snapshot_of_any_compression() {
         let good = fs::read(&path).expect("read");
         // The zxid of the loaded snapshot. Checks that its state is right.
         let used = |what: &str| {
-            let (zxid, tree) =
+            let (_, tree) =
                 snapshots::newest(&disk.dir(), files::ReadAhead::On).expect("readable").expect("older ones are there");
+            let zxid = tree.applied();
             assert_eq!(tree.digest(), digests[zxid.counter() as usize], "{kind:?}, {what}");
             zxid
         };

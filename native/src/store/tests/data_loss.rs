@@ -59,16 +59,16 @@ fn a_missing_log_folder_stops_only_a_standalone_server() {
     let (data, log) = (folder.path().join("data"), folder.path().join("log"));
     let open = || Dirs::open(&data, &log, ServerId(1)).expect("free");
     let metrics = Metrics::new();
-    recover(&open(), &metrics, ServerMode::Standalone).expect("fresh");
+    recover(&open(), &metrics, ServerMode::Standalone, true).expect("fresh");
     crate::store::epochs::write(&data.join("version-2"), "acceptedEpoch", Epoch(1)).expect("written");
     crate::store::epochs::write(&data.join("version-2"), "currentEpoch", Epoch(1)).expect("written");
     fs::remove_dir_all(&log).expect("removed");
     for _ in 0..2 {
-        let why = recover(&open(), &metrics, ServerMode::Standalone).expect_err("refused").to_string();
+        let why = recover(&open(), &metrics, ServerMode::Standalone, true).expect_err("refused").to_string();
         assert!(why.contains("log/version-2") && why.contains("dataLogDir"), "{why}");
     }
     for _ in 0..2 {
-        let found = recover_in_ensemble(&open(), &metrics, &[], true).expect("takes part");
+        let found = recover_in_ensemble(&open(), &metrics, &[], true, true).expect("takes part");
         assert_eq!((found.integrity, found.current), (DiskIntegrity::lost(Zxid::ZERO), Epoch(1)));
         assert!(data.join("version-2/zebu.damage").exists());
     }
@@ -83,9 +83,10 @@ fn an_incomplete_file_before_a_new_epoch_counts_as_damage_in_an_ensemble() {
     };
     let (disk, file, places) = three();
     disk.run(epoch_2());
-    let in_ensemble = || recover_in_ensemble(&disk.open(), &Metrics::new(), &[], true).expect("takes part");
+    let in_ensemble = || recover_in_ensemble(&disk.open(), &Metrics::new(), &[], true, true).expect("takes part");
     assert_eq!((in_ensemble().integrity, disk.last()), (DiskIntegrity::Intact, Ok(next)));
     for length in [places[2] + 20, places[3] - 1, places[1] + 12] {
+        disk.forget_index();
         fs::write(disk.log(z(1)), &file[..length]).expect("written");
         assert_eq!(in_ensemble().integrity, DiskIntegrity::Damaged { last: next }, "cut at {length}");
         crate::store::damage_marker::unmark(&disk.dir(), &disk.dir()).expect("unmarked");
@@ -102,7 +103,7 @@ fn an_incomplete_file_before_a_new_epoch_counts_as_damage_in_an_ensemble() {
     disk.run(records([3]));
     disk.run(epoch_2());
     fs::write(disk.log(z(1)), &file[..places[2] + 20]).expect("written");
-    let found = recover_in_ensemble(&disk.open(), &Metrics::new(), &[], true).expect("all is well");
+    let found = recover_in_ensemble(&disk.open(), &Metrics::new(), &[], true, true).expect("all is well");
     assert_eq!((found.integrity, last(&found)), (DiskIntegrity::Intact, next));
 }
 
@@ -137,33 +138,6 @@ fn names(dir: &Path) -> Vec<String> {
     names.retain(|name| !name.ends_with("Epoch") && !name.starts_with("zebu."));
     names.sort();
     names
-}
-
-#[test]
-fn data_replaced_by_an_older_state_is_kept_once() {
-    let (disk, ..) = three();
-    assert_eq!(after(&disk, state(2)), [Input::Synced { upto: Lsn(1) }]);
-    assert_eq!(disk.last(), Ok(z(2)));
-    assert_eq!(names(&disk.dir()), ["replaced-by.100000002", "snapshot.100000002"]);
-    assert_eq!(names(&disk.dir().join("replaced-by.100000002")), ["log.100000001", "snapshot.0"]);
-    // Again: the earlier one goes.
-    after(&disk, state(1));
-    assert_eq!(names(&disk.dir()), ["replaced-by.100000001", "snapshot.100000001"]);
-    assert_eq!(names(&disk.dir().join("replaced-by.100000001")), ["snapshot.100000002"]);
-    // Data that the leader also has is not kept.
-    disk.run(records([2]));
-    after(&disk, state(3));
-    assert_eq!(names(&disk.dir()), ["replaced-by.100000001", "snapshot.100000003"]);
-
-    // A crash in the middle: the log has been moved, the snapshot has not.
-    let (disk, ..) = three();
-    after(&disk, state(2));
-    let folder = disk.dir().join("replaced-by.100000002");
-    let there = disk.dir().join("snapshot.100000002");
-    fs::rename(&there, disk.dir().join("install.100000002")).expect("renamed");
-    fs::rename(folder.join("snapshot.0"), disk.dir().join("snapshot.0")).expect("renamed");
-    assert_eq!(disk.last(), Ok(z(2)));
-    assert_eq!(names(&folder), ["log.100000001", "snapshot.0"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::store::log::LogWriter;
+use crate::store::log_index::LogIndex;
 use crate::store::{purge, snapshots};
 use std::fs;
 use std::sync::atomic::AtomicBool;
@@ -189,4 +190,18 @@ fn missing_or_damaged_files_are_reported() {
     bytes[200] ^= 1;
     fs::write(&snapshot, bytes).expect("written");
     assert_eq!(disk.send(100.0, request(None, SNAPSHOT)).0.last(), failed(HistoryFault::Unreadable).0.first());
+}
+
+#[test]
+fn a_missing_file_before_a_new_epoch_is_not_skipped() {
+    let disk = Disk::new(Compression::None);
+    let mut index = LogIndex::default();
+    index.insert(z(1, 5));
+    index.write(disk.folder.path()).expect("written");
+    fs::remove_file(disk.log(z(1, 5))).expect("removed");
+    for last in [z(1, 2), z(1, 4)] {
+        let (inputs, packets) =
+            disk.send(1.0, HistoryRequest::Begin { last: Some(last), snapshot: None, upto: z(2, 4) });
+        assert_eq!((inputs.last(), packets), (failed(HistoryFault::Unreadable).0.last(), Vec::new()));
+    }
 }

@@ -1,0 +1,105 @@
+//! Makes a backup from the files of a data directory.
+
+use super::outcome::Outcome;
+use crate::config_file::{ConfigError, JavaArgs, ZooCfg};
+use crate::files::{self, FileError};
+use crate::store::backup::{Backup, Consistency};
+use crate::store::inspect::{Folders, NoData};
+use crate::store::past_state::{self, PastState, PastStateError, Until};
+use crate::store::snapshots::Unusable;
+use crate::store::{damage_marker, dir_marker};
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use zebu_core::disk::adler::Adler32;
+use zebu_core::disk::names;
+use zebu_core::disk::snapshot::SnapshotWriter;
+use zebu_core::tree::Tree;
+
+/// Why a data directory gives no backup.
+#[derive(Debug, thiserror::Error)]
+pub enum DirectoryError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    NoData(#[from] NoData),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error(transparent)]
+    State(#[from] PastStateError),
+    #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
+    SingleFile(PathBuf),
+    #[error(
+        "{} doesn't have this server's logs; give its dataLogDir with --log-dir. If that is lost, restore the newest \
+         snapshot file, which lacks the last transactions", .0.display()
+    )]
+    LogsElsewhere(PathBuf),
+    #[error("the new backup is not usable: {0}")]
+    Invalid(#[from] Unusable),
+}
+
+/// The folders of a data directory, or those that a `zoo.cfg` names.
+pub fn find(source: &Path, log_dir: Option<&Path>, java: &JavaArgs) -> Result<Folders, DirectoryError> {
+    let folders = if !source.metadata().map_err(FileError::new("can't open", source))?.is_file() {
+        Folders::find(source, log_dir)?
+    } else if source.file_name().and_then(|name| names::parse(name.to_str()?)).is_some() {
+        return Err(DirectoryError::SingleFile(source.into()));
+    } else {
+        let cfg = ZooCfg::review(source, java)?.result?;
+        Folders::find(&cfg.data_dir, log_dir.or(Some(&cfg.data_log_dir)))?
+    };
+
+    if dir_marker::has_logs_elsewhere(&folders.snapshots, &folders.logs)? {
+        return Err(DirectoryError::LogsElsewhere(folders.logs));
+    }
+    Ok(folders)
+}
+
+/// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
+pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> Result<Outcome, DirectoryError> {
+    let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)?;
+    warnings.extend(doubts(folders)?);
+
+    write(&tree, create_private(file)?).map_err(FileError::new("can't write", file))?;
+    let mut backup = Backup::open(file)?;
+    if backup.consistency != Consistency::Exact {
+        return Err(Unusable::Wrong("it doesn't match its digest".into()).into());
+    }
+
+    // The new file's digest only confirms the copy, not its source.
+    backup.consistency = consistency;
+    Ok(Outcome { file: file.into(), backup, last, next, warnings })
+}
+
+/// Creates a file that only its owner can read: a backup contains all znodes, whatever their ACLs are.
+pub fn create_private(path: &Path) -> Result<File, FileError> {
+    File::options().write(true).create_new(true).mode(0o600).open(path).map_err(FileError::new("can't create", path))
+}
+
+/// Why the folders may lack the last transactions.
+fn doubts(folders: &Folders) -> Result<Vec<String>, FileError> {
+    let is_marked = damage_marker::is_marked(&folders.snapshots) || damage_marker::is_marked(&folders.logs);
+    let doubts = [
+        (folders.in_use(), "a server is using this directory, so the backup may lack the latest transactions"),
+        (is_marked, "the server has found damage (see zebu.damage), so transactions may be missing"),
+        (files::logs(&folders.logs)?.is_empty(), "there is no log. If the server has a dataLogDir, use --log-dir"),
+    ];
+    let found = doubts.into_iter().filter(|(applies, _)| *applies);
+    Ok(found.map(|(_, doubt)| format!("{}: {doubt}", folders.snapshots.display())).collect())
+}
+
+fn write(tree: &Tree, mut file: File) -> io::Result<()> {
+    let (mut written, mut sum) = (Ok(()), Adler32::new());
+    tree.write_file(|piece| {
+        if written.is_ok() {
+            sum.update(&piece);
+            written = file.write_all(&piece);
+        }
+    });
+    written?;
+
+    // Apache's `restore` has no file name, so it takes the zxid from here.
+    file.write_all(&SnapshotWriter::last_zxid(sum, tree.applied()))?;
+    file.sync_all()
+}
