@@ -22,6 +22,7 @@ pub mod effect;
 pub mod error;
 pub mod id;
 pub mod input;
+pub mod lineage;
 pub mod processor;
 pub mod protocol_event;
 pub mod recipe;

@@ -223,6 +223,19 @@ pub fn snapshots(dir: &Path) -> Result<Vec<(Zxid, Compression, PathBuf)>, FileEr
     Ok(data_files(dir)?.into_iter().filter_map(snapshot).collect())
 }
 
+/// The content of a file with these lines and their checksum.
+pub fn with_checksum(lines: &str) -> String {
+    let mut crc = flate2::Crc::new();
+    crc.update(lines.as_bytes());
+    format!("{lines}\ncrc32 {:08x}\n", crc.sum())
+}
+
+/// The lines that were passed to [`with_checksum`]. `None` if the content has changed.
+pub fn without_checksum(content: &[u8]) -> Option<&str> {
+    let (lines, _) = std::str::from_utf8(content).ok()?.rsplit_once("\ncrc32 ")?;
+    (with_checksum(lines).as_bytes() == content).then_some(lines)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -22,7 +22,7 @@ pub struct Leaderless {
 impl Leaderless {
     /// Logs a warning if it is time for one. To be called whenever the server has done something.
     pub fn check(&mut self, peer: &Peer, now: Instant) {
-        if peer.phase() == PhaseName::Broadcast {
+        if peer.phase() == PhaseName::Broadcast || peer.has_foreign_data() {
             *self = Leaderless::default();
             return;
         }
@@ -35,6 +35,8 @@ impl Leaderless {
         let state = peer.state();
         let missing = if state.integrity.is_lost() {
             without_vote().to_owned()
+        } else if let Some(difference) = difference(peer) {
+            difference
         } else {
             match peer.role() {
                 Role::Looking(election) => {
@@ -56,7 +58,35 @@ impl Leaderless {
 
 fn without_vote() -> &'static str {
     "this server's disk is empty or has lost data, but other servers have data. This server has no vote until it has \
-     copied the data from a leader. Start the other servers"
+     copied the data from a leader. Start all other servers. If they are running and too few of them have data, \
+     stop all servers, save the newest data with `zebu backup FILE --from DATADIR`, and run `zebu restore` on each \
+     server. If that data is not wanted, move its version-2 away instead"
+}
+
+/// What another server has that keeps this one from electing a leader.
+fn difference(peer: &Peer) -> Option<String> {
+    if let Some((server, conflict)) = peer.foreign_servers().next() {
+        return Some(format!(
+            "this server's data belongs to another ensemble than that of server {server}: {conflict}. Start all other \
+             servers. The data that a quorum has will be served, and the other data is kept"
+        ));
+    }
+
+    if let Some((server, list)) = peer.servers_with_other_lists().next() {
+        let voters: Vec<_> = list.voters().map(|voter| voter.to_string()).collect();
+        return Some(format!(
+            "server {server} was last seen with other voters than this server ({}). Start all members with the same \
+             server.N lines, and stop removed servers. If server {server} is gone for good, restart this server",
+            voters.join(", ")
+        ));
+    }
+
+    peer.awaited_voter().map(|server| {
+        format!(
+            "server {server} has committed transactions that the servers in this election lack. Start server {server}. \
+             If it is gone for good, restart the running servers to continue without these transactions"
+        )
+    })
 }
 
 fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {

@@ -16,6 +16,7 @@ mod cut_links;
 mod data_folder;
 mod entropy;
 mod files;
+mod foreign_data;
 mod four_letter;
 mod introspection;
 mod kerberos;

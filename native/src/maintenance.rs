@@ -17,13 +17,14 @@ use zebu_core::disk_integrity::DiskIntegrity;
 use zebu_core::effect::{DropReason, Effect, Effects};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::input::Input;
+use zebu_core::lineage::RESTORED_COUNTER;
 use zebu_core::server::{ReadStore as _, Recovered, Server};
 use zebu_core::tree::Tree;
 use zebu_core::zab::Role;
 
 /// The zxid of a state that the leader of `epoch` restores.
 pub fn restored_zxid(epoch: Epoch) -> Zxid {
-    Zxid::new(epoch, 0xffff_0000)
+    Zxid::new(epoch, RESTORED_COUNTER)
 }
 
 /// Whether a tree has only the built-in znodes, without data.
@@ -113,8 +114,8 @@ impl Maintenance<'_> {
         let config = Config { ensemble, proposed: None, ..context.cfg.core() };
         let (current, integrity) = (zxid.epoch(), DiskIntegrity::Intact);
         let recovered = Recovered { accepted, current, tree, snapshot: zxid, integrity, ..Recovered::empty() };
-        *self.server =
-            Server::start(config, entropy::seed(), recovered, context.tree.clone(), context.clock.now(), self.fx);
+        let (lineage, tree, now) = (self.server.peer().lineage(), context.tree.clone(), context.clock.now());
+        *self.server = Server::start_with_lineage(config, entropy::seed(), recovered, lineage, tree, now, self.fx);
         self.server.offer_disk(zxid);
         context.last_snapshot.written(zxid);
         true

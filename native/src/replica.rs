@@ -8,6 +8,7 @@ pub use outputs::Outputs;
 use crate::busy_poll::BusyPoll;
 use crate::context::OwnerRequest;
 use crate::cut_links::CutLinks;
+use crate::foreign_data::ForeignDataLog;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
 use crate::mailbox::{OwnerMessage, Timer, read_sockets};
@@ -18,6 +19,7 @@ use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
 use crate::standby::{self, Main};
 use crate::store::inline_sync;
+use crate::store::lineage::LineageWriter;
 use crate::store::request::StoreRequest;
 use crate::store::thread::Records;
 use crate::stream::Readers;
@@ -55,6 +57,7 @@ pub fn run(
     fx: Effects,
     outputs: &Outputs,
     mut readers: Readers,
+    lineage: LineageWriter,
     cut_links: Option<CutLinks>,
 ) -> std::io::Result<Option<HaltReason>> {
     let context = &outputs.context;
@@ -76,6 +79,8 @@ pub fn run(
         records: Vec::new(),
         latency: LatencyTracker::new(clock.now()),
         leaderless: Leaderless::default(),
+        foreign_data: ForeignDataLog::default(),
+        lineage,
         timer: Timer::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         session_batches: SessionBatches::new(),
@@ -136,6 +141,8 @@ struct Owner<'a> {
     records: Records,
     latency: LatencyTracker,
     leaderless: Leaderless,
+    foreign_data: ForeignDataLog,
+    lineage: LineageWriter,
     timer: Timer,
     busy_poll: BusyPoll,
     session_batches: SessionBatches<OwnerRequest>,
@@ -167,7 +174,10 @@ impl Owner<'_> {
     }
 
     /// Closes the connections of clients, and sends the last packets.
-    fn finish(&self) {
+    fn finish(&mut self) {
+        if self.halted.is_none() {
+            self.lineage.store(self.server.peer());
+        }
         self.outputs.context.stop_serving(&self.runtime);
         self.runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
     }
@@ -248,6 +258,8 @@ impl Owner<'_> {
             step(server, now, Input::Tick, fx, recorder, readers);
         }
         self.leaderless.check(server.peer(), now.mono);
+        self.foreign_data.check(server.peer(), now.mono);
+        self.lineage.check(server.peer(), now.mono);
         if let Some(recorder) = recorder {
             recorder.end_batch(server, now, fx.as_slice());
         }

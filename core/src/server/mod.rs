@@ -32,6 +32,7 @@ use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{Effect, Effects};
 use crate::id::{Epoch, Zxid};
 use crate::input::Input;
+use crate::lineage::Lineage;
 use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
 use crate::tree::Tree;
@@ -99,6 +100,23 @@ impl<R: ReadStore> Server<R> {
     /// # Panics
     /// If the recovered log does not ascend from the snapshot. Recovery has to check that.
     pub fn start(config: Config, seed: u64, recovered: Recovered, store: R, now: Now, fx: &mut Effects) -> Server<R> {
+        Server::start_with_lineage(config, seed, recovered, None, store, now, fx)
+    }
+
+    /// Like [`Server::start`]. With a lineage, the server also recognises the data of other ensembles, and its ensemble
+    /// can grow and shrink by rolling restart. Pass the last [`Peer::lineage`] that was stored, or else the default.
+    ///
+    /// # Panics
+    /// If the recovered log does not ascend from the snapshot.
+    pub fn start_with_lineage(
+        config: Config,
+        seed: u64,
+        recovered: Recovered,
+        lineage: Option<Lineage>,
+        store: R,
+        now: Now,
+        fx: &mut Effects,
+    ) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
         let mut store = store;
         let mut service = Service::new(&config, seed, now);
@@ -107,7 +125,8 @@ impl<R: ReadStore> Server<R> {
         let history = History::new(snapshot, entries);
         let mut state_machine = ServiceStateMachine { service: &mut service, store: &mut store, now };
         state_machine.replace(tree);
-        let peer = Peer::start(config, (accepted, current), history, integrity, now, fx, &mut state_machine);
+        let mut peer = Peer::new(config, (accepted, current), history, integrity);
+        peer.begin(lineage, now, fx, &mut state_machine);
         let mut server = Server { peer, service, store, last_step: now.mono, halted: false };
         server.finish_step(now, fx);
         server

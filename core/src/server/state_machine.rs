@@ -5,6 +5,7 @@ use super::service::Service;
 use crate::config::Ensemble;
 use crate::effect::{Effect, Effects, HaltReason, ToClient};
 use crate::id::Zxid;
+use crate::lineage::OldestZnodes;
 use crate::protocol_event::ProtocolEvent;
 use crate::time::Now;
 use crate::tree::{Tree, path};
@@ -144,6 +145,15 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
     fn membership_held(&self) -> Option<String> {
         let data = self.store.read(|state| state.tree.get(path::CONFIG).and_then(|node| node.data_now()));
         data.map(|data| String::from_utf8_lossy(&data).into_owned())
+    }
+
+    fn fingerprint(&self, txn: &Bytes) -> Option<u64> {
+        let (header, _) = TxnHeader::peek(txn).ok()?;
+        Some((header.session.0 ^ header.time_ms).cast_unsigned())
+    }
+
+    fn oldest_znodes(&self) -> OldestZnodes {
+        self.store.read(|state| OldestZnodes::of(&state.tree))
     }
 
     fn members_changed(&mut self, members: &Ensemble) {

@@ -90,10 +90,15 @@ impl PeerState {
             };
         }
         match self.integrity {
+            DiskIntegrity::Intact | DiskIntegrity::Empty if self.is_unlisted(self.config.id) => {
+                nobody(self.history.last(), self.current)
+            }
             DiskIntegrity::Intact | DiskIntegrity::Empty => {
                 Vote { leader: self.config.id, zxid: self.history.last(), epoch: self.current }
             }
-            DiskIntegrity::Damaged { .. } => nobody(self.claimed_last(), self.current),
+            DiskIntegrity::Damaged { .. } => {
+                nobody(self.only_copy.unwrap_or(self.claimed_last()), self.claimed_epoch())
+            }
             // The vote tells the others at least that there was something: a promise, if nothing else.
             DiskIntegrity::Lost { known: Zxid::ZERO } => nobody(Zxid::ZERO, self.accepted),
             DiskIntegrity::Lost { known } => nobody(known, self.current),
@@ -111,6 +116,7 @@ impl PeerState {
 
     /// Everything that the established leader has is durable here.
     pub(super) fn mark_intact(&mut self, fx: &mut Effects) {
+        self.only_copy = None;
         let was = core::mem::replace(&mut self.integrity, DiskIntegrity::Intact);
         if core::mem::take(&mut self.recovering) {
             fx.report(|| ProtocolEvent::IntegrityRestored { was });

@@ -214,6 +214,22 @@ impl Voting {
     }
 }
 
+impl PeerState {
+    /// Whether the votes of `supporters` are enough to elect a candidate.
+    fn elects(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+        let voters = supporters.iter().copied().filter(|voter| !self.still_observes(*voter)).collect();
+        let is_quorum = self.members.has_quorum(&voters) && self.covers_shorter_lists(&voters);
+        is_quorum && vote.leader != ServerId::NONE && self.voter_with_commits_after(vote.zxid).is_none()
+    }
+
+    /// Whether this server may join a leader that `supporters` have chosen.
+    fn shows_leader(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
+        let with_me = supporters.iter().copied().chain([self.config.id]).collect();
+        let is_quorum = self.members.committed.has_quorum(supporters) && self.covers_shorter_lists(&with_me);
+        is_quorum || self.is_quorum_of_leader(leader, supporters)
+    }
+}
+
 impl Peer {
     /// Starts a new round once all storage effects are durable.
     pub(super) fn begin_election(&mut self, cx: &mut StepContext<'_>) {
@@ -224,6 +240,7 @@ impl Peer {
         let early = core::mem::take(early);
         // Other servers can raise the round to any number. The last possible number is used again.
         self.round = self.round.saturating_add(1);
+        self.state.compare_lineages(cx.state_machine);
         let own = self.state.own_vote();
         let me = self.state.config.id;
         let mut ballots = BTreeMap::new();
@@ -251,7 +268,19 @@ impl Peer {
         }
     }
 
-    fn broadcast_vote(&self, cx: &mut StepContext<'_>) {
+    /// Starts a new round if what is known about the other servers has changed this server's own vote, or has made a
+    /// counted vote invalid.
+    pub(super) fn restart_outdated_election(&mut self, cx: &mut StepContext<'_>) {
+        let Role::Looking(Election::Voting(voting)) = &self.role else { return };
+        let mut counted = voting.ballots.iter().chain(&voting.established_votes);
+        let is_invalid = counted.any(|(from, b)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader));
+        if is_invalid || (self.state.lineage.is_some() && voting.own != self.state.own_vote()) {
+            self.role = Role::Looking(Election::waiting(None));
+            self.begin_election(cx);
+        }
+    }
+
+    pub(super) fn broadcast_vote(&self, cx: &mut StepContext<'_>) {
         let notification = self.notification();
         for to in self.state.members.voters().into_iter().filter(|s| *s != self.state.config.id) {
             cx.fx.push(Effect::Notify { to, notification: notification.clone() });
@@ -260,11 +289,13 @@ impl Peer {
 
     pub(super) fn on_notification(&mut self, from: ServerId, notification: Notification, cx: &mut StepContext<'_>) {
         let is_fresh = self.freshness.on_notification(from);
-        self.process_notification(ReceivedNotification { from, notification, is_fresh }, cx);
+        let received = ReceivedNotification { from, notification, is_fresh };
+        self.learn_about_peer(&received, cx);
+        self.process_notification(received, cx);
     }
 
     fn process_notification(&mut self, received: ReceivedNotification, cx: &mut StepContext<'_>) {
-        if self.update_integrity(&received, cx) {
+        if self.state.is_foreign(received.from) || self.update_integrity(&received, cx) {
             return;
         }
         if self.leave_split_election(&received, cx) {
@@ -369,6 +400,9 @@ impl Peer {
         if !members.may_lead(notification.vote.leader) || (notification.state == ServerState::Looking && !elects) {
             return;
         }
+        if self.state.is_foreign(notification.vote.leader) {
+            return;
+        }
         let later = notification.state == ServerState::Looking && notification.round > self.round;
         if later {
             self.round = notification.round;
@@ -433,7 +467,7 @@ impl Peer {
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         let like = Ballot { vote: voting.proposal, round, state: ServerState::Looking, version: 2 };
         let supporters = Voting::supporters(&voting.ballots, &like);
-        if !self.state.members.has_quorum(&supporters) || like.vote.leader == ServerId::NONE {
+        if !self.state.elects(&like.vote, &supporters) {
             voting.finalize_at = None;
             return;
         }
@@ -450,6 +484,8 @@ impl Peer {
         if let Role::Looking(Election::Voting(voting)) = &mut self.role {
             voting.unreachable_voters.insert(by);
             self.end_wait_early(cx);
+            self.state.peers.entry(by).and_modify(|info| info.looking_until = None);
+            self.restart_outdated_election(cx);
         }
     }
 
@@ -481,11 +517,11 @@ impl Peer {
         let me = self.state.config.id;
         let round = self.round;
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
-        let members = &self.state.members.committed;
         // `zab/data_loss.rs` explains why the leader itself has to confirm this epoch.
         let witness = self.state.integrity.is_lost().then_some(ballot.vote.leader);
         let enough = |supporters: &BTreeSet<ServerId>| {
-            members.has_quorum(supporters) && witness.is_none_or(|leader| supporters.contains(&leader))
+            self.state.shows_leader(ballot.vote.leader, supporters)
+                && witness.is_none_or(|leader| supporters.contains(&leader))
         };
         let leader = ballot.vote.leader;
         let mut joined = None;
@@ -530,12 +566,19 @@ impl Peer {
             self.begin_election(cx);
             return;
         }
+        self.state.forget_silent_voters(cx.now.mono);
+        self.restart_outdated_election(cx);
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         let now = cx.now.mono;
         if voting.finalize_at.is_some_and(|at| at <= now) {
             let vote = voting.proposal;
             let like = Ballot { vote, round: self.round, state: ServerState::Looking, version: 2 };
             let voters = Voting::supporters(&voting.ballots, &like);
+            if self.state.lineage.is_some() && !self.state.elects(&vote, &voters) {
+                // A notification during the final wait has shown another member list or later commits.
+                voting.finalize_at = None;
+                return;
+            }
             let runner_up = voting.runner_up.filter(|r| r.leader != vote.leader);
             if !self.is_confirmed(vote.leader, Some(&voters), cx) {
                 self.wait_for_answers(cx);
@@ -557,10 +600,14 @@ impl Peer {
             let has_changed = self.stop_avoiding_needed_leader(cx) || self.leave_hopeless_candidate(cx);
             let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
             let doubled = voting.resend_interval.saturating_mul(2);
-            // No server waits for the vote of one that has lost data, so none tells it that a leader has been found. It
-            // has to ask.
-            let lost = self.state.integrity.is_lost();
-            let most = if lost { self.state.config.tick } else { self.state.config.max_notification };
+            // No server waits for the vote of one that has lost data, or has other data or members. So none tells it that
+            // a leader has been found. It has to ask.
+            let differs = self.state.peers.values().any(|info| info.list.is_some() || info.conflict().is_some());
+            let most = if differs || self.state.integrity.is_lost() {
+                self.state.config.tick
+            } else {
+                self.state.config.max_notification
+            };
             voting.resend_interval = doubled.min(most).min(self.state.config.max_notification);
             voting.resend_at = now + voting.resend_interval;
             self.broadcast_vote(cx);

@@ -301,8 +301,12 @@ impl Leader {
                 "a learner uses id {server}, which is the id of this server; do two servers have the same myid?"
             ));
         }
-        // With reconfiguration, a server's role may be out of date on either side. Its vote then doesn't count.
-        if !state.config.reconfig.is_enabled() {
+        if state.refuses_learner(server) {
+            return foreign(format!("server {server} has the data of another ensemble"));
+        }
+        // With reconfiguration, a server's role may be out of date on either side. During a rolling restart it may be
+        // too, and the server has then shown its own list on the election port. Its vote doesn't count.
+        if !state.config.reconfig.is_enabled() && !state.peers.contains_key(&server) {
             let Some(member) = state.members.member(server) else {
                 return foreign(format!("a learner claims server id {server}, which is not in the configuration"));
             };
@@ -460,9 +464,9 @@ impl Leader {
     }
 
     /// Commits, strictly in order, every proposal that has a quorum.
-    fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
+    pub(super) fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
         while let Some((next, acks)) = self.outstanding.first_key_value() {
-            let enough = state.members.commits(*next, acks)
+            let enough = (state.members.commits(*next, acks) && state.excludes_other_leaders(acks))
                 || (state.breaks(BrokenRule::OldQuorumOnly) && state.members.committed.has_quorum(acks))
                 || (state.breaks(BrokenRule::CommitWithoutQuorum) && !acks.is_empty());
             if !enough || self.designated_leader.is_some() || state.is_disk_lagging() {
@@ -582,7 +586,7 @@ impl Leader {
             let mut alive: BTreeSet<_> =
                 self.learners.values().filter(|l| l.step.gets_proposals()).map(|l| l.server).collect();
             alive.insert(state.config.id);
-            if !state.members.has_quorum(&alive) {
+            if !state.members.has_quorum(&alive) || !state.excludes_other_leaders(&alive) {
                 return Err(StandDown::LostQuorum);
             }
         }
@@ -626,7 +630,7 @@ impl Leader {
                     self.stage = Stage::Agreeing { epoch, promised: BTreeSet::from([me]) };
                 }
                 Stage::Agreeing { epoch, promised } => {
-                    if !state.members.has_quorum(promised) {
+                    if !state.members.has_quorum(promised) || !state.covers_shorter_lists(promised) {
                         return Ok(());
                     }
                     let epoch = *epoch;
@@ -645,7 +649,7 @@ impl Leader {
                     if state.synced >= *lsn {
                         synced_voters.insert(me);
                     }
-                    if !state.members.has_quorum(synced_voters) {
+                    if !state.members.has_quorum(synced_voters) || !state.excludes_other_leaders(synced_voters) {
                         return Ok(());
                     }
                     let (epoch, by) = (*epoch, core::mem::take(synced_voters));
@@ -664,6 +668,7 @@ impl Leader {
         let holders: Vec<ServerId> = by.into_iter().collect();
         cx.fx.report(|| ProtocolEvent::Established { epoch, by: holders.clone() });
         state.mark_intact(cx.fx);
+        state.record_leadership(epoch);
         state.commit_upto(state.history.last(), cx);
         state.commit_config(state.history.last(), Some(epoch.start().0), cx);
         let designated_leader = state.designated_leader(holders, []);

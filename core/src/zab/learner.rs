@@ -368,7 +368,7 @@ impl Learner {
                     // The leader believes that this log is empty, and still has nothing to send. So the ensemble's
                     // state is empty.
                     let empty = cx.state_machine.empty();
-                    install(state, Zxid::ZERO, empty, cx)?;
+                    self.install(state, Zxid::ZERO, empty, cx)?;
                 }
                 cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Diff, zxid: target });
                 self.step = Step::Receiving { conn, epoch, commit_point: state.history.last() };
@@ -376,11 +376,13 @@ impl Learner {
             }
             (Step::AwaitSync { epoch, .. }, PeerMsg::Trunc { to }) => {
                 let epoch = *epoch;
+                self.keep_commits(state, to)?;
                 if state.recovering || !state.history.can_end_at(to) {
                     return self.request_snapshot(conn, cx);
                 }
                 cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Trunc, zxid: to });
                 let dropped = state.history.truncate(to);
+                state.change_lineage(|lineage| lineage.truncate(to));
                 state.store(crate::effect::Record::Truncate { to }, cx.fx);
                 state.on_history_changed(cx);
                 cx.fx.report(|| ProtocolEvent::Truncated { to, dropped });
@@ -391,7 +393,7 @@ impl Learner {
                 let epoch = *epoch;
                 check_epoch(zxid, epoch)?;
                 cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Snap, zxid });
-                install(state, zxid, body, cx)?;
+                self.install(state, zxid, body, cx)?;
                 self.needs_snapshot = false;
                 self.step = Step::Receiving { conn, epoch, commit_point: zxid };
                 Ok(())
@@ -480,6 +482,27 @@ impl Learner {
             })),
         }?;
         self.restart_timeout(state, cx);
+        Ok(())
+    }
+
+    /// Refuses to set the history back to `to` if that would remove a committed transaction.
+    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
+        let Some(kept) = state.protected_after(to, self.leader, self.epoch(state)) else { return Ok(()) };
+        state.refused_leader = Some((self.leader, kept));
+        Err(Refusal::Violation(Violation::Unexpected {
+            got: format!("a history that ends at {to}"),
+            expected: format!("one with transaction {kept}"),
+        }))
+    }
+
+    /// Replaces the history by the leader's state.
+    fn install(&self, state: &mut PeerState, zxid: Zxid, body: Bytes, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+        self.keep_commits(state, zxid)?;
+        cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
+        state.history.reset(zxid);
+        state.record_snapshot(self.leader);
+        state.store(crate::effect::Record::Install { zxid, body }, cx.fx);
+        state.on_history_changed(cx);
         Ok(())
     }
 
@@ -575,7 +598,7 @@ impl Learner {
             // This answer counts towards a leader's quorum, so it must contain the true end of the log. Otherwise the
             // leader could be established without transactions that only this server has.
             self.needs_snapshot = false;
-            let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.current) };
+            let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.claimed_epoch()) };
             let lsn = state.accept_epoch(epoch, cx.fx);
             self.step = Step::Promising { conn, epoch, lsn, answer };
         } else {
@@ -630,14 +653,6 @@ impl Step {
 enum Refusal {
     StandDown(StandDown),
     Violation(Violation),
-}
-
-fn install(state: &mut PeerState, zxid: Zxid, body: Bytes, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-    cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
-    state.history.reset(zxid);
-    state.store(crate::effect::Record::Install { zxid, body }, cx.fx);
-    state.on_history_changed(cx);
-    Ok(())
 }
 
 /// Rejects a transaction of an epoch after the leader's. In the log, it would come after everything that later leaders

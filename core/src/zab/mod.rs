@@ -15,10 +15,15 @@
 mod data_loss;
 mod disk_lag;
 pub mod election;
+mod foreign_data;
 mod freshness;
+mod growth;
 pub mod history;
 pub mod leader;
 pub mod learner;
+mod member_lists;
+mod own_lineage;
+mod peers;
 mod reconfig;
 mod renamed;
 mod role_change;
@@ -36,6 +41,7 @@ use crate::effect::{DropReason, Effect, Effects, HaltReason};
 use crate::error::ZkError;
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
 use crate::input::Input;
+use crate::lineage::Lineage;
 use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown};
 use crate::status::{Deadline, Timer};
 use crate::time::{Instant, Now};
@@ -94,12 +100,23 @@ impl Peer {
     /// Starts with what was recovered from disk, in an election.
     pub fn start(
         config: Config,
-        (accepted, current): (Epoch, Epoch),
+        epochs: (Epoch, Epoch),
         history: History,
         integrity: DiskIntegrity,
         now: Now,
         fx: &mut Effects,
         state_machine: &mut dyn StateMachine,
+    ) -> Peer {
+        let mut peer = Peer::new(config, epochs, history, integrity);
+        peer.begin(None, now, fx, state_machine);
+        peer
+    }
+
+    pub(crate) fn new(
+        config: Config,
+        (accepted, current): (Epoch, Epoch),
+        history: History,
+        integrity: DiskIntegrity,
     ) -> Peer {
         // After a crash between writing an epoch's history and writing the epoch, the log is ahead of both epoch files.
         let accepted = accepted.max(current).max(history.last().epoch());
@@ -118,9 +135,14 @@ impl Peer {
             synced: Lsn(0),
             lag: DiskLag::default(),
             touched: BTreeMap::new(),
+            lineage: None,
+            lineage_version: 0,
+            peers: BTreeMap::new(),
+            refused_leader: None,
+            only_copy: None,
         };
         let final_vote = state.own_vote();
-        let mut peer = Peer {
+        Peer {
             role: Role::Looking(Election::waiting(None)),
             state,
             round: 0,
@@ -131,22 +153,37 @@ impl Peer {
             waiting: BTreeMap::new(),
             events: Vec::new(),
             halted: false,
-        };
+        }
+    }
+
+    /// Begins the first election. `lineage` is the stored one, if the driver supports that.
+    pub(crate) fn begin(
+        &mut self,
+        lineage: Option<Lineage>,
+        now: Now,
+        fx: &mut Effects,
+        state_machine: &mut dyn StateMachine,
+    ) {
+        if let Some(stored) = lineage {
+            self.state.recover_lineage(stored, state_machine);
+        }
+
+        let PeerState { accepted, current, integrity, .. } = self.state;
         fx.report(|| ProtocolEvent::Recovered {
-            last: peer.state.history.last(),
-            snapshot: peer.state.history.base(),
+            last: self.state.history.last(),
+            snapshot: self.state.history.base(),
             current,
             accepted,
         });
-        if peer.state.recovering {
+        if self.state.recovering {
             fx.report(|| ProtocolEvent::IntegrityLost { integrity });
         }
-        peer.report_phase(fx);
-        peer.with(now, fx, state_machine, |peer, cx| {
+        self.report_phase(fx);
+
+        self.with(now, fx, state_machine, |peer, cx| {
             peer.state.recover_config(cx);
             peer.begin_election(cx);
         });
-        peer
     }
 
     /// Processes one input. Inputs that don't concern Zab are ignored.
@@ -154,7 +191,13 @@ impl Peer {
         if self.halted {
             return;
         }
-        self.with(now, fx, state_machine, |peer, cx| peer.dispatch(input, cx));
+        self.with(now, fx, state_machine, |peer, cx| {
+            let was_serving = peer.phase() == PhaseName::Broadcast;
+            peer.dispatch(input, cx);
+            if !was_serving && peer.phase() == PhaseName::Broadcast {
+                peer.on_broadcast_begun(cx);
+            }
+        });
     }
 
     fn with(
@@ -185,6 +228,11 @@ impl Peer {
                 self.waiting.insert(conn, None);
             }
             Input::Connected { to, conn } => match &mut self.role {
+                Role::Learning(l) if l.awaits_answer() && !self.state.may_follow(to) => {
+                    // After a failed attempt the learner asks for the leader's notification, which has its lineage.
+                    cx.drop_conn(conn, DropReason::RoleChanged);
+                    self.dispatch(Input::DialFailed { to }, cx);
+                }
                 Role::Learning(l) => l.on_connected(&mut self.state, to, conn, cx),
                 Role::Looking(_) | Role::Leading(_) => cx.drop_conn(conn, DropReason::RoleChanged),
             },
@@ -230,6 +278,7 @@ impl Peer {
     }
 
     fn on_packet(&mut self, conn: ConnId, msg: PeerMsg, cx: &mut StepContext<'_>) {
+        let is_pong = matches!(msg, PeerMsg::Pong { .. });
         let admitted = self.waiting.contains_key(&conn);
         if let Some(first) = self.waiting.get_mut(&conn) {
             let greets = matches!(msg, PeerMsg::FollowerInfo { .. } | PeerMsg::ObserverInfo { .. });
@@ -268,6 +317,9 @@ impl Peer {
             Role::Looking(_) => Ok(()),
         };
         self.apply_outcome(outcome, cx);
+        if is_pong {
+            self.disprove_epochs(cx);
+        }
     }
 
     fn on_closed(&mut self, conn: ConnId, cx: &mut StepContext<'_>) {
@@ -546,12 +598,16 @@ impl Peer {
     }
 
     fn notification(&self) -> Notification {
+        let config = self.state.members.committed.text();
         Notification {
             state: self.server_state(),
             vote: self.vote(),
             round: self.round,
             version: 2,
-            config: self.state.members.committed.text(),
+            config: match self.lineage() {
+                Some(lineage) => lineage.attach(&config),
+                None => config,
+            },
         }
     }
 }

@@ -34,10 +34,19 @@ impl Peer {
         }
     }
 
+    /// This server is established as the leader, or in sync with one.
+    pub(super) fn on_broadcast_begun(&mut self, cx: &mut StepContext<'_>) {
+        self.complete_lineage(cx);
+        self.state.forget_old_lists(self.final_vote.leader);
+    }
+
     pub(super) fn stand_down(&mut self, why: StandDown, cx: &mut StepContext<'_>) {
         cx.fx.report(|| ProtocolEvent::StoodDown { why });
         if self.phase() == PhaseName::Broadcast {
             self.unreachable = Unreachable::default();
+            self.state.peers.values_mut().for_each(|info| info.disproved_by = None);
+            // The next leader must have what was committed until now, also if this server is killed.
+            self.state.lineage_version += 1;
         }
         if let (StandDown::LeaderUnreachable, Role::Learning(l)) = (why, &self.role) {
             self.unreachable.add(l.leader(), cx.now.mono, self.state.config.sync_time());
@@ -101,6 +110,10 @@ impl Peer {
     /// leader while the others elect the next, again and again. Server id and round are a sufficient seed.
     fn pause(&self, cx: &StepContext<'_>) -> Option<Instant> {
         let config = &self.state.config;
+        if self.state.refused_leader.is_some() {
+            // The election will probably find the same leader again.
+            return Some(cx.now.mono + config.tick);
+        }
         let most = match self.state.joins_as() {
             MemberKind::Observer => config.observer_wait,
             MemberKind::Participant if self.failed_elections >= FAILED_ELECTIONS_MAX => 2 * config.min_notification,

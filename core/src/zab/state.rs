@@ -4,13 +4,15 @@ use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership};
 use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{DropReason, Effect, Effects, Record};
-use crate::id::{ConnId, Epoch, Lsn, SessionId, Zxid};
+use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
+use crate::lineage::{Lineage, OldestZnodes};
 use crate::protocol_event::{ProtocolEvent, StandDown};
 use crate::time::{Instant, Now};
 use crate::wire::notification::Vote;
 use crate::wire::peer::{Forwarded, PeerMsg};
 use crate::zab::disk_lag::DiskLag;
 use crate::zab::history::{Entry, History};
+use crate::zab::peers::PeerInfo;
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -54,6 +56,15 @@ pub trait StateMachine {
     /// The committed configuration has changed.
     fn members_changed(&mut self, members: &Ensemble) {
         let _ = members;
+    }
+    /// A number that differs between this transaction and one of another ensemble with the same zxid.
+    fn fingerprint(&self, txn: &Bytes) -> Option<u64> {
+        let _ = txn;
+        None
+    }
+    /// What the state shows about the history that it comes from.
+    fn oldest_znodes(&self) -> OldestZnodes {
+        OldestZnodes::default()
     }
 }
 
@@ -117,6 +128,21 @@ pub struct PeerState {
     pub(super) lag: DiskLag,
     /// Sessions heard from since the last ping, to be reported to the leader.
     pub touched: BTreeMap<SessionId, i32>,
+    /// Which history the data belongs to. `None` if the driver doesn't store that.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) lineage: Option<Lineage>,
+    /// Counts the changes of the lineage that should be stored soon.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) lineage_version: u64,
+    /// What the other servers have said about themselves.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) peers: BTreeMap<ServerId, PeerInfo>,
+    /// The last leader, if it tried to remove this committed transaction.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) refused_leader: Option<(ServerId, Zxid)>,
+    /// The end of the only copy of the data, if this server is new and votes for that copy.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) only_copy: Option<Zxid>,
 }
 
 /// What a step needs besides the role itself.
@@ -178,6 +204,9 @@ impl PeerState {
         if let Some(next) = change {
             self.propose_config(*next, cx);
         }
+        if zxid.counter() == 1 {
+            self.record_epoch_start(zxid.epoch(), &txn, cx.state_machine);
+        }
         let lsn = self.store(Record::Txn { zxid, txn: txn.clone() }, cx.fx);
         self.lag.add(txn.len(), cx.now.mono);
         self.history.push(Entry { zxid, txn, lsn });
@@ -215,6 +244,7 @@ impl PeerState {
                 self.activate(*next, cx);
             }
         }
+        self.record_commit(upto);
         self.history.trim(self.config.commit_log_count, self.synced);
     }
 

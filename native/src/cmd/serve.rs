@@ -25,6 +25,7 @@ use crate::replica::{self, Outputs};
 use crate::startup_summary;
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::dir::{DirError, Dirs};
+use crate::store::lineage::{self, LineageWriter};
 use crate::store::purge::purge;
 use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
 use crate::store::snapshots::LastSnapshot;
@@ -171,6 +172,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
         recover_in_ensemble(&dirs, &metrics, &initialize, cfg.autocreate, cfg.check_digests)?
     };
+    let lineage = Some(lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?);
     let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
     let runtime = runtime_of("zebu-clients", std::thread::available_parallelism().map_or(2, |n| n.get().clamp(2, 8)))?;
     // Peers have separate threads, so that busy clients never delay an election or a handshake.
@@ -238,6 +240,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let (readers, subscriptions) = Readers::new();
     let mailbox = context.owner.clone();
     let cut_links = args.in_demo.then(|| CutLinks::from_stdin(move || mailbox.push(Input::Tick))).transpose()?;
+    let (lineage_writer, writing) = LineageWriter::new(dirs.snapshots.clone());
+    let lineage_written = runtime.spawn(writing);
     let (ended, end) = oneshot::channel();
     let (core, shared) = (cfg.core(), context.clone());
     let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
@@ -245,8 +249,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         let outputs = Outputs { context: shared, audit, storage, quorum, election, on_members };
         let (tree, now) = (outputs.context.tree.clone(), outputs.context.clock.now());
         let mut fx = Effects::new();
-        let server = Server::start(core, entropy::seed(), recovered, tree, now, &mut fx);
-        let halted = replica::run(owner_runtime, server, fx, &outputs, readers, cut_links);
+        let server = Server::start_with_lineage(core, entropy::seed(), recovered, lineage, tree, now, &mut fx);
+        let halted = replica::run(owner_runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
         outputs.storage.stop();
         // If there is no receiver, the process is already ending.
         let _ = ended.send(halted);
@@ -267,6 +271,8 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     }
 
     let halted = runtime.block_on(run_until_stopped(&context, signals, end));
+    // A panic there has already been logged.
+    let _ = runtime.block_on(lineage_written);
     runtime.shutdown_timeout(Duration::from_millis(200));
     peer_runtime.shutdown_timeout(Duration::from_millis(200));
     // If the owner thread panicked, its channel was dropped.

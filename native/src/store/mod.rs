@@ -16,6 +16,7 @@ pub mod epochs;
 pub mod inline_sync;
 pub mod inspect;
 mod install;
+pub mod lineage;
 pub mod log;
 mod log_file;
 pub mod log_index;

@@ -1,0 +1,255 @@
+//! The lineage of a server's data: a few facts that show which history it belongs to.
+//!
+//! Zxids don't show that. Every ensemble begins with 1:1, and a member that was started alone uses the next epoch, as
+//! the others do. A cluster id would tell the first case but not the second, and Apache's leader would never assign one.
+//! So these facts come from the data itself:
+//!
+//! * An epoch has one leader, and so one first transaction. Servers that know the same one share everything before it.
+//! * A leader proposes only after its initial history is committed. So the transaction before the first one of an epoch
+//!   is committed, and no transaction between these two will ever be.
+//! * A znode exists at every zxid between its creation and a state that contains it.
+//!
+//! Facts about one history never contradict each other, however old they are. So a lineage may be incomplete, and it
+//! may be stored late. A [`Conflict`] proves that there are two histories.
+
+#[cfg(test)]
+mod tests;
+mod text;
+
+use crate::collections::{BTreeMap, order};
+use crate::id::{Epoch, Zxid};
+use crate::tree::Tree;
+use alloc::format;
+use alloc::vec::Vec;
+use core::fmt;
+use serde::{Deserialize, Serialize};
+pub use text::InvalidLineage;
+
+/// The most epochs in a lineage.
+const EPOCHS_MAX: usize = 256;
+
+/// The first epochs are always kept, because unrelated ensembles have these numbers in common.
+const FIRST_EPOCHS: usize = 16;
+
+/// The most znodes in a lineage.
+const ZNODES_MAX: usize = 4;
+
+/// If the root has more children, finding the oldest ones would delay elections.
+const CHILDREN_MAX: usize = 10_000;
+
+/// A leader stores a restored backup at this counter. That state doesn't come from the transactions before it.
+pub const RESTORED_COUNTER: u32 = 0xffff_0000;
+
+/// The most disproved claims in a lineage.
+const DISPROVED_MAX: usize = 8;
+
+/// What a server knows about its history. The default is to know nothing. A driver stores it as text, with `Display` and
+/// `FromStr`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lineage {
+    /// The epoch of the history. `None` if the server has lost a part of it.
+    pub(crate) current: Option<Epoch>,
+    /// The end of the history.
+    pub(crate) last: Zxid,
+    /// The last transaction that is known to be committed.
+    pub(crate) committed: Zxid,
+    /// The last epoch that the server has promised, if it led that epoch as the only voter.
+    pub(crate) led_alone: Option<Epoch>,
+    pub(crate) epochs: BTreeMap<Epoch, EpochStart>,
+    /// For data whose epochs began before its snapshot, and were never recorded.
+    pub(crate) oldest: OldestZnodes,
+    /// Epochs and last zxids of other servers that a leader has shown not to be of this history.
+    disproved: Vec<(Epoch, Zxid)>,
+}
+
+/// The first transaction of an epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct EpochStart {
+    /// Differs between transactions that have the same zxid.
+    pub(crate) fingerprint: u64,
+    /// The transaction before it.
+    pub(crate) previous: Zxid,
+    /// Its leader was the only voter, and so has not asked any other server what was committed.
+    pub(crate) alone: bool,
+}
+
+/// The oldest znodes directly below the root, in one state of the tree.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldestZnodes {
+    /// The zxid of the state.
+    pub(crate) at: Zxid,
+    /// Their `czxid` and `ctime`, in ascending order. If there are fewer than [`ZNODES_MAX`], these are all.
+    pub(crate) created: Vec<(Zxid, i64)>,
+}
+
+/// The proof that two servers have different histories.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Conflict {
+    /// They have different transactions with this zxid.
+    Different(Zxid),
+    /// One has continued without this transaction of the other.
+    Skipped(Zxid),
+    /// One has this epoch, which the other's quorum has never promised.
+    UnknownEpoch(Epoch),
+}
+
+/// What two lineages show about each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Relation {
+    /// They have a fact in common, and none that conflict.
+    Shared,
+    /// Nothing.
+    Unknown,
+    /// They conflict.
+    Foreign(Conflict),
+}
+
+impl Lineage {
+    /// The lineage of a server that only tells its vote.
+    pub(crate) fn of_vote(current: Option<Epoch>, last: Zxid) -> Lineage {
+        Lineage { current, last: last.max(Zxid::ZERO), ..Lineage::default() }
+    }
+
+    /// Compares two lineages. Both servers come to the same kind of result.
+    pub(crate) fn relation_to(&self, other: &Lineage) -> Relation {
+        let shared = self.last_shared_epoch(other);
+        let conflict = self.different_epoch(other, shared).or_else(|| {
+            self.skipped_by(other, shared).or_else(|| other.skipped_by(self, shared)).map(Conflict::Skipped)
+        });
+        if let Some(conflict) = conflict {
+            return Relation::Foreign(conflict);
+        }
+
+        if shared.is_some() || self.oldest.created.iter().any(|znode| other.oldest.created.contains(znode)) {
+            return Relation::Shared;
+        }
+
+        let missing = self.oldest.lacks(&other.oldest).or_else(|| other.oldest.lacks(&self.oldest));
+        let conflict = missing.or_else(|| self.disproves(other)).or_else(|| other.disproves(self));
+        conflict.map_or(Relation::Unknown, Relation::Foreign)
+    }
+
+    fn last_shared_epoch(&self, other: &Lineage) -> Option<Epoch> {
+        let is_shared = |(epoch, start): &(&Epoch, &EpochStart)| {
+            other.epochs.get(*epoch).is_some_and(|theirs| theirs.fingerprint == start.fingerprint)
+        };
+        self.epochs.iter().rfind(is_shared).map(|(epoch, _)| *epoch)
+    }
+
+    fn epochs_after(&self, shared: Option<Epoch>) -> impl Iterator<Item = (&Epoch, &EpochStart)> {
+        self.epochs.iter().filter(move |(epoch, _)| Some(**epoch) > shared)
+    }
+
+    fn different_epoch(&self, other: &Lineage, shared: Option<Epoch>) -> Option<Conflict> {
+        let (epoch, _) = self.epochs_after(shared).find(|(epoch, _)| other.epochs.contains_key(*epoch))?;
+        Some(Conflict::Different(Zxid::new(*epoch, 1)))
+    }
+
+    /// A transaction that must not be lost, and that `other` has continued without.
+    fn skipped_by(&self, other: &Lineage, shared: Option<Epoch>) -> Option<Zxid> {
+        // Only a quorum can decide that a transaction was not committed.
+        let needed = |alone: bool| if alone && self.current.is_some() { self.last } else { self.committed };
+        // Apache's snapshots may be at the start of an epoch, which is no transaction.
+        let is_transaction = |zxid: &Zxid| zxid.counter() != 0;
+
+        let before_epoch = other.epochs_after(shared).find_map(|(epoch, start)| {
+            let committed = self.epochs_after(shared).map(|(_, own)| own.previous);
+            let mut all = committed.chain([self.committed, needed(start.alone)]).filter(is_transaction);
+            all.find(|zxid| start.previous < *zxid && *zxid < epoch.start())
+        });
+
+        // A server gets an epoch only together with everything that was committed before it.
+        let is_later = self.current.is_some() && other.current > self.current;
+        let at_end = Some(needed(other.led_alone.is_some())).filter(|zxid| is_later && other.last < *zxid);
+        before_epoch.or(at_end.filter(is_transaction))
+    }
+
+    fn disproves(&self, other: &Lineage) -> Option<Conflict> {
+        // Once this history has reached that epoch, one of its own servers may have these numbers.
+        let epoch = other.current.filter(|_| self.current.is_some() && other.current > self.current)?;
+        self.disproved.contains(&(epoch, other.last)).then_some(Conflict::UnknownEpoch(epoch))
+    }
+
+    /// Records that no server of this history has this epoch and last zxid.
+    pub(crate) fn disprove(&mut self, claim: (Epoch, Zxid)) {
+        if !self.disproved.contains(&claim) {
+            self.disproved.push(claim);
+        }
+        if self.disproved.len() > DISPROVED_MAX {
+            self.disproved.remove(0);
+        }
+    }
+
+    /// Records the first transaction of an epoch.
+    pub(crate) fn add_epoch(&mut self, epoch: Epoch, mut start: EpochStart) {
+        if let Some(known) = self.epochs.get(&epoch).filter(|known| known.fingerprint == start.fingerprint) {
+            start.previous = start.previous.max(known.previous);
+            start.alone |= known.alone;
+        }
+        self.epochs.insert(epoch, start);
+
+        if self.epochs.len() > EPOCHS_MAX {
+            let dropped = self.epochs.keys().nth(FIRST_EPOCHS).copied();
+            self.epochs.retain(|epoch, _| Some(*epoch) != dropped);
+        }
+    }
+
+    /// Takes over what another lineage of the same history knows.
+    pub(crate) fn learn_from(&mut self, other: &Lineage) {
+        other.epochs.iter().for_each(|(epoch, start)| self.add_epoch(*epoch, *start));
+        other.disproved.iter().for_each(|claim| self.disprove(*claim));
+    }
+
+    /// Forgets the transactions after `last`.
+    pub(crate) fn truncate(&mut self, last: Zxid) {
+        self.epochs.retain(|epoch, _| epoch.start() < last);
+        if self.committed > last {
+            self.committed = if self.committed.epoch() == last.epoch() { last } else { Zxid::ZERO };
+        }
+        if self.oldest.at > last {
+            self.oldest = OldestZnodes::default();
+        }
+    }
+
+    /// Whether the history is complete, and no ensemble of several voters has added to its end.
+    pub(crate) fn ends_alone(&self) -> bool {
+        // Epoch 0 is that of a restored backup, and of Apache's standalone server.
+        let epoch = self.last.epoch();
+        let is_alone = epoch == Epoch(0) || self.epochs.get(&epoch).is_some_and(|start| start.alone);
+        self.current.is_some() && self.last > Zxid::ZERO && (is_alone || self.led_alone.is_some())
+    }
+}
+
+impl OldestZnodes {
+    pub(crate) fn of(tree: &Tree) -> OldestZnodes {
+        let at = tree.applied();
+        let root = tree.get("/").filter(|root| root.children().len() <= CHILDREN_MAX);
+        let Some(root) = root.filter(|_| at.counter() != RESTORED_COUNTER) else { return OldestZnodes::default() };
+
+        let stats = root.children().iter().filter_map(|name| tree.stat(&format!("/{name}")));
+        let mut created: Vec<_> = stats.map(|stat| (stat.czxid, stat.ctime)).collect();
+        // Every ensemble has the built-in znodes.
+        created.retain(|(zxid, _)| *zxid > Zxid::ZERO);
+        order::sort(&mut created);
+        created.truncate(ZNODES_MAX);
+        OldestZnodes { at, created }
+    }
+
+    /// Whether the oldest znode of a later state should be in this list. The lists must have no znode in common.
+    fn lacks(&self, later: &OldestZnodes) -> Option<Conflict> {
+        let (created, _) = *later.created.first().filter(|_| self.at <= later.at)?;
+        let is_listed = self.created.get(ZNODES_MAX - 1).is_none_or(|(newest, _)| created < *newest);
+        (created <= self.at && is_listed).then_some(Conflict::Different(created))
+    }
+}
+
+impl fmt::Display for Conflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Conflict::Different(zxid) => write!(f, "the two histories differ at transaction {zxid}"),
+            Conflict::Skipped(zxid) => write!(f, "one history has continued without transaction {zxid} of the other"),
+            Conflict::UnknownEpoch(epoch) => write!(f, "the quorum has never agreed on epoch {epoch}"),
+        }
+    }
+}

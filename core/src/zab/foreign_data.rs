@@ -1,0 +1,164 @@
+//! Keeps servers with different histories apart. Each notification carries the sender's [lineage](crate::lineage).
+//!
+//! Two servers whose lineages conflict don't count each other's votes, and neither leads the other. Nobody decides which
+//! history is the right one: the one that has a quorum goes on, and the other servers keep their data and wait.
+//!
+//! Apache's server sends no lineage. Two more rules limit what its foreign data can do:
+//!
+//! * A learner never lets a leader remove a transaction that it knows to be committed.
+//! * A server has an epoch only after a quorum has promised it, and that quorum follows no earlier leader. So if a leader
+//!   hears of a later epoch, and a quorum still answers its pings after that, the epoch is not of this history.
+
+use crate::effect::Effect;
+use crate::id::{Epoch, ServerId, Zxid};
+use crate::lineage::{Conflict, Relation};
+use crate::protocol_event::PhaseName;
+use crate::wire::notification::ServerState;
+use crate::zab::election::ReceivedNotification;
+use crate::zab::{Peer, PeerState, Role, StateMachine, StepContext};
+use alloc::vec::Vec;
+
+impl PeerState {
+    pub(super) fn is_foreign(&self, server: ServerId) -> bool {
+        self.peers.get(&server).is_some_and(|info| info.conflict().is_some())
+    }
+
+    /// Whether `leader` has shown what it knows of its history, and that doesn't conflict. Its vote may have come through
+    /// a server that can't tell.
+    pub(super) fn may_follow(&self, leader: ServerId) -> bool {
+        self.lineage.is_none() || self.peers.get(&leader).is_some_and(|info| info.conflict().is_none())
+    }
+
+    /// Whether a learner has another history, or an epoch that is about to be disproved.
+    pub(super) fn refuses_learner(&self, server: ServerId) -> bool {
+        self.peers.get(&server).is_some_and(|info| info.conflict().is_some() || info.disproved_by.is_some())
+    }
+
+    /// Compares the lineages of all peers with this server's, which may have grown since the last time.
+    pub(super) fn compare_lineages(&mut self, state_machine: &dyn StateMachine) {
+        if let Some(lineage) = self.lineage.as_mut().filter(|lineage| lineage.oldest.at < self.history.committed()) {
+            lineage.oldest = state_machine.oldest_znodes();
+        }
+        let Some(own) = self.present_lineage() else { return };
+
+        for info in self.peers.values_mut() {
+            let was_foreign = info.conflict().is_some();
+            info.relation = own.relation_to(&info.lineage);
+            // The proof must still be there after a restart.
+            self.lineage_version += u64::from(!was_foreign && info.conflict().is_some());
+        }
+    }
+
+    /// The transaction that forbids the leader of `epoch` to set this history back to `to`, if there is one.
+    pub(super) fn protected_after(&self, to: Zxid, leader: ServerId, epoch: Epoch) -> Option<Zxid> {
+        let (committed, last) = (self.lineage.as_ref()?.committed, self.history.last());
+        if committed != Zxid::ZERO {
+            return Some(committed).filter(|committed| to < *committed && committed.counter() != 0);
+        }
+
+        // Data without a stored lineage doesn't show what is committed. But a leader has all proposals of its epoch.
+        let theirs = &self.peers.get(&leader)?.lineage;
+        let is_unknown = last.epoch() == epoch && theirs.current == Some(epoch) && theirs.last < last;
+        Some(last).filter(|last| to < *last && is_unknown)
+    }
+
+    /// A voter that knows a transaction after `last` to be committed. A history that ends at `last` can then only get a
+    /// quorum from old copies of disks, or from servers with other member lists.
+    pub(super) fn voter_with_commits_after(&self, last: Zxid) -> Option<ServerId> {
+        let mut shared = self.known_voters().filter(|(_, info)| info.relation == Relation::Shared);
+        shared
+            .find(|(_, info)| last < info.lineage.committed && info.lineage.committed.counter() != 0)
+            .map(|(id, _)| id)
+    }
+}
+
+impl Peer {
+    /// The servers that have shown another history than this server's.
+    pub fn foreign_servers(&self) -> impl Iterator<Item = (ServerId, Conflict)> + '_ {
+        let refused = self.state.refused_leader.filter(|(leader, _)| !self.state.is_foreign(*leader));
+        let shown = self.state.peers.iter().filter_map(|(id, info)| Some((*id, info.conflict()?)));
+        shown.chain(refused.map(|(leader, zxid)| (leader, Conflict::Skipped(zxid))))
+    }
+
+    /// Whether the ensemble has another history than this server, which therefore serves no clients.
+    pub fn has_foreign_data(&self) -> bool {
+        if self.phase() == PhaseName::Broadcast {
+            return false;
+        }
+        let foreign = self.state.known_voters().filter(|(_, info)| info.conflict().is_some());
+        self.state.refused_leader.is_some() || self.state.members.has_quorum(&foreign.map(|(id, _)| id).collect())
+    }
+
+    /// A voter that has committed more than the server that this one votes for.
+    pub fn awaited_voter(&self) -> Option<ServerId> {
+        self.state.voter_with_commits_after(self.vote().zxid).filter(|_| self.server_state() == ServerState::Looking)
+    }
+
+    /// Acts on the lineage in a notification.
+    pub(super) fn on_lineage(&mut self, received: &ReceivedNotification, was_foreign: bool, cx: &mut StepContext<'_>) {
+        let ReceivedNotification { from, notification, .. } = received;
+        if self.state.is_foreign(*from) {
+            // It needs this server's lineage to say why it stays out. Two servers that both look for a leader must not
+            // keep answering each other.
+            let is_asked = notification.state == ServerState::Looking && self.server_state() != ServerState::Looking;
+            if is_asked || notification.is_inquiry() || !was_foreign {
+                self.show_lineage(*from, cx);
+            }
+        } else if self.phase() == PhaseName::Broadcast && self.leader() == Some(*from) {
+            self.state.learn_lineage_of(*from);
+        } else {
+            self.question_epoch_of(*from, cx);
+        }
+    }
+
+    fn show_lineage(&self, to: ServerId, cx: &mut StepContext<'_>) {
+        // An election that has not started has no vote to send.
+        if !matches!(&self.role, Role::Looking(election) if election.is_waiting()) {
+            cx.fx.push(Effect::Notify { to, notification: self.notification() });
+        }
+    }
+
+    /// While leading: asks the quorum, if nothing shows that the later epoch of `server` is of this history. An ensemble
+    /// without transactions has nothing to protect.
+    fn question_epoch_of(&mut self, server: ServerId, cx: &mut StepContext<'_>) {
+        let Role::Leading(leader) = &self.role else { return };
+        let Some(epoch) = leader.established().filter(|_| self.state.history.last() != Zxid::ZERO) else { return };
+        let Some(info) = self.state.peers.get(&server) else { return };
+        if info.relation != Relation::Unknown || info.lineage.current <= Some(epoch) || info.disproved_by.is_some() {
+            return;
+        }
+
+        let round = self.ask_quorum(cx.now.mono, cx.fx);
+        self.state.peers.entry(server).and_modify(|info| info.disproved_by = Some(round));
+    }
+
+    /// While leading: records the epochs that the quorum's answers have disproved, and tells the other voters.
+    pub(super) fn disprove_epochs(&mut self, cx: &mut StepContext<'_>) {
+        let confirmed = self.confirmed_round();
+        let claims = self.state.peers.values_mut().filter_map(|info| {
+            info.disproved_by.take_if(|round| *round <= confirmed)?;
+            Some((info.lineage.current?, info.lineage.last))
+        });
+        let claims: Vec<_> = claims.collect();
+        if claims.is_empty() {
+            return;
+        }
+
+        self.state.change_lineage(|lineage| claims.into_iter().for_each(|claim| lineage.disprove(claim)));
+        self.state.compare_lineages(cx.state_machine);
+        self.broadcast_vote(cx);
+    }
+
+    /// This server has begun to serve. A snapshot doesn't show how its epochs began, so it may have to ask its leader.
+    pub(super) fn complete_lineage(&mut self, cx: &mut StepContext<'_>) {
+        self.state.refused_leader = None;
+        let Role::Learning(learner) = &self.role else { return };
+        let (leader, last) = (learner.leader(), self.state.history.last());
+        self.state.learn_lineage_of(leader);
+
+        let is_missing = self.state.lineage.as_ref().is_some_and(|own| !own.epochs.contains_key(&last.epoch()));
+        if is_missing && last != Zxid::ZERO {
+            self.request_notification(leader, cx);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Servers whose member lists differ, while an ensemble grows or shrinks by rolling restart.
+//!
+//! Two of three voters and three of five need not have a server in common, so each list could have its own leader. Every
+//! notification contains the sender's list. If that lacks some of this server's voters, it is a *shorter list*:
+//!
+//! * An election needs a server from each quorum of the shorter list. That server has what such a quorum committed.
+//! * If the servers with the shorter list are a quorum of it, a commit needs one of them too.
+//! * While a server with the shorter list looks for a leader, only voters of that list lead. It can't follow others.
+//!
+//! A server may join a leader that is established by the leader's own list, since joining elects nobody.
+//!
+//! All this depends on having heard of the other list. Only a reconfiguration is safe in every partition.
+
+use crate::collections::BTreeSet;
+use crate::config::Ensemble;
+use crate::id::{ServerId, Zxid};
+use crate::protocol_event::StandDown;
+use crate::time::Instant;
+use crate::zab::election::ReceivedNotification;
+use crate::zab::peers::PeerInfo;
+use crate::zab::{Peer, PeerState, Role, StepContext};
+
+/// Whether each quorum of `list` contains one of `servers`.
+fn overlaps_quorums(list: &Ensemble, servers: &BTreeSet<ServerId>) -> bool {
+    !list.has_quorum(&list.voters().filter(|voter| !servers.contains(voter)).collect())
+}
+
+impl PeerState {
+    /// The configuration in a notification, if it has other voters. With reconfiguration, its version decides instead.
+    pub(super) fn other_list(&self, text: &str) -> Option<Ensemble> {
+        if self.config.reconfig.is_enabled() {
+            return None;
+        }
+        Ensemble::parse(text).ok().filter(|list| !list.voters().eq(self.members.committed.voters()))
+    }
+
+    /// The shorter lists of voters. The list of a server without data, or one with too few of these voters, is a mistake
+    /// that must not stop the ensemble.
+    fn shorter_lists(&self) -> impl Iterator<Item = (ServerId, &PeerInfo, &Ensemble)> {
+        let lists = self.peers.iter().filter_map(|(id, info)| Some((*id, info, info.list.as_ref()?)));
+        lists.filter(|(id, info, list)| {
+            let voters = self.members.voters();
+            let is_member = voters.contains(id) && list.is_voter(*id) && self.has_same_data(info);
+            is_member && list.has_quorum(&voters) && !voters.iter().all(|voter| list.is_voter(*voter))
+        })
+    }
+
+    fn has_same_data(&self, info: &PeerInfo) -> bool {
+        let own = self.history.last();
+        let is_empty = info.lineage.current.is_some() && info.lineage.last == Zxid::ZERO && own != Zxid::ZERO;
+        info.conflict().is_none() && !is_empty
+    }
+
+    /// The shorter lists whose servers could elect a leader among themselves.
+    fn lists_with_quorum(&self) -> impl Iterator<Item = &Ensemble> {
+        self.shorter_lists().map(|(_, _, list)| list).filter(|list| {
+            let has_it = |info: &PeerInfo| info.list.as_ref().is_some_and(|own| own.voters().eq(list.voters()));
+            list.has_quorum(&self.peers.iter().filter(|(_, info)| has_it(info)).map(|(id, _)| *id).collect())
+        })
+    }
+
+    /// Whether `servers` include one that knows the commits under each shorter list.
+    pub(super) fn covers_shorter_lists(&self, servers: &BTreeSet<ServerId>) -> bool {
+        self.shorter_lists().all(|(_, _, list)| overlaps_quorums(list, servers))
+    }
+
+    /// Whether no leader with a shorter list can be elected without one of `servers`.
+    pub(super) fn excludes_other_leaders(&self, servers: &BTreeSet<ServerId>) -> bool {
+        self.lists_with_quorum().all(|list| overlaps_quorums(list, servers))
+    }
+
+    /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.
+    pub(super) fn still_observes(&self, server: ServerId) -> bool {
+        self.peers.get(&server).and_then(|info| info.list.as_ref()).is_some_and(|list| !list.is_voter(server))
+    }
+
+    /// Whether `followers` are a quorum by the list of `leader`, if it has another one.
+    pub(super) fn is_quorum_of_leader(&self, leader: ServerId, followers: &BTreeSet<ServerId>) -> bool {
+        let info = self.peers.get(&leader).filter(|info| self.has_same_data(info));
+        info.and_then(|info| info.list.as_ref()).is_some_and(|list| list.has_quorum(followers))
+    }
+
+    /// Whether a voter that looks for a leader could not follow `server`.
+    pub(super) fn is_unlisted(&self, server: ServerId) -> bool {
+        self.shorter_lists().any(|(_, info, list)| info.looking_until.is_some() && !list.is_voter(server))
+    }
+
+    /// Voters that have been silent for long no longer limit who may lead.
+    pub(super) fn forget_silent_voters(&mut self, now: Instant) {
+        for info in self.peers.values_mut() {
+            info.looking_until.take_if(|until| *until <= now);
+        }
+    }
+
+    /// This server has begun to serve under `leader`. A leader with the same list has everything that was committed under
+    /// other lists, so a server that never returns doesn't limit later elections.
+    pub(super) fn forget_old_lists(&mut self, leader: ServerId) {
+        let has_same_list = self.peers.get(&leader).is_none_or(|info| info.list.is_none());
+        let are_old = has_same_list && self.lists_with_quorum().next().is_none();
+        for info in self.peers.values_mut() {
+            info.looking_until = None;
+            info.list.take_if(|_| are_old);
+        }
+    }
+}
+
+impl Peer {
+    /// The servers whose last notification listed other voters than this server has.
+    pub fn servers_with_other_lists(&self) -> impl Iterator<Item = (ServerId, &Ensemble)> {
+        self.state.peers.iter().filter_map(|(id, info)| Some((*id, info.list.as_ref()?)))
+    }
+
+    /// Leaves a leader that the sender can't follow. Otherwise the sender would fall behind, and later form a quorum of
+    /// its shorter list without the last transactions.
+    pub(super) fn on_member_list(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
+        let is_news = self.state.shorter_lists().any(|(id, ..)| id == received.from);
+        if is_news && self.leader().is_some_and(|leader| self.state.is_unlisted(leader)) {
+            self.stand_down(StandDown::Reconfigured, cx);
+        } else if let Role::Leading(leader) = &mut self.role {
+            // The leader may have waited for a list that the sender no longer has.
+            leader.commit_acknowledged(&mut self.state, cx);
+            let outcome = leader.advance(&mut self.state, cx);
+            self.apply_outcome(outcome, cx);
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! What the other servers have said about their data and their member lists, in their last notifications.
+//!
+//! Zab assumes that all servers have one history and one configuration. Operators can break both. The rules for that
+//! are in `foreign_data.rs`, `growth.rs` and `member_lists.rs`. A server that was started without a lineage records
+//! nothing here, so none of these rules applies.
+
+use crate::config::Ensemble;
+use crate::id::ServerId;
+use crate::lineage::{Conflict, Lineage, Relation};
+use crate::time::Instant;
+use crate::wire::notification::{Notification, ServerState};
+use crate::zab::election::ReceivedNotification;
+use crate::zab::{Peer, PeerState, StepContext};
+
+/// What is known about another server.
+#[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct PeerInfo {
+    pub(super) state: ServerState,
+    pub(super) lineage: Lineage,
+    /// How its lineage compares with this server's.
+    pub(super) relation: Relation,
+    /// Its members, if it has other voters than this server and there is no reconfiguration.
+    pub(super) list: Option<Ensemble>,
+    /// Whether it said this after this server started.
+    pub(super) is_fresh: bool,
+    /// Until when it counts as taking part in the election.
+    pub(super) looking_until: Option<Instant>,
+    /// While this server leads: the round of pings that will disprove the epoch of this peer.
+    pub(super) disproved_by: Option<u64>,
+}
+
+impl PeerInfo {
+    pub(super) fn conflict(&self) -> Option<Conflict> {
+        match self.relation {
+            Relation::Foreign(conflict) => Some(conflict),
+            Relation::Shared | Relation::Unknown => None,
+        }
+    }
+}
+
+impl PeerState {
+    /// The other voters that have sent a notification.
+    pub(super) fn known_voters(&self) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
+        self.peers.iter().map(|(id, info)| (*id, info)).filter(|(id, _)| self.members.is_voter(*id))
+    }
+
+    fn describe_peer(&self, received: &ReceivedNotification, now: Instant) -> PeerInfo {
+        let ReceivedNotification { from, notification, is_fresh } = received;
+        let before = self.peers.get(from);
+        let (told, config) = Lineage::detach(&notification.config);
+        let lineage = told.unwrap_or_else(|| lineage_in_vote(*from, notification, before));
+
+        // Servers send inquiries in every state.
+        let (state, looking_until) = match (notification.is_inquiry(), notification.state) {
+            (true, state) => before.map_or((state, None), |before| (before.state, before.looking_until)),
+            (false, state) => (state, (state == ServerState::Looking).then(|| now + self.config.init_time())),
+        };
+        PeerInfo {
+            state,
+            relation: before.map_or(Relation::Unknown, |before| before.relation),
+            list: self.other_list(config),
+            is_fresh: *is_fresh,
+            looking_until,
+            disproved_by: before.filter(|before| before.lineage == lineage).and_then(|before| before.disproved_by),
+            lineage,
+        }
+    }
+}
+
+/// What a server without a lineage shows of its history. Only its vote for itself is exact. It has no more than
+/// another server that it votes for.
+fn lineage_in_vote(from: ServerId, notification: &Notification, before: Option<&PeerInfo>) -> Lineage {
+    let Notification { state, vote, .. } = notification;
+    let is_voting = *state == ServerState::Looking && !notification.is_inquiry();
+    match before {
+        // It may try to follow a leader whose epoch is below its own.
+        Some(before) if !is_voting && before.lineage.current >= Some(vote.epoch) => before.lineage.clone(),
+        _ => Lineage::of_vote((is_voting && vote.leader == from).then_some(vote.epoch), vote.zxid),
+    }
+}
+
+impl Peer {
+    /// Records what a notification says about its sender, and acts on it. This comes before its vote is counted.
+    pub(super) fn learn_about_peer(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
+        let from = received.from;
+        if self.state.lineage.is_none() || from == self.state.config.id {
+            return;
+        }
+        let was_foreign = self.state.is_foreign(from);
+        let info = self.state.describe_peer(received, cx.now.mono);
+        self.state.peers.insert(from, info);
+
+        self.support_only_copy(cx);
+        self.state.compare_lineages(cx.state_machine);
+        self.on_lineage(received, was_foreign, cx);
+        self.on_member_list(received, cx);
+        self.restart_outdated_election(cx);
+    }
+}

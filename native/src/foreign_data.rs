@@ -1,0 +1,51 @@
+//! Says in the log which servers have another history than this one, and what to do.
+
+use std::time::Duration;
+use tracing::{error, warn};
+use zebu_core::id::ServerId;
+use zebu_core::protocol_event::PhaseName;
+use zebu_core::time::Instant;
+use zebu_core::zab::Peer;
+
+/// How often a server that stays out repeats its error.
+const ERROR_INTERVAL: Duration = Duration::from_secs(60);
+
+/// What has been logged.
+#[derive(Debug, Default)]
+pub struct ForeignDataLog {
+    reported: Vec<ServerId>,
+    error_at: Option<Instant>,
+}
+
+impl ForeignDataLog {
+    /// Logs what is new. To be called whenever the server has done something.
+    pub fn check(&mut self, peer: &Peer, now: Instant) {
+        self.reported.retain(|reported| peer.foreign_servers().any(|(server, _)| server == *reported));
+
+        for (server, conflict) in peer.foreign_servers() {
+            if peer.has_foreign_data() && self.error_at.is_none_or(|at| at <= now) {
+                self.error_at = Some(now + ERROR_INTERVAL);
+                error!(
+                    "this server's data belongs to another ensemble than that of server {server}: {conflict}. This \
+                     server keeps its data and serves no clients. To join the others, stop it, move version-2 away (in \
+                     dataDir and dataLogDir) and start it. If its data is the right one, {}",
+                    way_to_keep_data(peer)
+                );
+            } else if peer.phase() == PhaseName::Broadcast && !self.reported.contains(&server) {
+                self.reported.push(server);
+                warn!(
+                    "ignoring server {server}, whose data is from another ensemble: {conflict}. To let it join, stop \
+                     server {server}, move its version-2 away and start it"
+                );
+            }
+        }
+    }
+}
+
+fn way_to_keep_data(peer: &Peer) -> &'static str {
+    if peer.can_lead_empty_servers() {
+        "stop all other servers instead, move their version-2 away and start them"
+    } else {
+        "stop all servers, save it with `zebu backup FILE --from DATADIR`, and run `zebu restore` on each server"
+    }
+}
