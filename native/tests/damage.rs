@@ -132,6 +132,23 @@ fn a_server_with_a_damaged_log_reports_it_and_copies_the_data() {
 }
 
 #[test]
+fn a_server_without_the_log_of_an_earlier_epoch_copies_the_data_instead_of_leading() {
+    let mut ensemble = Ensemble::new(3, "");
+    let mut kept = Vec::new();
+    for name in ["first", "second"] {
+        ensemble.start();
+        kept.extend(write(&ensemble.servers[0], name, 3));
+        all_have_logged(&ensemble, &kept);
+        ensemble.servers.iter_mut().for_each(Server::kill);
+    }
+    // With equal zxids, this server would win the election.
+    fs::remove_file(&logs(&ensemble.servers[2])[0]).expect("removed");
+    ensemble.start();
+    all_have(&ensemble, &kept);
+    ensemble.servers[2].wait_for_log("recovery from data loss is complete");
+}
+
+#[test]
 fn two_damaged_servers_recover_from_the_third_but_three_elect_no_leader() {
     let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
@@ -451,6 +468,23 @@ fn ends_with(server: &mut Server, parts: &[&str]) {
     assert_eq!(status.code(), Some(3), "{log}");
     assert!(parts.iter().all(|part| last.contains(part)), "{parts:?} is not all in: {last}");
     assert!(!log.contains("panicked"), "{log}");
+}
+
+#[test]
+fn a_server_stops_if_it_cant_write_the_sync_mark() {
+    // With inline syncs, two threads write, and strace counts the calls of each.
+    let mut ensemble = Ensemble::new(1, "inlineSync=false\npreAllocSize=0\n");
+    ensemble.start();
+    let mut client = ensemble.servers[0].client();
+    let log = logs(&ensemble.servers[0]).pop().expect("a log");
+    wait_for("the sync mark", || fs::read(&log).ok().filter(|bytes| bytes.ends_with(b"SYNC")));
+
+    let Some(failing) = Failing::inject(ensemble.servers[0].pid(), "pwrite64:error=EIO:when=2") else { return };
+    assert!(matches!(client.create("/kept", "/kept"), Some(Ok(_))));
+    ends_with(&mut ensemble.servers[0], &["can't write the sync mark", "check the disk"]);
+    drop(failing);
+    ensemble.start();
+    all_have(&ensemble, &["/kept".into()]);
 }
 
 #[test]

@@ -1,4 +1,5 @@
 use super::*;
+use crate::store::snapshots;
 use bytes::BytesMut;
 use std::fs;
 use std::path::Path;
@@ -8,6 +9,7 @@ use zebu_core::disk::txn_log;
 use zebu_core::id::{Epoch, SessionId, Zxid};
 use zebu_core::sim::World;
 use zebu_core::time::Instant;
+use zebu_core::tree::Tree;
 use zebu_core::wire::record::Acl;
 use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
 

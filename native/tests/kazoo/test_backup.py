@@ -2,6 +2,7 @@
 
 import gzip
 import shutil
+from datetime import UTC, datetime, timedelta
 
 from backups import ADMIN, BackupTest, admin_port, post, znodes
 from ensemble import Ensemble, free_ports, wait_for
@@ -156,3 +157,52 @@ class Backups(BackupTest):
             self.assertEqual((status, int(headers["last_zxid"], 16)), (200, written))
             file = server.folder / f"version-2/snapshot.{written:x}"
             self.assertEqual(file.stat().st_size, int(headers["snapshot_size"]))
+
+    def test_a_data_directory_gives_the_state_before_a_delete(self):
+        source = self.new(1, dataLogDir=lambda server: server.folder / "log").start()
+        client, server = source.client(), source[1]
+        _, stat = client.create("/saved", b"only in the log", include_data=True)
+        before = znodes(source, server)
+        wait_for("a later millisecond", lambda: client.set("/saved", b"wrong").mtime > stat.mtime)
+        client.delete("/saved")
+        after = znodes(source, server)
+        server.kill()
+        files = {path: path.read_bytes() for path in server.folder.glob("**/version-2/*")}
+
+        file, logs = server.folder / "backup", ("--log-dir", server.folder / "log")
+        time = (datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=stat.mtime)).isoformat()
+        self.assertIn("--log-dir", self.zebu("backup", file, "--from", server.folder, code=1))
+        self.zebu("backup", file, "--until-time", time, code=2)
+        self.zebu("backup", file, "--until-time", time, "-s", f"127.0.0.1:{server.admin_port}", code=2)
+        said = self.zebu("backup", file, "--from", server.folder, *logs, "--until-zxid", stat.czxid)
+        self.assertRegex(said, f'digest matches\nlast transaction included: +{stat.czxid:#x} .* "/saved"')
+        self.zebu("backup", file, "--from", server.config, "--until-time", time, "--overwrite")
+        self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+
+        for backup, options, expected in [(file, (), before), (server.folder, logs, after)]:
+            target = self.new(1)
+            self.zebu("restore", backup, target[1].config, *options)
+            self.assert_has(target.start(), expected)
+        self.assertTrue(files == {path: path.read_bytes() for path in server.folder.glob("**/version-2/*")})
+
+    def test_a_restore_of_a_snapshot_warns_of_newer_logs(self):
+        for settings in ({}, {"dataLogDir": lambda server: server.folder / "log"}):
+            source = self.new(1, **settings).start()
+            source.client().create("/only-in-the-log")
+            said = self.zebu("restore", source[1].folder / "version-2/snapshot.0", self.new(1)[1].config, "--json")
+            self.assertRegex(said, "newer transactions.*NOT restored")
+
+    def test_a_snapshot_is_made_from_memory_if_a_log_was_removed(self):
+        ensemble = self.new(1).start()
+        server = ensemble[1]
+        ensemble.client().create("/first-run")
+        self.restart(ensemble)
+        expected = znodes(ensemble, server)
+        (server.folder / "version-2/log.100000001").unlink()
+
+        address = f"127.0.0.1:{admin_port(server)}"
+        self.assertIn("are missing", self.zebu("backup", server.folder / "backup", "-s", address, code=1))
+        status, *_ = ask_http(server.admin_port, "/commands/snapshot?streaming=false", "GET", {"Authorization": "ip"})
+        self.assertEqual(status, 200)
+        self.restart(ensemble)
+        self.assert_has(ensemble, expected)
