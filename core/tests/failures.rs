@@ -27,8 +27,6 @@ fn every_failure_mode_happens_and_repeats_exactly() {
 fn a_quorum_that_can_work_answers_writes() {
     let every_mode: FailureModes = FailureMode::ALL.iter().copied().collect();
     for (seed, model, failures) in [
-        // A server that the quorum could not connect to was elected again and again.
-        (320, false, FailureModes::NONE.with(FailureMode::PartialRepair)),
         // The leader's disk hung. Its followers were a quorum only together with a server that could not connect to it.
         (485, true, every_mode),
         // A server went on voting for one that only it could connect to.

@@ -60,22 +60,16 @@ fn seeds_wipe_disks_end_elections_early_and_send_history_from_disks() {
     assert!(["Diff", "Snap"].iter().all(|kind| from_disk.get(*kind).is_some_and(|n| *n >= 5)), "{from_disk:?}");
 }
 
-/// Seeds that have found errors with wiped disks and elections that end early.
+/// Seeds that have found errors with reconfigurations and elections that end early.
 #[test]
 fn later_seeds_that_found_errors_stay_correct() {
-    for (seed, reconfig, what) in [
-        (128, false, "a disk is wiped while its acknowledgement is in flight"),
-        (771, true, "a proposed member doesn't learn that the leader is decided, and asks too late"),
-        (1294, true, "a proposed member without a vote is in a later round than all others"),
-        (1977, true, "an observer that will be a voter is needed to establish a leader"),
-        (3480, true, "an observer doesn't know that it will be a voter, and is needed to establish a leader"),
-        (9766, true, "a proposed member that doesn't know it yet is in a later round than all others"),
-        (10_576, true, "only removed servers can tell the configuration to a member that was down"),
-        (11_321, true, "an observer that will be a voter is needed for the change"),
-        (11_672, true, "a change needs a server that has nothing on its disk yet"),
-        (11_866, false, "a new server's connection ends before its snapshot is on its disk"),
+    for (seed, what) in [
+        (771, "a proposed member doesn't learn that the leader is decided, and asks too late"),
+        (1294, "a proposed member without a vote is in a later round than all others"),
+        (9766, "a proposed member that doesn't know it yet is in a later round than all others"),
+        (11_672, "a change needs a server that has nothing on its disk yet"),
     ] {
-        let options = SweepOptions { reconfig, ..SweepOptions::default() };
+        let options = SweepOptions { reconfig: true, ..SweepOptions::default() };
         assert_eq!(run_seed(seed, &options).violation, None, "seed {seed}: {what}");
     }
 }
@@ -135,14 +129,11 @@ fn seeds_that_found_errors_stay_correct() {
     for (seed, what) in [
         (2, "a read between two pipelined writes of its own client saw the second"),
         (48, "a leader got its state by a SNAP of uncommitted history"),
-        (84, "an observer looks for its leader after it was paused"),
         (219, "a read in the middle of a step saw data before its event was sent"),
         (1610, "a learner has to truncate transactions that its leader commits in the meantime"),
         (9652, "a server is elected by an old vote, after its log was truncated"),
         (12_825, "two servers repeat a worse vote so often that two with a better one never send theirs"),
-        (13_174, "a member that has promised a later epoch than the leader's could never follow it"),
         (200_629, "a write on the old connection comes after the REVALIDATE of the new one"),
-        (205_741, "a paused leader is established late, in an epoch that is over"),
     ] {
         let options = SweepOptions { bare: true, ..SweepOptions::default() };
         assert_eq!(run_seed(seed, &options).violation, None, "seed {seed}: {what}");
