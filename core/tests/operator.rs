@@ -57,10 +57,11 @@ fn one_server_leads_the_empty_ones_by_which_it_grows() {
 }
 
 #[test]
-fn one_server_keeps_its_data_if_two_empty_ones_have_started_first() {
+fn one_server_keeps_its_data_if_two_empty_ones_have_served_first() {
     let mut script = Script::new(json!({}));
     script.operate(&[1], json!("standalone")).start(&[1]).write(&[1]).stop(&[1]).operate(&[1], json!("leave-behind"));
-    script.start_with(&[2, 3], THREE).until(json!("agreed")).start_with(&[1], THREE).run(10_000);
+    script.start_with(&[2, 3], THREE).press(json!({ "connect": { "client": "A", "server": 2 } }));
+    script.until(json!({ "connected": "A" })).start_with(&[1], THREE).run(10_000);
     script.until(json!({ "all": [{ "serving": "2,3" }, { "not": { "serving": 1 } }] })).play();
 }
 

@@ -57,6 +57,15 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    fn has_operator(&self) -> bool {
+        self.steps.iter().any(|step| {
+            matches!(
+                step.what,
+                StepAction::Command(Action::Operate { .. }) | StepAction::ExactCommand(Command::Operate { .. })
+            )
+        })
+    }
+
     /// Whether it expects an invariant to be violated.
     pub fn breaks_a_rule(&self) -> bool {
         fn breaks(condition: &Condition) -> bool {

@@ -129,8 +129,15 @@ impl Player {
     pub fn new(scenario: Scenario) -> Player {
         let mut spec = scenario.world.clone();
         spec.trace = true;
+        let mut world = AnyWorld::new(spec);
+        if let AnyWorld::ZooKeeper(world) = &mut world
+            && scenario.has_operator()
+        {
+            world.expect_operator();
+        }
+
         Player {
-            world: AnyWorld::new(spec),
+            world,
             scenario,
             position: 0,
             began: None,

@@ -7,6 +7,7 @@ use crate::collections::BTreeSet;
 use crate::config::Membership;
 use crate::effect::Record;
 use crate::id::{Epoch, Lsn, Zxid};
+use crate::lineage::Lineage;
 use crate::rng::Rng;
 use crate::sim::command::DiskDamage;
 use alloc::boxed::Box;
@@ -33,6 +34,9 @@ pub(crate) struct Media {
     /// The configuration, once it differs from the initial one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub members: Option<Box<Membership>>,
+    /// The content of `zebu.lineage`.
+    #[serde(skip)]
+    pub lineage: Lineage,
     /// It belongs to another ensemble. Only the checks know this.
     #[serde(skip)]
     pub foreign: bool,

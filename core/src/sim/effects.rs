@@ -5,6 +5,7 @@ use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{Effect, Record};
 use crate::id::{ServerId, Zxid};
 use crate::input::Input;
+use crate::lineage::Lineage;
 use crate::rng::Rng;
 use crate::server::{Recovered, Server, Unshared};
 use crate::sim::World;
@@ -53,7 +54,9 @@ impl World {
         self.net.refuse_old(self.now, Place::Server(server), &mut self.queue);
         let mut fx = core::mem::take(&mut self.fx);
         let snapshot = recovered.snapshot;
-        let mut started = Server::start(config, seed, recovered, Unshared::default(), now, &mut fx);
+        let lineage = self.stored_lineage(index);
+        let mut started =
+            Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, &mut fx);
         if self.spec.history_from_disk {
             started.offer_disk(snapshot);
         }
@@ -62,6 +65,12 @@ impl World {
         self.carry_out(index, &mut fx, &mut inputs);
         self.fx = fx;
         self.drive_all(index, inputs);
+    }
+
+    /// Servers have a lineage in a sweep and in a world with an operator. Saved runs of other worlds must repeat exactly.
+    fn stored_lineage(&self, index: usize) -> Option<Lineage> {
+        let is_sweep = self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare);
+        (is_sweep || self.has_operator).then(|| self.processes[index].disk.media.lineage.clone())
     }
 
     /// Recovers the state from a server's disk.
@@ -153,6 +162,7 @@ impl World {
         self.be_busy_for_work(index);
         let process = &mut self.processes[index];
         process.set_timer();
+        process.store_changed_lineage();
         if process.disk.begin_sync() {
             let wait = self.spec.disk_sync.draw(&mut process.rng) + process.disk.extra;
             let (server, run) = (process.id, process.run);

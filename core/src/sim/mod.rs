@@ -94,6 +94,8 @@ pub struct World {
     sweep: Option<Box<SweepDriver>>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     origin: Option<Arc<(Bytes, Tree)>>,
+    /// Whether an operator has acted, or will.
+    has_operator: bool,
     /// The data directory that a restore of the operator's backup makes.
     backup: Option<Box<Media>>,
     records: Vec<TraceRecord>,
@@ -153,6 +155,7 @@ impl World {
             model: None,
             sweep: None,
             origin: None,
+            has_operator: false,
             backup: None,
             processes,
             clients: BTreeMap::new(),

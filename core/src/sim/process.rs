@@ -59,6 +59,8 @@ pub(crate) struct Process {
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
     pub setup: Setup,
+    /// The version of the lineage that this run has last stored.
+    stored_lineage: u64,
     /// An operator's copy of its data directory.
     pub copy: Option<Box<Media>>,
     /// A deadline (in the server's own time) that is noticed late, and how late.
@@ -110,6 +112,7 @@ impl Process {
             committed: Zxid::ZERO,
             own_config: None,
             setup: Setup::World,
+            stored_lineage: 0,
             copy: None,
             stretched: None,
         }
@@ -170,8 +173,31 @@ impl Process {
         self.set_timer();
     }
 
+    /// Stores a changed lineage, now or in a later step. A real server does that in the background.
+    pub fn store_changed_lineage(&mut self) {
+        if self.server.as_ref().is_some_and(|server| server.peer().lineage_version() != self.stored_lineage) {
+            self.maybe_store_lineage();
+        }
+    }
+
+    fn maybe_store_lineage(&mut self) {
+        let Some(peer) = self.server.as_ref().map(Server::peer).filter(|peer| peer.lineage_version() != 0) else {
+            return;
+        };
+        if let Some(lineage) = peer.lineage()
+            && self.rng.below(2) == 0
+        {
+            self.stored_lineage = peer.lineage_version();
+            self.disk.media.lineage = lineage;
+        }
+    }
+
     /// The process ends and loses its memory.
     pub fn forget(&mut self) {
+        // A real server also stores its lineage every few seconds, and when it is stopped.
+        self.maybe_store_lineage();
+        self.stored_lineage = 0;
+
         if let Some(server) = self.server.take() {
             self.committed = server.peer().state().history.committed();
         }

@@ -38,6 +38,8 @@ pub enum Operation {
     DeleteLog(Epoch),
     /// Delete its newest snapshot.
     DeleteSnapshot,
+    /// Delete its file `zebu.lineage`.
+    DeleteLineage,
     /// Make a backup from this server, which must serve clients.
     Backup,
     /// Replace its data directory by the backup, as `zebu restore` does. All servers must be stopped. All clients end.
@@ -103,6 +105,7 @@ impl fmt::Display for Operation {
             Operation::PutCopyBack => f.write_str("put the old copy of the data directory back"),
             Operation::DeleteLog(epoch) => write!(f, "delete the log of epoch {epoch}"),
             Operation::DeleteSnapshot => f.write_str("delete the newest snapshot"),
+            Operation::DeleteLineage => f.write_str("delete the lineage"),
             Operation::Backup => f.write_str("make a backup"),
             Operation::Restore => f.write_str("restore the backup"),
         }

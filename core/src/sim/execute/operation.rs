@@ -2,6 +2,7 @@
 
 use crate::config::{Ensemble, Membership};
 use crate::id::{Epoch, ServerId, Zxid};
+use crate::lineage::Lineage;
 use crate::sim::command::{ClientId, Command, MemberList, Operation};
 use crate::sim::disk::Media;
 use crate::sim::fault::bound;
@@ -22,7 +23,15 @@ pub(in crate::sim) const OPERATOR: ClientId = ClientId(1_000_001);
 /// How many epochs a restored ensemble skips, as with `zebu restore`.
 const SKIPPED_EPOCHS: i64 = 1000;
 
+/// How much earlier another ensemble may have run.
+const DAY_MS: u64 = 86_400_000;
+
 impl World {
+    /// From now on servers start with a lineage, like real ones.
+    pub(crate) fn expect_operator(&mut self) {
+        self.has_operator = true;
+    }
+
     pub(super) fn check_operation(&self, index: usize, what: &Operation) -> Result<(), CommandError> {
         let process = &self.processes[index];
         let (server, media) = (process.id, &process.disk.media);
@@ -36,7 +45,10 @@ impl World {
             _ if process.is_running() => require(false, "stop it first"),
             Operation::Configure(list) => self.check_list(list).and(require(list.contains(server), "it isn't listed")),
             Operation::ForeignDirectory { epoch: 0, .. } => Err(CommandError::TooLittle { least: 1 }),
-            Operation::Standalone | Operation::ForeignDirectory { .. } | Operation::CopyDirectory => Ok(()),
+            Operation::Standalone
+            | Operation::ForeignDirectory { .. }
+            | Operation::DeleteLineage
+            | Operation::CopyDirectory => Ok(()),
             Operation::LeaveBehind => all_stopped(),
             Operation::PutCopyBack => require(process.copy.is_some(), "copy its directory first"),
             Operation::DeleteLog(epoch) => {
@@ -56,6 +68,7 @@ impl World {
     }
 
     pub(super) fn operate(&mut self, index: usize, what: &Operation) {
+        self.expect_operator();
         let process = &mut self.processes[index];
         let server = process.id;
         match what {
@@ -81,6 +94,7 @@ impl World {
             }
             Operation::DeleteLog(epoch) => process.disk.delete_log(*epoch),
             Operation::DeleteSnapshot => process.disk.delete_snapshot(),
+            Operation::DeleteLineage => process.disk.media.lineage = Lineage::default(),
             Operation::Backup => self.backup = restored_directory(process).map(Box::new),
             Operation::Restore => {
                 let Some(backup) = self.backup.clone() else { return };
@@ -114,9 +128,13 @@ impl World {
         let usual = WorldSpec { start: StartMode::None, trace: false, ..WorldSpec::default() };
         let mut other = World::new(WorldSpec { seed, servers, reconfig, snap_count, first_vote, ..usual });
 
+        other.expect_operator();
+        let began =
+            self.processes[index].clock.now(self.now).wall_ms - self.rng.between(DAY_MS / 2, DAY_MS).cast_signed();
         let members = self.config_of(index).ensemble.with_version(0);
         for process in &mut other.processes {
             process.configure(Setup::Listed, members.clone());
+            process.clock.begin_after(began);
         }
         other.serve_once(&members, index, if epoch == 1 { writes } else { 0 })?;
 

@@ -34,8 +34,8 @@ pub struct SweepOptions {
     pub local_sessions: bool,
     /// The configuration changes during the run.
     pub reconfig: bool,
-    /// Without features that were added later: elections that end early, wiped disks, and current votes on new election
-    /// connections. Old seeds that have found an error need this to stay what they were.
+    /// Without features that were added later: elections that end early, wiped disks, lineages, and current votes on new
+    /// election connections. Old seeds that have found an error need this to stay what they were.
     pub bare: bool,
 }
 

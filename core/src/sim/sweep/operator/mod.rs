@@ -184,7 +184,7 @@ fn deletions(media: &Media) -> Vec<Operation> {
     };
     let logs: BTreeSet<Epoch> = media.entries.iter().filter(|(_, txn)| is_probe(txn)).map(|(z, _)| z.epoch()).collect();
     let snapshot = media.snapshot.as_ref().map(|_| Operation::DeleteSnapshot);
-    logs.into_iter().map(Operation::DeleteLog).chain(snapshot).collect()
+    logs.into_iter().map(Operation::DeleteLog).chain(snapshot).chain([Operation::DeleteLineage]).collect()
 }
 
 /// What a step waits for.
