@@ -80,10 +80,7 @@ impl World {
         if let Some(integrity) = damage {
             return Ok(Recovered { accepted, current, integrity, ..Recovered::empty() });
         }
-        let tree = match &media.snapshot {
-            Some((zxid, body)) => self.read_snapshot(*zxid, body).map_err(|e| e.to_string())?,
-            None => Tree::new(),
-        };
+        let tree = self.snapshot_tree(media)?;
         Ok(Recovered {
             accepted,
             current,
@@ -93,6 +90,14 @@ impl World {
             entries: media.entries.iter().cloned().collect(),
             integrity: DiskIntegrity::of_disk(current, media.last()),
         })
+    }
+
+    /// The tree in the newest snapshot.
+    pub(super) fn snapshot_tree(&self, media: &Media) -> Result<Tree, String> {
+        match &media.snapshot {
+            Some((zxid, body)) => self.read_snapshot(*zxid, body).map_err(|e| e.to_string()),
+            None => Ok(Tree::new()),
+        }
     }
 
     /// Kills a server's process. With `silent`, its machine loses power, so the other ends of its connections notice
@@ -312,7 +317,7 @@ impl World {
         if media.entry(upto).is_none() {
             return Err(format!("its log on disk only covers {} to {}", media.base(), media.last()));
         }
-        let mut tree = self.recover(index, None)?.tree;
+        let mut tree = self.snapshot_tree(media)?;
         for (_, txn) in media.entries.iter().take_while(|(zxid, _)| *zxid <= upto) {
             tree.apply(&Txn::decode(txn.clone()).map_err(|e| e.to_string())?);
         }

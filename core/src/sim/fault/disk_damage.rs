@@ -10,6 +10,8 @@ use crate::sim::World;
 use crate::sim::command::DiskDamage;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::trace::TraceEvent;
+use crate::tree::replay::Replay;
+use crate::wire::txn::Txn;
 use alloc::string::{String, ToString};
 use bytes::{Bytes, BytesMut};
 
@@ -18,7 +20,7 @@ impl World {
     /// damaged. Returns what the server knows about its loss, if it has lost data.
     ///
     /// # Errors
-    /// Damage was not detected.
+    /// Damage was not detected, or there is damage that no fault has caused.
     pub(in crate::sim) fn read_damaged_disk(&mut self, index: usize) -> Result<Option<DiskIntegrity>, String> {
         let process = &mut self.processes[index];
         let newest = process.disk.media.base();
@@ -31,8 +33,15 @@ impl World {
             let (server, used) = (process.id, if unreadable { Zxid::ZERO } else { process.disk.media.base() });
             self.record(|| TraceEvent::SnapshotRefused { server, refused: newest, why, used });
         }
+
+        if self.has_gap(&self.processes[index].disk.media)? {
+            if !self.has_operator {
+                return Err("its log lacks transactions, though no file was deleted".into());
+            }
+            unreadable = true;
+        }
+
         let disk = &mut self.processes[index].disk;
-        unreadable |= has_gap(&disk.media);
         if !(unreadable || disk.has_corruption() || disk.media.lost_data || disk.torn.is_some()) {
             return Ok(None);
         }
@@ -49,11 +58,24 @@ impl World {
         disk.media.lost_data = true;
         Ok(Some(end.filter(|_| still_there).map_or(DiskIntegrity::lost(known), |last| DiskIntegrity::Damaged { last })))
     }
-}
 
-/// Whether the replay of the log shows that transactions are missing.
-fn has_gap(media: &Media) -> bool {
-    media.entries.iter().try_fold(media.base(), |last, (zxid, _)| zxid.follows(last).then_some(*zxid)).is_none()
+    /// Whether zxids or digests show that the log lacks transactions.
+    fn has_gap(&self, media: &Media) -> Result<bool, String> {
+        // The tree of a real ensemble may be filtered, and then matches no digest.
+        if self.origin.is_some() {
+            return Ok(false);
+        }
+
+        let (mut replay, mut last) = (Replay::new(self.snapshot_tree(media)?), media.base());
+        for (zxid, entry) in &media.entries {
+            if !zxid.follows(last) {
+                return Ok(true);
+            }
+            last = *zxid;
+            replay.push(Txn::decode(entry.clone()).map_err(|e| e.to_string())?, entry.clone());
+        }
+        Ok(replay.mismatch().is_some())
+    }
 }
 
 /// The error when the newest snapshot is read with a corrupted byte.
