@@ -8,6 +8,7 @@ mod kazoo;
 mod kerberos;
 mod mixed;
 mod power;
+mod procedures;
 mod report;
 mod shells;
 
@@ -47,6 +48,7 @@ pub const STAGES: &[Stage] = &[
     },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
     Stage { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
+    Stage { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
     Stage {
