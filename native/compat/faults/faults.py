@@ -8,7 +8,8 @@ ZEBU_HISTORY_CHECKER  the program that checks histories
 ZEBU_TEST_DIR         the folder for logs and data
 ZEBU_FAULTS_SECONDS   the duration of all rounds
 ZEBU_FAULTS_SEED      the seed of the first round
-ZEBU_FAULTS_SERVERS   the number of servers; by default the seed decides
+ZEBU_FAULTS_SERVERS   the number of voters at the start; by default the seed decides
+ZEBU_FAULTS_ACTIONS   the operator's actions in each round, such as `grow,restore` or `all`; by default the seed decides
 ZEBU_FAULTS_ROUND     the duration of a single round, to repeat a failure
 """
 
@@ -32,6 +33,7 @@ from typing import Any
 import session  # noqa: F401  (first, because it adds the folder of the modules `disks` and `ensemble` to the path)
 
 # isort: split
+import actions
 import checks
 import hosts
 import plan as plans
@@ -44,25 +46,37 @@ from record import Record
 ROUND_SECONDS = 60
 # In a long run, every fifth round is longer, because some faults need servers that have run for a while.
 LONG_ROUND_SECONDS, LONG_ROUND_EVERY = 300, 5
+# An ensemble grows to at most so many voters.
+MOST_VOTERS = 5
 SUMMARY = "summary.json"
 LAB_LINK = "http://127.0.0.1:8080/#/live"
+
+
+def chosen_actions() -> list[str]:
+    """The kinds of actions that the environment asks for."""
+    text = os.environ.get("ZEBU_FAULTS_ACTIONS", "")
+    kinds = list(plans.ACTIONS) if text == "all" else [kind for kind in text.split(",") if kind]
+    if unknown := set(kinds) - set(plans.ACTIONS):
+        sys.exit(f"ZEBU_FAULTS_ACTIONS has unknown actions {sorted(unknown)}; choose from {plans.ACTIONS}")
+    return kinds
 
 
 def one_round(seed: int, seconds: int, servers: int | None, folder: pathlib.Path) -> dict[str, Any]:
     """Runs one round in this process and returns its summary."""
     hosts.own_namespaces()
     os.environ["ZEBU_TEST_DIR"] = str(folder)
-    plan = plans.make(seed, seconds, servers)
+    plan = plans.make(seed, seconds, servers, chosen_actions())
     record = Record(echo="ZEBU_FAULTS_ECHO" in os.environ)
-    record.happened(f"{plan.servers} servers, {plan.settings}")
-    network = hosts.Network(range(1, plan.servers + 1))
-    ensemble = host_servers.HostEnsemble(network, record, plan.servers, **plan.settings)
+    record.happened(f"{plan.servers} voters and an observer, {plan.settings}")
+    network = hosts.Network(range(1, max(plan.servers, MOST_VOTERS) + 2))
+    ensemble = host_servers.HostEnsemble(network, record, plan.servers, plan.reconfig, **plan.settings)
     world = workloads.World(record, ensemble.servers, seed)
+    world.server_ids = [server.id for server in ensemble.members()]
     injector = Injector(ensemble, world)
     try:
         play(ensemble, world, injector, plan)
-    except checks.Unanswered as unanswered:
-        record.violation(str(unanswered))
+    except (checks.Unanswered, actions.Failed) as failure:
+        record.violation(str(failure))
     except Exception:
         record.broken.append(traceback.format_exc())
     finally:
@@ -124,6 +138,8 @@ def remove_cgroups() -> None:
 
 def command_for(seed: int, seconds: int, servers: int | None) -> str:
     more = f" ZEBU_FAULTS_SERVERS={servers}" if servers else ""
+    if kinds := chosen_actions():
+        more += f" ZEBU_FAULTS_ACTIONS={shlex.quote(','.join(kinds))}"
     return f"ZEBU_FAULTS_SEED={seed} ZEBU_FAULTS_ROUND={seconds}{more} cargo xtask compat --only faults"
 
 
@@ -197,7 +213,7 @@ def all_rounds() -> int:
             passed += 1
             seed += 1
     table("Operations", operations)
-    table("Faults", faults)
+    table("Faults and actions", faults)
     print(f"\nLongest time without a leader while a quorum was healthy: {longest:.1f} s")
     print(f"Acknowledged writes lost: {'see above' if failed else 'none'}; {time.monotonic() - begun:.0f} s")
     print(f"{passed} passed, {int(failed)} failed")

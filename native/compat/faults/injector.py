@@ -15,9 +15,10 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from actions import Operator
 from disks import Disk
 from hosts import run
-from plan import Fault, Plan
+from plan import Action, Fault, Plan
 from servers import HostEnsemble, HostServer
 from workloads import World
 
@@ -40,12 +41,15 @@ Active = tuple[int, str, Iterator[str]]
 class Injector:
     def __init__(self, ensemble: HostEnsemble, world: World) -> None:
         self.ensemble, self.network, self.world, self.record = ensemble, ensemble.network, world, world.record
-        self.servers = list(ensemble.servers.values())
         self.emptied: dict[HostServer, tuple[int, float]] = {}
         self._active: list[Active] = []
         self._keys = itertools.count(1)
 
     # -- Affected servers
+
+    @property
+    def servers(self) -> list[HostServer]:
+        return self.ensemble.members()
 
     def pick(self, fault: Fault) -> HostServer:
         """The server that a fault affects. If there are several candidates, `choice` decides."""
@@ -54,7 +58,7 @@ class Injector:
         if fault.target == "leader" and leader:
             some = [leader]
         elif fault.target == "follower" and leader:
-            some = [server for server in self.servers if server is not leader]
+            some = [server for server in self.ensemble.voters() if server is not leader] or some
         return some[int(fault.choice * len(some))]
 
     def others(self, server: HostServer) -> list[HostServer]:
@@ -74,6 +78,7 @@ class Injector:
         order = itertools.count()
         queue = [(fault.at, next(order), "begin", fault) for fault in plan.faults]
         queue += [(calm, next(order), "calm", None) for calm in plan.calms]
+        queue += [(action.at, next(order), "action", action) for action in plan.actions]
         queue.append((plan.clients_at, next(order), "clients", None))
         heapq.heapify(queue)
         purge_at = PURGE_EVERY
@@ -97,6 +102,10 @@ class Injector:
                 self.end(subject)
             elif what == "clients":
                 self.world.begin()
+            elif what == "action":
+                self.operate(subject, stop)
+                # The plan waits for the operator. Otherwise the faults of this time would all begin at once.
+                begun = time.monotonic() - now
             else:
                 self.calm(stop)
         self.heal()
@@ -139,6 +148,24 @@ class Injector:
         self.purge()
         self.ensemble.expect_all_to_serve(stop)
 
+    def operate(self, action: Action, stop: Callable[[], bool]) -> None:
+        """Ends all faults and carries out an action of the operator."""
+        self.heal()
+        self.calm(stop)
+        self.forget_recovered()
+        if stop():
+            return
+
+        key = next(self._keys)
+        self.record.fault(action.kind, key, f"the operator begins: {action.kind}")
+        self.ensemble.in_action = True
+        if recovering := Operator(self.ensemble, self.world, action).act():
+            self.emptied[recovering] = (key, time.monotonic())
+            self.trouble(key, recovering, "has lost data")
+        else:
+            self.record.healed(action.kind, key)
+        self.ensemble.in_action = False
+
     def free_disks(self) -> None:
         """Removes the files that filled disks. A stopped server's disk may be missing, and a hung one would block."""
         for server in self.servers:
@@ -146,13 +173,13 @@ class Injector:
                 (server.disk.folder / FILLER).unlink(missing_ok=True)
 
     def forget_recovered(self) -> None:
-        """Removes the fault `empty disk` from servers that serve again."""
+        """Ends the fault of each server that had lost data and serves again."""
         for server, (key, at) in list(self.emptied.items()):
             mode, asked = self.ensemble.modes.get(server.id, ("", 0))
             if mode and asked > at:
                 del self.emptied[server]
                 server.troubles.pop(key, None)
-                self.record.healed("empty disk", key)
+                self.record.healed(self.record.spans[key][0], key)
 
     def purge(self) -> None:
         """Removes old snapshots and logs with `zebu purge`, as operators do."""
@@ -202,7 +229,7 @@ class Injector:
         No requests are pending at that moment, so it could answer new ones at once.
         """
         leader = self.ensemble.leading()
-        if leader is None or self.held(leader) or not leader.alive():
+        if leader is None or self.held(leader) or not leader.alive() or len(self.ensemble.voters()) == 1:
             return
         process, world = leader.process, self.world
         world.no_writes, world.no_reads = frozenset(self.ensemble.servers), frozenset([leader.id])
@@ -355,7 +382,7 @@ class Injector:
         self.forget_recovered()
         server = self.pick(fault)
         empty = self.ensemble.new | set(self.emptied)
-        if self.held(server) or server in empty or len(empty) >= (len(self.servers) - 1) // 2:
+        if self.held(server) or server in empty or len(empty) >= (len(self.ensemble.voters()) - 1) // 2:
             return
         self.ensemble.kill_one(server)
         shutil.rmtree(server.data())

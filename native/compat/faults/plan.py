@@ -2,6 +2,7 @@
 
 import dataclasses
 import random
+from collections.abc import Sequence
 
 # The kinds of faults, with their relative frequencies.
 KINDS = {
@@ -29,6 +30,19 @@ KINDS = {
     "torn power cut of all": 4,
 }
 TARGETS = ("leader", "leader", "follower", "any")
+# What an operator does. See `actions.py`.
+ACTIONS = (
+    "grow",
+    "shrink",
+    "promote observer",
+    "replace machine",
+    "change ports",
+    "foreign directory",
+    "old directory",
+    "delete file",
+    "restore",
+)
+ACTIONS_PER_CALM = 2
 
 
 @dataclasses.dataclass
@@ -46,8 +60,18 @@ class Fault:
 
 
 @dataclasses.dataclass
+class Action:
+    """An action of the operator after `at` seconds. `choice`, a number from 0 to 1, decides its details."""
+
+    at: float
+    kind: str
+    choice: float
+
+
+@dataclasses.dataclass
 class Plan:
     seed: int
+    # The number of voters at the start. There is also one observer.
     servers: int
     seconds: float
     settings: dict[str, int]
@@ -56,6 +80,9 @@ class Plan:
     faults: list[Fault]
     # The times at which all faults end and all servers must serve again.
     calms: list[float]
+    actions: list[Action]
+    # Whether the operator changes the members with `reconfig`, or by rolling restarts.
+    reconfig: bool
 
 
 def length_of(kind: str, chance: random.Random) -> float:
@@ -96,8 +123,8 @@ def burst(chance: random.Random, at: float) -> list[Fault]:
     return faults
 
 
-def make(seed: int, seconds: float, servers: int | None = None) -> Plan:
-    """Makes the plan for a seed. By default, the seed also decides the number of servers."""
+def make(seed: int, seconds: float, servers: int | None = None, kinds: Sequence[str] = ()) -> Plan:
+    """Makes the plan for a seed. By default, the seed also decides the number of voters and the kinds of actions."""
     chance = random.Random(seed)
     size = chance.choice((3, 3, 5))
     size = servers or size
@@ -126,4 +153,12 @@ def make(seed: int, seconds: float, servers: int | None = None) -> Plan:
         faults += burst(chance, at)
         at += chance.uniform(3, 9)
     faults = [fault for fault in faults if fault.at < seconds]
-    return Plan(seed, size, seconds, settings, clients_at, sorted(faults, key=lambda fault: fault.at), calms)
+    faults.sort(key=lambda fault: fault.at)
+
+    if kinds:
+        step = (seconds - clients_at) / (len(kinds) + 1)
+        times = [(clients_at + step * number, kind) for number, kind in enumerate(kinds, 1)]
+    else:
+        times = [(calm, kind) for calm in calms for kind in chance.sample(ACTIONS, ACTIONS_PER_CALM)]
+    actions = [Action(at, kind, chance.random()) for at, kind in times]
+    return Plan(seed, size, seconds, settings, clients_at, faults, calms, actions, reconfig=seed % 2 == 1)

@@ -16,11 +16,12 @@ from typing import Any
 
 import hosts
 from disks import Disk
-from ensemble import Ensemble, Server
+from ensemble import Ensemble
+from machines import OBSERVER, RECONFIG, VOTER, Machine, member_line, write_config
 from record import Record
 from session import PORT
 
-ROLES = ("leader", "follower")
+ROLES = ("leader", "follower", "observer")
 CGROUPS = pathlib.Path("/sys/fs/cgroup/memory")
 # The delay before a process that ended by itself is restarted, as a service manager does.
 RESTART_AFTER = 1.0
@@ -31,6 +32,13 @@ LOOK_EVERY = 0.2
 LOOK_PATIENCE = 1.0
 # The limit for each server's recording.
 RECORDING_MIB = 128
+SETTINGS = {
+    "recording.maxSizeInMb": RECORDING_MIB,
+    "standaloneEnabled": "false",
+    "maxClientCnxns": 0,
+    "admin.enableServer": "false",
+    "4lw.commands.whitelist": "*",
+}
 
 
 def fake_clock() -> pathlib.Path | None:
@@ -38,7 +46,7 @@ def fake_clock() -> pathlib.Path | None:
     return next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 
 
-class HostServer(Server):
+class HostServer(Machine):
     """One server, with its own host, disk and clock."""
 
     def __init__(self, server_id: int, folder: pathlib.Path) -> None:
@@ -89,6 +97,9 @@ class HostServer(Server):
     def data(self) -> pathlib.Path:
         return self.disk.folder / "version-2"
 
+    def sync_disk(self) -> None:
+        hosts.run("sync", "--file-system", self.disk.folder)
+
     def uncache_recording(self) -> None:
         """Removes the recording from the page cache, which counts towards the server's memory limit."""
         for path in self.recording.glob("recording.*"):
@@ -115,30 +126,47 @@ def remove_cgroup(folder: pathlib.Path) -> None:
 
 
 class HostEnsemble(Ensemble):
-    """An ensemble that restarts its servers and monitors them."""
+    """An ensemble that restarts its servers and monitors them. Hosts without a member are spare."""
 
     server_class = HostServer
 
-    def __init__(self, network: hosts.Network, record: Record, size: int, **settings: Any) -> None:
-        self.network, self.record = network, record
-        settings = {"dataDir": lambda server: server.disk.folder, "recording.dir": lambda server: server.recording,
-                    "recording.maxSizeInMb": RECORDING_MIB, **settings}
-        super().__init__("servers", size=size, **settings)
+    def __init__(self, network: hosts.Network, record: Record, size: int, reconfig: bool, **settings: Any) -> None:
+        self.network, self.record, self.reconfig = network, record, reconfig
+        self.settings = {**SETTINGS, **(RECONFIG if reconfig else {}), **settings}
+        super().__init__("servers", size=len(network.server_ids))
+        # The role of each member. Other threads read this, so it is replaced and never changed.
+        self.roles = {self[server_id]: VOTER for server_id in range(1, size + 1)} | {self[size + 1]: OBSERVER}
+        # Whether an operator is at work. An action has its own time limits.
+        self.in_action = False
         for server in self.servers.values():
             shutil.copy(server.folder / "myid", server.disk.folder / "myid")
-            hosts.run("sync", "--file-system", server.disk.folder)
+            server.sync_disk()
+            self.write_config(server, self.roles)
         # The kernel kills a server when the thread that started it ends, so one permanent thread starts all servers.
         self._starter = ThreadPoolExecutor(1)
         self.modes: dict[int, tuple[str, float]] = {}
         # Servers that haven't served yet. Once the others have written something, they count as servers without data.
-        self.new = set(self.servers.values())
+        self.new = set(self.voters())
         self.watch = Watch(self)
         self._end = threading.Event()
         self._keepers = [threading.Thread(target=self._keep, args=(server,), daemon=True)
                          for server in self.servers.values()]
 
+    def members(self) -> list[HostServer]:
+        return list(self.roles)
+
+    def voters(self) -> list[HostServer]:
+        return [server for server, role in self.roles.items() if role == VOTER]
+
+    def member_lines(self, roles: dict[HostServer, str]) -> list[str]:
+        return sorted(member_line(server, role) for server, role in roles.items())
+
+    def write_config(self, server: HostServer, roles: dict[HostServer, str]) -> None:
+        settings = {**self.settings, "dataDir": server.disk.folder, "recording.dir": server.recording}
+        write_config(server, settings, self.member_lines(roles))
+
     def begin(self) -> None:
-        for server in self.servers.values():
+        for server in self.members():
             self.start_one(server)
         for keeper in self._keepers:
             keeper.start()
@@ -179,17 +207,18 @@ class HostEnsemble(Ensemble):
         return mode if time.monotonic() - at < 2 * LOOK_PATIENCE + LOOK_EVERY else ""
 
     def leading(self) -> HostServer | None:
-        """The server that claims to be the leader, if most servers serve."""
-        modes = {server: self.mode_of(server) for server in self.servers.values()}
+        """The server that claims to be the leader, if most voters serve."""
+        modes = {server: self.mode_of(server) for server in self.voters()}
         if sum(mode in ROLES for mode in modes.values()) * 2 <= len(modes):
             return None
         return next((server for server, mode in modes.items() if mode == "leader"), None)
 
     def healthy_quorum(self) -> tuple[int, ...] | None:
-        """A majority of servers without faults that are connected to each other, or None."""
-        new = self.new if len(self.new) < len(self.servers) else ()
-        sound = [server for server in self.servers.values() if not server.troubles and server not in new]
-        for some in itertools.combinations(sound, len(self.servers) // 2 + 1):
+        """A majority of voters without faults that are connected to each other, or None."""
+        voters = self.voters()
+        new = self.new if len(self.new) < len(voters) else ()
+        sound = [server for server in voters if not server.troubles and server not in new]
+        for some in itertools.combinations(sound, len(voters) // 2 + 1):
             if all(self.network.connected(one.id, other.id) for one, other in itertools.combinations(some, 2)):
                 return tuple(server.id for server in some)
         return None
@@ -198,7 +227,7 @@ class HostEnsemble(Ensemble):
         """Checks that all servers serve soon after all faults have ended."""
         begun = time.monotonic()
         while not stop():
-            late = [server.id for server in self.servers.values()
+            late = [server.id for server in self.members()
                     if self.modes[server.id][1] < begun or self.mode_of(server) not in ROLES]
             if not late:
                 return
@@ -236,7 +265,7 @@ class Watch:
             now = time.monotonic()
             late, looked = now - looked > 5 * LOOK_EVERY, now
             self.quorum = self.ensemble.healthy_quorum()
-            if self.ensemble.leading() or self.quorum is None or late:
+            if self.ensemble.leading() or self.quorum is None or self.ensemble.in_action or late:
                 # If this process was delayed, it can't know whether there was a leader.
                 since = None
             elif since is None:

@@ -22,6 +22,7 @@ import raw  # noqa: E402
 from hosts import CLIENTS, address  # noqa: E402
 
 CREATE, GET_DATA, SET_DATA, CHILDREN, SYNC, PING = 1, 4, 5, 8, 9, 11
+SET_WATCHES = 101
 EPHEMERAL, SEQUENCE = 1, 2
 NO_NODE, BAD_VERSION, NODE_EXISTS, SESSION_EXPIRED = -101, -103, -110, -112
 PORT = 2181
@@ -47,8 +48,8 @@ def set_body(path: str, data: bytes, version: int) -> bytes:
     return raw.string(path) + struct.pack(">i", len(data)) + data + struct.pack(">i", version)
 
 
-def read_body(path: str) -> bytes:
-    return raw.string(path) + b"\0"
+def read_body(path: str, watch: bool = False) -> bytes:
+    return raw.string(path) + bytes([watch])
 
 
 def data_and_version(body: bytes) -> tuple[bytes, int]:
@@ -84,6 +85,8 @@ class Session:
         self.id, self.password, self.last_zxid = 0, bytes(16), 0
         # Called if a response has a lower zxid than an earlier one.
         self.went_back = went_back
+        # Called with the path of each watch event.
+        self.on_event: Callable[[str], None] | None = None
         self.socket: socket.socket | None = None
         self.server_id: int | None = None
         self.waiting: collections.deque[tuple[int, Any, int]] = collections.deque()
@@ -151,6 +154,9 @@ class Session:
     def receive(self, until: float) -> Answer | None:
         """Returns the next response, or None if there is none by the time `until`."""
         data = self._frame(until)
+        while data is not None and self.on_event and struct.unpack(">i", data[:4])[0] == raw.EVENT_XID:
+            self.on_event(raw.event(data[16:])[1])
+            data = self._frame(until)
         if data is None:
             return None
         xid, zxid, error = struct.unpack(">iqi", data[:16])

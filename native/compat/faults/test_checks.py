@@ -44,6 +44,24 @@ class Sessions(unittest.TestCase):
         self.assertFalse(self.expire(6, "isolate"))
 
 
+class Watches(unittest.TestCase):
+    def setUp(self):
+        self.record = Record()
+        self.watcher = workloads.Watcher(workloads.World(self.record, [1], 1), "watcher", [1], 10000)
+        self.watcher.saw("/a", 1, watches=True)
+
+    def test_a_change_without_its_event_is_found(self):
+        self.watcher.fired("/b")
+        self.watcher.saw("/a", 2, watches=False)
+        self.assertTrue(self.record.violations)
+
+    def test_a_change_after_its_event_is_accepted(self):
+        self.watcher.saw("/a", 1, watches=True)
+        self.watcher.fired("/a")
+        self.watcher.saw("/a", 2, watches=True)
+        self.assertFalse(self.record.violations)
+
+
 class Lab(unittest.TestCase):
     def test_the_lab_opens_at_the_earliest_violation(self):
         record = Record()

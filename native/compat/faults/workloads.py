@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import random
+import socket
 import struct
 import threading
 import time
@@ -23,6 +24,7 @@ from session import (
     PING,
     SEQUENCE,
     SET_DATA,
+    SET_WATCHES,
     SYNC,
     Answer,
     Expired,
@@ -46,6 +48,8 @@ SIZES = (*[0, 10, 50, 100] * 5, 3000, 9000)
 DATA_BUDGET, SMALL = 12 << 20, 50
 # The number of registers in use at a time, and the interval in seconds at which a new one replaces the oldest.
 REGISTERS, REGISTER_SECONDS = 4, 2.0
+# Znodes that change in turn, so that watches on them last for seconds.
+FLAGS, FLAG_SECONDS = [f"/flag{number}" for number in range(20)], 0.2
 # The time that an ensemble needs to notice that a server is isolated. Until then, that server answers pings.
 UNNOTICED = 5.0
 # Faults that don't isolate a server from the others.
@@ -61,7 +65,9 @@ class World:
     """The data that all clients share: the record, and the histories of their requests."""
 
     def __init__(self, record: Record, server_ids: Iterable[int], seed: int) -> None:
-        self.record, self.server_ids, self.seed = record, list(server_ids), seed
+        self.record, self.hosts, self.seed = record, list(server_ids), seed
+        # The hosts that have a member now. Clients connect to no others.
+        self.server_ids = self.hosts
         self.stop, self.last_stop = threading.Event(), threading.Event()
         self.counts: collections.Counter[str] = collections.Counter()
         # The operations on each register, in the format of the checker.
@@ -94,11 +100,12 @@ class World:
 
     def begin(self) -> None:
         """Creates the folders and starts all clients."""
-        kinds = [Setup, Rotation, Writer, Writer, Creator, Numberer, Numberer, Leaver]
-        clients = [(kind, self.server_ids, 10000) for kind in kinds]
+        kinds = [Setup, Rotation, Writer, Writer, Creator, Numberer, Numberer, Leaver, Flagger]
+        clients = [(kind, self.hosts, 10000) for kind in kinds]
         # These clients use only one server each, so that every server always has readers and writers.
-        clients += [(kind, [server_id], 10000) for server_id in self.server_ids for kind in (Writer, Reader, Reader)]
-        clients += [(Pinger, self.server_ids, timeout_ms) for timeout_ms in (4000, 10000) * 3]
+        clients += [(kind, [server_id], 10000) for server_id in self.hosts for kind in (Writer, Reader, Reader)]
+        clients += [(Pinger, self.hosts, timeout_ms) for timeout_ms in (4000, 10000) * 3]
+        clients += [(kind, self.hosts, 10000) for kind in (Watcher, SlowWatcher) * 2]
         self.workers = [kind(self, f"{kind.__name__.lower()}{n}", server_ids, timeout_ms)
                         for n, (kind, server_ids, timeout_ms) in enumerate(clients)]
         for worker in self.workers:
@@ -137,7 +144,8 @@ class Worker(threading.Thread):
                     quiet = self.world.no_writes if self.writes else ()
                     if self.session.socket is None:
                         # A new session is a write, too.
-                        self.session.connect(avoided=quiet)
+                        spare = set(self.world.hosts) - set(self.world.server_ids)
+                        self.session.connect(avoided=spare.union(quiet))
                         self.connected()
                     if self.session.server_id in quiet:
                         time.sleep(0.02)
@@ -310,6 +318,116 @@ class Reader(RegisterClient):
                 self.read_answered(path, answer)
         if self.session.waiting and time.monotonic_ns() - self.session.waiting[0][2] > PATIENCE * 1e9:
             raise Lost("no answer in time")
+
+
+class Watcher(Worker):
+    """Watches the registers and their folder. No read may show a change before its event has arrived.
+
+    After a reconnect it sets its watches again, as client libraries do. It keeps reading, so a lost event is noticed.
+    """
+
+    FOLDER = "/registers"
+    writes = False
+
+    def __init__(self, *arguments: Any, **more: Any) -> None:
+        super().__init__(*arguments, **more)
+        # For each watch that has not fired: the version of its register, or the number of children of the folder.
+        self.watched: dict[str, int] = {}
+        self.session.on_event = self.fired
+
+    def connected(self) -> None:
+        data = raw.strings(*self.watched.keys() - {self.FOLDER})
+        children = raw.strings(*self.watched.keys() & {self.FOLDER})
+        answer = self.ask(SET_WATCHES, struct.pack(">q", self.session.last_zxid) + data + raw.strings() + children)
+        if answer.error != 0:
+            raise Lost(f"error {answer.error}")
+        self.world.counts["watch: kept over a reconnect"] += len(self.watched)
+
+    def expired(self) -> None:
+        self.watched.clear()
+
+    def fired(self, path: str) -> None:
+        self.world.counts["watch: event"] += 1
+        self.watched.pop(path, None)
+
+    def step(self) -> None:
+        if self.session.server_id in self.world.no_reads:
+            time.sleep(0.01)
+            return
+
+        current = {self.FOLDER, *self.paths()}
+        # The reads wait behind the sync, so that some are in the server's queue when it loses its leader.
+        self.session.send(SYNC, raw.string("/"), more=True)
+        self.queue_reads(current)
+        self.session.send(CHILDREN, read_body(self.FOLDER, watch=True), self.FOLDER)
+
+        while self.session.waiting and not self.ends.is_set():
+            answer = self.take()
+            if (path := answer.note) and answer.error == 0:
+                state = int.from_bytes(answer.body[:4]) if path == self.FOLDER else data_and_version(answer.body)[1]
+                self.saw(path, state, watches=path in current)
+        time.sleep(self.chance.uniform(0, 0.04))
+
+    def paths(self) -> list[str]:
+        return self.world.registers
+
+    def queue_reads(self, current: set[str]) -> None:
+        """Registers that are no longer in use are read a last time, without a new watch."""
+        for path in (current | self.watched.keys()) - {self.FOLDER}:
+            self.session.send(GET_DATA, read_body(path, watch=path in current), path, more=True)
+
+    def take(self) -> Answer:
+        answer = self.session.receive(time.monotonic() + PATIENCE)
+        if answer is None:
+            raise Lost("no answer in time")
+        return answer
+
+    def saw(self, path: str, state: int, watches: bool) -> None:
+        before = self.watched.pop(path, state)
+        if before != state:
+            self.record.violation(f"session {self.session.id:#x} watches {path}, and server {self.session.server_id} "
+                                  f"shows it the change from {before} to {state} without an event")
+        if watches:
+            self.watched[path] = state
+
+
+class SlowWatcher(Watcher):
+    """Asks for more than the network buffers hold, and takes it slowly. So its reads stay queued during an election."""
+
+    LARGE, LARGE_BYTES, LARGE_READS = "/large", 100_000, 200
+
+    def connected(self) -> None:
+        super().connected()
+        self.session.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
+        if self.ask(GET_DATA, read_body(self.LARGE)).error == NO_NODE:
+            self.ask(CREATE, create_body(self.LARGE, bytes(self.LARGE_BYTES)))
+
+    def paths(self) -> list[str]:
+        return FLAGS
+
+    def queue_reads(self, current: set[str]) -> None:
+        for _ in range(self.LARGE_READS):
+            self.session.send(GET_DATA, read_body(self.LARGE), more=True)
+        super().queue_reads(current)
+
+    def take(self) -> Answer:
+        answer = super().take()
+        if len(answer.body) >= self.LARGE_BYTES:
+            time.sleep(0.02)
+        return answer
+
+
+class Flagger(Worker):
+    """Changes one flag after the other."""
+
+    turn = 0
+
+    def step(self) -> None:
+        path = FLAGS[self.turn % len(FLAGS)]
+        if self.ask(SET_DATA, set_body(path, b"", -1)).error == NO_NODE:
+            self.must_exist(path)
+        self.turn += 1
+        time.sleep(FLAG_SECONDS)
 
 
 class Creator(Worker):
