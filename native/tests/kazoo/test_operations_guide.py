@@ -1,0 +1,212 @@
+"""Runs the commands of `docs/operations.md` on real servers under writes.
+
+Hosts, ports and paths are replaced by those of the test. It also stands in for systemd, ssh and the user `zebu`.
+"""
+
+import datetime
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+
+from ensemble import PATIENCE, EnsembleTest, free_ports, synced, wait_for
+from kazoo.security import make_digest_acl_credential
+from machines import FOREIGN, OBSERVER, Machines, make_foreign_data
+from procedures import FIVE, FOUR, ONE, THREE
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/operations.md"
+RECONFIG = {
+    "reconfigEnabled": "true",
+    "DigestAuthenticationProvider.superDigest": make_digest_acl_credential("super", "password"),
+}
+STAND_INS = """
+zebu() { "$ZEBU" "$@"; }
+sudo() { shift 2; "$@"; }
+chown() { test -e "$2"; }
+scp() { cp "$@"; }
+journalctl() { cat zebu.log; }
+sleep() { command sleep 0.1; }
+"""
+
+
+def procedures():
+    """The lines of commands below each heading, by the name of their test."""
+    found = {}
+    for section in re.split(r"^##+ ", PAGE.read_text(), flags=re.M):
+        if blocks := re.findall(r"```sh\n(.*?)```", section, flags=re.S):
+            found["test_" + section.splitlines()[0].lower().replace(" ", "_")] = "".join(blocks)
+    return found
+
+
+class Guide(EnsembleTest):
+    def begin(self, members, **settings):
+        """Starts an ensemble. The other machines have the same list of members, and no `myid`."""
+        machines = self.ensemble = Machines(self._testMethodName)
+        self.addCleanup(machines.close)
+        machines.settings |= settings
+        for server in machines.servers.values():
+            machines.set_members(server.id, members)
+            (server.folder / "root").mkdir()
+            if server.id not in members:
+                (server.folder / "myid").unlink()
+        self.new_ports = free_ports(2)
+        self.time = ""
+        machines.begin(members)
+        return machines
+
+    def localised(self, line, here):
+        words = {"/etc/zebu": here.folder, "/var/lib/zebu": here.folder, "/root": here.folder / "root"}
+        words["2026-03-01T14:01:59Z"] = self.time
+        for server in self.ensemble.servers.values():
+            host = f"zk{server.id}"
+            words[host] = server.address
+            words[f"{host}:/root"] = server.folder / "root"
+            words[f"{host}:2888:3888"] = f"{server.host}:{server.quorum_port}:{server.election_port}"
+            words[f"{host}:2889:3889"] = "{}:{}:{}".format(server.host, *self.new_ports)
+            if f"={host}:" in line:
+                words[";2181"] = f";{server.address}"
+        longest_first = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
+        return re.sub(longest_first, lambda word: str(words[word[0]]), line)
+
+    def run_line(self, line, server):
+        if service := re.fullmatch("systemctl (start|restart|stop|disable --now) zebu", line):
+            if service[1] != "start" and server.process is not None:
+                self.assertEqual(server.stop(), 0)
+            if service[1] in ("start", "restart"):
+                server.start()
+                wait_for(f"server {server.id} opens its port", lambda: server.four_letters("ruok"))
+            return
+
+        self.assertNotIn("systemctl", line)
+        done = subprocess.run(
+            ["sh", "-ec", STAND_INS + self.localised(line, server)],
+            cwd=server.folder,
+            env={**os.environ, "ZEBU": os.path.abspath(os.environ["ZEBU"])},
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+        )
+        self.assertEqual(done.returncode, 0, f"on zk{server.id}: {line}\n{done.stdout}{done.stderr}")
+
+    def follow(self, members):
+        """Runs the procedure that has the name of this test. Afterwards these members must have all writes."""
+        before, *steps = procedures()[self._testMethodName].split("# On ")
+        self.assertEqual(before, "")
+        for step in steps:
+            hosts, *lines = step.splitlines()
+            for host in hosts.removesuffix(":").split(", "):
+                for line in lines:
+                    self.run_line(line, self.ensemble[int(host.removeprefix("zk"))])
+
+        self.ensemble.expect_members(members)
+        self.ensemble.expect_no_loss()
+        if len(members) > 1:
+            for server in self.ensemble.running():
+                self.assertEqual(server.four_letters("conf").count(":participant"), len(members))
+
+    def expect_new_ports(self):
+        for server in self.ensemble.running():
+            self.assertIn(":{}:{}:".format(*self.new_ports), server.four_letters("conf"))
+
+    def lose_disk(self, server):
+        server.kill()
+        shutil.rmtree(server.data())
+
+    def test_each_procedure_has_a_test(self):
+        self.assertEqual([name for name in procedures() if not hasattr(self, name)], [])
+
+    def test_restart_or_upgrade(self):
+        before = {server.process.pid for server in self.begin(THREE).running()}
+        self.follow(THREE)
+        self.assertFalse(before & {server.process.pid for server in self.ensemble.running()})
+
+    def test_grow_from_one_server_to_three(self):
+        self.begin({})
+        self.follow(THREE)
+
+    def test_if_the_new_servers_started_first(self):
+        machines = self.begin({})
+        for server_id in THREE:
+            (machines[server_id].folder / "myid").write_text(str(server_id))
+        machines.restart(2, THREE)
+        machines.restart(3, THREE)
+        machines.client(machines[2]).stop()
+        machines.restart(1, THREE)
+        machines[1].wait_for_log(FOREIGN)
+        self.follow(THREE)
+
+    def test_add_by_restart(self):
+        self.begin(THREE)
+        self.follow(FOUR)
+
+    def test_add_by_reconfig(self):
+        self.begin(THREE, **RECONFIG)
+        self.follow(FOUR)
+
+    def test_remove_by_restart(self):
+        self.begin(FIVE)
+        self.follow(FOUR)
+
+    def test_remove_by_reconfig(self):
+        self.begin(FIVE, **RECONFIG)
+        self.follow(FOUR)
+
+    def test_shrink_to_one_server(self):
+        self.begin(THREE)
+        self.follow(ONE)
+
+    def test_replace_a_machine_or_a_disk(self):
+        server = self.begin(THREE)[3]
+        self.lose_disk(server)
+        (server.folder / "myid").unlink()
+        self.follow(THREE)
+
+    def test_promote_by_restart(self):
+        self.begin(THREE | {4: OBSERVER})
+        self.follow(FOUR)
+
+    def test_promote_by_reconfig(self):
+        self.begin(THREE | {4: OBSERVER}, **RECONFIG)
+        self.follow(FOUR)
+
+    def test_change_ports_by_restart(self):
+        self.begin(THREE)
+        self.follow(THREE)
+        self.expect_new_ports()
+
+    def test_change_ports_by_reconfig(self):
+        self.begin(THREE, **RECONFIG)
+        self.follow(THREE)
+        self.expect_new_ports()
+
+    def test_a_server_has_foreign_data(self):
+        server = self.begin(THREE)[3]
+        self.lose_disk(server)
+        make_foreign_data(server.data(), server.id, epochs=1)
+        server.start()
+        server.wait_for_log(FOREIGN)
+        self.follow(THREE)
+
+    def test_most_disks_are_lost(self):
+        machines = self.begin(THREE)
+        self.lose_disk(machines[2])
+        machines.writer.expect_write("that needs the survivor")
+        self.lose_disk(machines[3])
+        machines[2].start()
+        self.follow(THREE)
+
+    def test_undo_a_deleteall(self):
+        machines = self.begin(THREE)
+        client = machines.client(machines[1])
+        client.create("/app/config", b"needed", makepath=True)
+        # Later writes would be undone.
+        machines.writer.pause()
+        self.time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        time.sleep(0.01)
+        client.delete("/app", recursive=True)
+        client.stop()
+
+        self.follow(THREE)
+        self.assertEqual(synced(machines.client(machines[2])).get("/app/config")[0], b"needed")
