@@ -165,13 +165,18 @@ impl Plan {
     /// Whether the running servers can elect a leader, while some of them still have the `old` list.
     fn has_quorum(&self, old: &MemberList) -> bool {
         let agrees = |list| is_majority(list, |id| self.running.contains(id) && self.lists.get(id) == Some(list));
-        agrees(old) || agrees(&self.members) || self.has_both_quorums(old)
+        // A stopped server with the old list, and those that have left, may have committed more.
+        let is_rolled = self.members.ids().all(|id| self.lists.get(&id) != Some(old));
+        let is_shrinking = self.members.ids().all(|id| old.contains(id));
+        let knows_all = is_rolled || is_shrinking || !is_majority(old, |id| !self.running.contains(id));
+        agrees(old) || (agrees(&self.members) && knows_all) || self.has_both_quorums(old)
     }
 
     /// Whether the running servers reach each other, and are a quorum of both lists.
     fn has_both_quorums(&self, old: &MemberList) -> bool {
-        let runs = |id: &ServerId| self.running.contains(id);
-        old.moved == self.members.moved && is_majority(old, runs) && is_majority(&self.members, runs)
+        let votes =
+            |id: &ServerId| self.running.contains(id) && self.lists.get(id).is_some_and(|own| own.voters.contains(id));
+        old.moved == self.members.moved && is_majority(old, votes) && is_majority(&self.members, votes)
     }
 
     /// One server becomes three. If the empty ones start first, they can't know that it isn't a first start.
