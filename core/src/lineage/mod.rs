@@ -66,7 +66,7 @@ pub struct Lineage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EpochStart {
     /// Differs between transactions that have the same zxid.
-    pub(crate) fingerprint: u64,
+    pub(crate) stamp: u64,
     /// The transaction before it.
     pub(crate) previous: Zxid,
     /// Its leader was the only voter, and so has not asked any other server what was committed.
@@ -132,7 +132,7 @@ impl Lineage {
 
     fn last_shared_epoch(&self, other: &Lineage) -> Option<Epoch> {
         let is_shared = |(epoch, start): &(&Epoch, &EpochStart)| {
-            other.epochs.get(*epoch).is_some_and(|theirs| theirs.fingerprint == start.fingerprint)
+            other.epochs.get(*epoch).is_some_and(|theirs| theirs.stamp == start.stamp)
         };
         self.epochs.iter().rfind(is_shared).map(|(epoch, _)| *epoch)
     }
@@ -183,7 +183,7 @@ impl Lineage {
 
     /// Records the first transaction of an epoch.
     pub(crate) fn add_epoch(&mut self, epoch: Epoch, mut start: EpochStart) {
-        if let Some(known) = self.epochs.get(&epoch).filter(|known| known.fingerprint == start.fingerprint) {
+        if let Some(known) = self.epochs.get(&epoch).filter(|known| known.stamp == start.stamp) {
             start.previous = start.previous.max(known.previous);
             start.alone |= known.alone;
         }

@@ -66,8 +66,7 @@ fn missing_facts_prove_nothing() {
 #[test]
 fn the_first_and_the_last_epochs_are_kept() {
     let mut lineage = Lineage::default();
-    (1..=1000)
-        .for_each(|n| lineage.add_epoch(Epoch(n), EpochStart { fingerprint: 1, previous: Zxid(n), alone: false }));
+    (1..=1000).for_each(|n| lineage.add_epoch(Epoch(n), EpochStart { stamp: 1, previous: Zxid(n), alone: false }));
     assert!(lineage.epochs.keys().map(|epoch| epoch.0).eq((1..=16).chain(761..=1000)));
 }
 

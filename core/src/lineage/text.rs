@@ -43,9 +43,9 @@ impl Lineage {
             ("log", &[committed, last]) => (self.committed, self.last) = (Zxid(committed), Zxid(last)),
             ("current", &[number]) => self.current = Some(epoch(number)?),
             ("alone", &[number]) => self.led_alone = Some(epoch(number)?),
-            ("epoch", &[number, fingerprint, previous, alone]) => {
-                let (fingerprint, previous) = (fingerprint.cast_unsigned(), Zxid(previous));
-                self.add_epoch(epoch(number)?, EpochStart { fingerprint, previous, alone: alone != 0 });
+            ("epoch", &[number, stamp, previous, alone]) => {
+                let (stamp, previous) = (stamp.cast_unsigned(), Zxid(previous));
+                self.add_epoch(epoch(number)?, EpochStart { stamp, previous, alone: alone != 0 });
             }
             ("tree", &[at]) => self.oldest.at = Zxid(at),
             ("znode", &[zxid, time]) if self.oldest.created.len() < ZNODES_MAX => {
@@ -64,8 +64,8 @@ impl fmt::Display for Lineage {
         write!(f, "log={:x},{:x}", self.committed.0, self.last.0)?;
         self.current.iter().try_for_each(|epoch| write!(f, " current={:x}", epoch.0))?;
         self.led_alone.iter().try_for_each(|epoch| write!(f, " alone={:x}", epoch.0))?;
-        for (epoch, EpochStart { fingerprint, previous, alone }) in &self.epochs {
-            write!(f, " epoch={:x},{fingerprint:x},{:x},{}", epoch.0, previous.0, u8::from(*alone))?;
+        for (epoch, EpochStart { stamp, previous, alone }) in &self.epochs {
+            write!(f, " epoch={:x},{stamp:x},{:x},{}", epoch.0, previous.0, u8::from(*alone))?;
         }
 
         write!(f, " tree={:x}", self.oldest.at.0)?;

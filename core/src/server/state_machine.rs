@@ -147,7 +147,7 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
         data.map(|data| String::from_utf8_lossy(&data).into_owned())
     }
 
-    fn fingerprint(&self, txn: &Bytes) -> Option<u64> {
+    fn stamp(&self, txn: &Bytes) -> Option<u64> {
         let (header, _) = TxnHeader::peek(txn).ok()?;
         Some((header.session.0 ^ header.time_ms).cast_unsigned())
     }

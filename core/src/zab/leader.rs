@@ -306,7 +306,7 @@ impl Leader {
         }
         // With reconfiguration, a server's role may be out of date on either side. During a rolling restart it may be
         // too, and the server has then shown its own list on the election port. Its vote doesn't count.
-        if !state.config.reconfig.is_enabled() && !state.peers.contains_key(&server) {
+        if !state.config.reconfig.is_enabled() && !state.has_other_list(server) {
             let Some(member) = state.members.member(server) else {
                 return foreign(format!("a learner claims server id {server}, which is not in the configuration"));
             };

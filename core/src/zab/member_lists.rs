@@ -69,6 +69,11 @@ impl PeerState {
         self.lists_with_quorum().all(|list| overlaps_quorums(list, servers))
     }
 
+    /// Whether `server` has sent a notification, and has other voters or is not listed here.
+    pub(super) fn has_other_list(&self, server: ServerId) -> bool {
+        self.peers.get(&server).is_some_and(|info| info.list.is_some() || self.members.member(server).is_none())
+    }
+
     /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.
     pub(super) fn still_observes(&self, server: ServerId) -> bool {
         self.peers.get(&server).and_then(|info| info.list.as_ref()).is_some_and(|list| !list.is_voter(server))

@@ -36,8 +36,8 @@ impl PeerState {
 
         let mut previous = self.history.base();
         for entry in self.history.entries() {
-            if let Some(fingerprint) = state_machine.fingerprint(&entry.txn).filter(|_| entry.zxid.counter() == 1) {
-                lineage.add_epoch(entry.zxid.epoch(), EpochStart { fingerprint, previous, alone: false });
+            if let Some(stamp) = state_machine.stamp(&entry.txn).filter(|_| entry.zxid.counter() == 1) {
+                lineage.add_epoch(entry.zxid.epoch(), EpochStart { stamp, previous, alone: false });
             }
             previous = entry.zxid;
         }
@@ -66,10 +66,10 @@ impl PeerState {
 
     /// The first transaction of an epoch is about to be appended.
     pub(super) fn record_epoch_start(&mut self, epoch: Epoch, txn: &Bytes, state_machine: &dyn StateMachine) {
-        let Some(fingerprint) = state_machine.fingerprint(txn) else { return };
+        let Some(stamp) = state_machine.stamp(txn) else { return };
         let previous = self.history.last();
         self.change_lineage(|lineage| {
-            lineage.add_epoch(epoch, EpochStart { fingerprint, previous, alone: lineage.led_alone == Some(epoch) });
+            lineage.add_epoch(epoch, EpochStart { stamp, previous, alone: lineage.led_alone == Some(epoch) });
         });
     }
 

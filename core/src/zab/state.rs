@@ -58,7 +58,7 @@ pub trait StateMachine {
         let _ = members;
     }
     /// A number that differs between this transaction and one of another ensemble with the same zxid.
-    fn fingerprint(&self, txn: &Bytes) -> Option<u64> {
+    fn stamp(&self, txn: &Bytes) -> Option<u64> {
         let _ = txn;
         None
     }

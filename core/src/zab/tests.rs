@@ -5,6 +5,7 @@ mod data_loss;
 mod election;
 mod freshness;
 mod from_disk;
+mod lineage;
 
 use super::*;
 use crate::config::{Ensemble, Member, MemberKind};

@@ -93,6 +93,11 @@ class Backups(BackupTest):
         self.assertIn("is not empty", self.zebu("restore", file, ensemble[3].config, code=1))
         shutil.rmtree(ensemble[3].folder / "version-2")
         self.zebu("restore", file, ensemble[3].config)
+        for server in ensemble.servers.values():
+            server.start()
+        ensemble[3].wait_for_log("belongs to another ensemble")
+        ensemble[3].stop()
+        shutil.rmtree(ensemble[3].folder / "version-2")
         self.assert_has(ensemble.start(), before)
 
     def test_members_with_different_backups_of_one_zxid_end_with_the_same_data(self):
@@ -100,6 +105,10 @@ class Backups(BackupTest):
         ensemble = self.new()
         for server, file in zip(ensemble.servers.values(), (one, other, one), strict=True):
             self.zebu("restore", file, server.config)
+        # A server with another backup may stay out if it comes after the election.
+        ensemble[1].start()
+        ensemble[2].start()
+        ensemble.all_serve()
         chosen = znodes(ensemble.start(), ensemble[1])
         self.assertIn(chosen, (first, second))
         self.assert_has(ensemble, chosen)

@@ -558,14 +558,15 @@ class HostileLeaders(HostileTest):
         connection, _, last = self.install()
         connection.send(packet(SYNC, 0), packet(REVALIDATE, -1, struct.pack(">q?", 7, True)), packet(99, 0, b"?"), packet(PING, last))
         connection.until(PING)
-        # What is committed is not cut: it asks for everything instead, without having dropped anything.
+        # What is committed is not cut: it leaves this leader, without having dropped anything.
         connection.close()
         connection, epoch, last = self.agree()
         self.assertGreater(last & 0xFFFFFFFF, 0)
         connection.send(packet(TRUNC, last - 5))
+        self.follower.wait_for_log("belongs to another ensemble")
         again, accepted = self.candidate.followed()
         again.send(leader_info(accepted))
-        self.assertEqual(again.until(ACKEPOCH)[0], 0)
+        self.assertEqual(again.until(ACKEPOCH)[0], last)
         again.close()
         self.end()
 

@@ -1,0 +1,98 @@
+//! Peers with other data or other member lists, in orders of events that are rare among real servers.
+
+use super::*;
+use ServerState::{Following, Leading, Looking};
+
+const OWN: &str = "log=100000002,100000002 current=1 epoch=1,a,0,0";
+
+fn voters(count: i64) -> Ensemble {
+    Ensemble::parse(&(1..=count).map(|id| format!("server.{id}=s{id}:1:2\n")).collect::<String>()).unwrap()
+}
+
+/// Starts one of `count` voters with this log and the stored lineage [`OWN`].
+fn start(me: i64, count: i64, log: &[Zxid]) -> TestPeer {
+    let mut one = TestPeer::start(me, Zxid::ZERO, log);
+    let PeerState { history, current, .. } = one.peer.state.clone();
+    let integrity = DiskIntegrity::of_disk(current, history.last());
+    one.peer = Peer::new(Config::new(ServerId(me), voters(count)), (current, current), history, integrity);
+    let now = Now { mono: one.now, wall_ms: 0 };
+    one.peer.begin(OWN.parse().ok(), now, &mut Effects::new(), &mut one.state_machine);
+    one
+}
+
+fn with_data(me: i64, count: i64) -> TestPeer {
+    start(me, count, &[z(1, 1), z(1, 2)])
+}
+
+/// A notification of a server with this lineage and `count` voters.
+fn told(state: ServerState, leader: i64, lineage: &str, count: i64) -> Notification {
+    let lineage: Lineage = lineage.parse().unwrap();
+    let vote = note(state, leader, (lineage.current.unwrap_or_default().0, lineage.last), 1);
+    Notification { config: lineage.attach(&voters(count).text()), ..vote }
+}
+
+#[test]
+fn a_leader_without_a_lineage_cannot_remove_commits() {
+    for head in [PeerMsg::Trunc { to: z(1, 1) }, PeerMsg::Snap { zxid: z(1, 1), body: Bytes::new() }] {
+        let mut one = with_data(1, 3);
+        one.follow(1, 2);
+        let said = one.packet(1, head);
+        assert!(!said.iter().any(|effect| matches!(effect, Effect::Store { .. })));
+        assert_eq!((one.peer.state.history.last(), one.peer.has_foreign_data()), (z(1, 2), true));
+    }
+}
+
+#[test]
+fn a_leader_is_not_followed_before_it_has_shown_its_lineage() {
+    let mut one = with_data(1, 3);
+    one.hear(2, note(Looking, 3, (7, z(7, 1)), 1));
+    one.wait(Duration::from_millis(200));
+    let said = one.step(Input::Connected { to: ServerId(3), conn: ConnId(1) });
+    assert_eq!((sent(&said), dropped(&said), notified(&said)), (Vec::new(), [1].into(), [3].into()));
+}
+
+#[test]
+fn a_later_epoch_is_foreign_only_if_the_quorum_still_answers() {
+    let mut one = with_data(ME, 3);
+    let epoch = one.lead();
+    one.packet(1, PeerMsg::Ack { zxid: epoch.start() });
+    one.hear(3, note(Looking, 3, (7, z(7, 1)), 1));
+    one.step(Input::Accepted { conn: ConnId(3) });
+    assert_eq!(dropped(&one.packet(3, PeerMsg::FollowerInfo { accepted: Epoch(7), info: info(3) })), [3]);
+    assert_eq!(one.peer.foreign_servers().count(), 0, "this leader may be the one that is out of date");
+
+    let said = one.packet(1, PeerMsg::Pong { zxid: epoch.start(), touched: Vec::new() });
+    assert_eq!((one.peer.foreign_servers().count(), one.peer.phase()), (1, PhaseName::Broadcast));
+    assert_eq!(notified(&said), [1, 3]);
+}
+
+#[test]
+fn the_vote_for_the_only_copy_ends_when_more_data_appears() {
+    let mut one = start(ME, 3, &[]);
+    one.hear(1, told(Looking, 1, "log=100000002,100000002 current=1 alone=1 epoch=1,a,0,1", 3));
+    assert!(one.peer.state.has_vote());
+    one.hear(3, told(Looking, 3, "log=100000001,100000001 current=1 epoch=1,f,0,0", 3));
+    assert!(!one.peer.state.has_vote());
+}
+
+#[test]
+fn an_interrupted_growth_needs_all_voters() {
+    let mut one = start(ME, 3, &[]);
+    one.hear(1, told(Looking, 1, "log=100000002,100000002 current=2 epoch=1,a,0,1", 3));
+    assert!(!one.peer.state.has_vote(), "servers 2 and 3 may have committed in epoch 2");
+    one.hear(3, told(Looking, 3, "log=0,0 current=0", 3));
+    assert!(one.peer.state.has_vote());
+}
+
+#[test]
+fn three_of_five_do_not_elect_beside_two_of_three() {
+    let mut one = with_data(5, 5);
+    one.hear(1, told(Following, 2, OWN, 3));
+    one.hear(3, told(Looking, 5, OWN, 5));
+    one.hear(4, told(Looking, 5, OWN, 5));
+    one.wait(Duration::from_secs(1));
+    assert_eq!(one.peer.leader(), None);
+
+    one.hear(2, told(Leading, 2, OWN, 3));
+    assert_eq!(one.peer.leader(), Some(ServerId(2)));
+}
