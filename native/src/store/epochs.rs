@@ -208,7 +208,7 @@ impl Record {
     }
 
     fn parse(bytes: &[u8]) -> Option<Record> {
-        let lines = without_checksum(bytes)?;
+        let lines = files::without_checksum(bytes)?;
         let known = |line: &str| {
             let mut words = line.split(' ');
             let first = words.next()?;
@@ -236,25 +236,8 @@ impl Record {
             // Writing to a string can't fail.
             let _ = write!(lines, "{gap}{name} {} {} {}", epoch.0, file.inode, file.born);
         }
-        files::write_whole(&dir.join(RECORD), with_checksum(&lines).as_bytes())
+        files::write_whole(&dir.join(RECORD), files::with_checksum(&lines).as_bytes())
     }
-}
-
-/// The content of a small text file that ends with a checksum.
-pub(super) fn with_checksum(lines: &str) -> String {
-    format!("{lines}\ncrc32 {}\n", crc32(lines))
-}
-
-/// The lines of such a file. `None` if the checksum is wrong.
-pub(super) fn without_checksum(bytes: &[u8]) -> Option<&str> {
-    let (lines, sum) = std::str::from_utf8(bytes).ok()?.strip_suffix('\n')?.rsplit_once("\ncrc32 ")?;
-    (sum == crc32(lines)).then_some(lines)
-}
-
-fn crc32(text: &str) -> String {
-    let mut crc = flate2::Crc::new();
-    crc.update(text.as_bytes());
-    format!("{:08x}", crc.sum())
 }
 
 #[cfg(test)]

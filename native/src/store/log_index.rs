@@ -68,11 +68,11 @@ impl LogIndex {
         let epochs = self.epochs.map_or("none".into(), |(accepted, current)| format!("{} {}", accepted.0, current.0));
         let mut lines = vec![format!("epochs {epochs}")];
         lines.extend(self.zxids.iter().map(|zxid| format!("{:x}", zxid.0)));
-        epochs::with_checksum(&lines.join("\n"))
+        files::with_checksum(&lines.join("\n"))
     }
 
     fn parse(bytes: &[u8]) -> Option<LogIndex> {
-        let mut lines = epochs::without_checksum(bytes)?.lines();
+        let mut lines = files::without_checksum(bytes)?.lines();
         let epochs = match lines.next()?.strip_prefix("epochs ")?.split_once(' ') {
             Some((accepted, current)) => Some((Epoch(accepted.parse().ok()?), Epoch(current.parse().ok()?))),
             None => None,
