@@ -138,8 +138,8 @@ fn later_transactions(file: &Path, backup: &Backup) -> Result<Option<String>, Fi
     )))
 }
 
-/// The zxid with which a restored member starts. Its epoch is 0, so it loses an election against any member that still
-/// has data. Its counter depends on the content, so members that got different backups don't take them for equal.
+/// The zxid with which a restored member starts. Its epoch is 0, so it never replaces the data of a member that was
+/// not restored. Its counter depends on the content, so members that got different backups don't take them for equal.
 fn member_zxid(backup: &Backup) -> Zxid {
     let mut crc = flate2::Crc::new();
     crc.update(&backup.zxid.0.to_be_bytes());
