@@ -103,7 +103,7 @@ def cases(options: argparse.Namespace) -> Iterator[tuple[str, str, Procedure, Or
                     yield row, name, procedure, order
 
 
-def run_case(name: str, procedure: Procedure, order: Order) -> Result:
+def run_case(name: str, procedure: Procedure, order: Order, keep: bool) -> Result:
     with contextlib.closing(Machines("procedure")) as machines:
         try:
             procedures.check(machines, procedure, order)
@@ -112,7 +112,9 @@ def run_case(name: str, procedure: Procedure, order: Order) -> Result:
             reason = error if isinstance(error, AssertionError) else traceback.format_exc()
             print(f"FAILED {name}: {reason}\n  The logs are in {machines.folder}", flush=True)
             passed = False
-    if passed:
+    if passed and keep:
+        print(f"{name}: {machines.writer.longest_pause():.1f} s without writes; the logs are in {machines.folder}")
+    elif passed:
         shutil.rmtree(machines.folder)
     return Result(passed, machines.needed_remedy, len(machines.writer.acknowledged), machines.writer.longest_pause())
 
@@ -135,6 +137,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1, help="selects the orders for more than three servers")
     parser.add_argument("--orders", type=int, default=6, help="the number of these orders in each row")
     parser.add_argument("--jobs", type=int, default=4, help="the number of cases that run at the same time")
+    parser.add_argument("--keep", action="store_true", help="keep the logs of cases that pass too")
     options = parser.parse_args()
     if "ZEBU" not in os.environ:
         parser.error("set ZEBU to the path of the server program")
@@ -143,7 +146,7 @@ def main() -> int:
         parser.error(f"no case has one of {options.only} in its name")
 
     with ThreadPoolExecutor(options.jobs) as pool:
-        results = list(pool.map(lambda case: run_case(*case[1:]), selected))
+        results = list(pool.map(lambda case: run_case(*case[1:], options.keep), selected))
 
     rows: dict[str, list[Result]] = {}
     for (row, *_), result in zip(selected, results, strict=True):

@@ -194,7 +194,7 @@ class Guide(EnsembleTest):
         self.lose_disk(machines[2])
         machines.writer.expect_write("that needs the survivor")
         self.lose_disk(machines[3])
-        machines[2].start()
+        machines.restart(2, THREE)
         self.follow(THREE)
 
     def test_undo_a_deleteall(self):
