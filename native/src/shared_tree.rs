@@ -3,11 +3,12 @@
 
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
-use crate::net::client_conns::{ClientConns, ConnHandle, Message};
+use crate::net::client_conns::{ClientConns, ConnHandle};
 use parking_lot::{RwLock, RwLockReadGuard};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
+use zebu_core::client_conn::Message;
 use zebu_core::id::{ClientConnId, Zxid};
 use zebu_core::processor::ReadState;
 use zebu_core::processor::read::{Found, Requester, changes_watches};

@@ -15,7 +15,10 @@
 //! ```
 
 mod access;
+mod message;
 mod pipeline;
+
+pub use message::Message;
 
 use crate::auth::{self, digest_md5};
 use crate::config::AccessRules;
@@ -52,6 +55,7 @@ pub enum ClientConnEffect {
     /// Answer from the data tree, and pass the result to [`ClientConn::on_read`] before the next frame of this
     /// connection. With a store that is not shared, the driver must first carry out all effects of the current step:
     /// the tree is ahead of the watch events among them, and a client must not see new data before the event for it.
+    /// A driver that queues messages for its connections calls [`ClientConn::catch_up`].
     Read {
         /// The client's number of the request.
         xid: i32,

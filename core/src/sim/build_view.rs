@@ -260,6 +260,9 @@ impl World {
                 (own, format!("{own}'s connection to {other} times out"), false)
             }
             Due::Ready { server, .. } => (Place::Server(server), format!("server {server} is no longer busy"), false),
+            Due::StallEnds { server, .. } => {
+                (Place::Server(server), format!("a client connection of server {server} continues"), false)
+            }
             Due::Start { server } => (Place::Server(server), format!("server {server} starts"), false),
             Due::DiskDone { server, .. } => {
                 (Place::Server(server), format!("server {server}'s disk finishes a sync"), false)

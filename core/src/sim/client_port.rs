@@ -1,6 +1,8 @@
 //! The client port of simulated servers.
 
-use crate::client_conn::{ClientConn, ClientConnEffect};
+pub(super) mod lag;
+
+use crate::client_conn::{ClientConn, ClientConnEffect, Message};
 use crate::effect::ToClient;
 use crate::id::ClientConnId;
 use crate::input::{Input, Submission};
@@ -41,6 +43,7 @@ impl World {
         if process.client_conns.remove(&link).is_none() {
             return;
         }
+        process.client_lag.forget(link);
         if let Some(server) = &mut process.server {
             server.store_mut().0.watches.remove_conn(link);
         }
@@ -48,7 +51,7 @@ impl World {
     }
 
     /// The server closes the connection, after what was written.
-    pub(super) fn close_client_conn(&mut self, index: usize, link: ClientConnId, inputs: &mut VecDeque<Input>) {
+    fn close_client_conn(&mut self, index: usize, link: ClientConnId, inputs: &mut VecDeque<Input>) {
         self.close(link.0, Place::Server(self.processes[index].id), false);
         self.remove_client_conn(index, link, inputs);
     }
@@ -58,7 +61,10 @@ impl World {
         let link = ClientConnId(conn);
         let Some(machine) = process.client_conns.get_mut(&link) else { return };
         let mut out = Vec::new();
-        machine.on_frame(frame, &mut out);
+        match process.client_lag.stall_of(link) {
+            Some(stall) => stall.frames.push(frame),
+            None => machine.on_frame(frame, &mut out),
+        }
         if let Some(session) = machine.session() {
             if process.touched.is_empty() {
                 let (server, run) = (process.id, process.run);
@@ -84,9 +90,22 @@ impl World {
         msg: ToClient,
         inputs: &mut VecDeque<Input>,
     ) {
-        let Some(machine) = self.processes[index].client_conns.get_mut(&link) else { return };
+        if self.client_conns_lag() {
+            self.processes[index].client_lag.hold(link, msg);
+        } else {
+            self.deliver_message(index, link, msg.into(), inputs);
+        }
+    }
+
+    fn deliver_message(&mut self, index: usize, link: ClientConnId, message: Message, inputs: &mut VecDeque<Input>) {
+        let process = &mut self.processes[index];
+        if let Some(stall) = process.client_lag.stall_of(link) {
+            return stall.messages.push_back(message);
+        }
+
+        let Some(machine) = process.client_conns.get_mut(&link) else { return };
         let mut out = Vec::new();
-        machine.on_server(msg, &mut out);
+        message.deliver(machine, &mut out);
         self.carry_out_client_effects(index, link, out, inputs);
     }
 
@@ -118,22 +137,38 @@ impl World {
 
     /// Answers pending reads, after all watch events up to the state of the tree have been sent.
     pub(super) fn answer_reads(&mut self, index: usize, inputs: &mut VecDeque<Input>) {
+        self.deliver_held(index, inputs);
         while let Some((link, xid, request)) = self.processes[index].reads.pop_front() {
-            let process = &mut self.processes[index];
-            let (Some(machine), Some(server)) = (process.client_conns.get_mut(&link), &mut process.server) else {
-                continue;
-            };
-            let Some(session) = machine.session() else { continue };
-            let state = &mut server.store_mut().0;
-            let answer = state.answer(Requester { conn: link, session, auth: machine.auth() }, &request);
-            let zxid = state.tree.applied();
-            let mut out = Vec::new();
-            machine.on_read(xid, zxid, answer.outcome, answer.events, &mut out);
-            if matches!(request, Request::GetChildren { .. } | Request::GetChildren2 { .. }) {
-                self.add_work(index, LISTS_PER_STATE);
+            match self.draw_stall(index) {
+                Some(time) => self.stall(index, link, (xid, request), time),
+                None => self.answer_read(index, link, (xid, request), VecDeque::new(), inputs),
             }
-            self.carry_out_client_effects(index, link, out, inputs);
         }
+    }
+
+    /// Answers a read of a connection for which these messages are `waiting`.
+    fn answer_read(
+        &mut self,
+        index: usize,
+        link: ClientConnId,
+        (xid, request): (i32, Request),
+        mut waiting: VecDeque<Message>,
+        inputs: &mut VecDeque<Input>,
+    ) {
+        let process = &mut self.processes[index];
+        let (Some(machine), Some(server)) = (process.client_conns.get_mut(&link), &mut process.server) else { return };
+        let Some(session) = machine.session() else { return };
+        let state = &mut server.store_mut().0;
+        let answer = state.answer(Requester { conn: link, session, auth: machine.auth() }, &request);
+
+        let mut out = Vec::new();
+        machine.catch_up(&mut waiting, &mut out);
+        machine.on_read(xid, state.tree.applied(), answer.outcome, answer.events, &mut out);
+
+        if matches!(request, Request::GetChildren { .. } | Request::GetChildren2 { .. }) {
+            self.add_work(index, LISTS_PER_STATE);
+        }
+        self.carry_out_client_effects(index, link, out, inputs);
     }
 
     fn write_frames(&mut self, index: usize, link: ClientConnId, mut frames: Bytes) {

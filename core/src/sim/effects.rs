@@ -2,7 +2,7 @@
 
 use crate::disk::txn_log::{self, LogEnd, LogScanner};
 use crate::disk_integrity::DiskIntegrity;
-use crate::effect::{Effect, Record};
+use crate::effect::{CloseReason, Effect, Record, ToClient};
 use crate::id::{ServerId, Zxid};
 use crate::input::Input;
 use crate::lineage::Lineage;
@@ -231,7 +231,7 @@ impl World {
                     self.record(|| TraceEvent::Serving { server, epoch: serving.map(|s| s.epoch) });
                     if serving.is_none() {
                         for link in self.processes[index].client_conns.keys().copied().collect::<Vec<_>>() {
-                            self.close_client_conn(index, link, inputs);
+                            self.pass_to_client_conn(index, link, ToClient::Close(CloseReason::NotServing), inputs);
                         }
                     }
                 }

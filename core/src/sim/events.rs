@@ -56,6 +56,7 @@ impl World {
             Due::ClientDial { client, attempt } => self.on_client_dial(client, attempt),
             Due::Break { conn, message } => self.on_break(conn, message),
             Due::GiveUp { conn, end } => self.on_give_up(conn, end),
+            Due::StallEnds { server, link } => self.on_stall_ends(server, link),
             Due::Ready { server, run } => self.on_ready(server, run),
             Due::SendHistory { server, run, conn, request } => {
                 self.on_send_history((server, run), ConnId(conn), request)
@@ -77,6 +78,9 @@ impl World {
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
             Due::Break { conn, message } => self.can_break(conn, message),
             Due::GiveUp { conn, end } => self.net.conns.get(&conn).is_some_and(|c| c.listens(end)),
+            Due::StallEnds { server, link } => {
+                self.index(server).is_some_and(|i| self.processes[i].client_lag.is_stalled(link))
+            }
             Due::Ready { server, run } => {
                 runs(server, run) && self.index(server).is_some_and(|i| self.processes[i].busy_until.is_some())
             }

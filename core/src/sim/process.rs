@@ -7,6 +7,7 @@ use crate::id::{ClientConnId, ServerId, SessionId, Zxid};
 use crate::input::Input;
 use crate::rng::Rng;
 use crate::server::{Server, Unshared};
+use crate::sim::client_port::lag::ClientLag;
 use crate::sim::clock::Clock;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::view::ReadView;
@@ -46,6 +47,7 @@ pub(crate) struct Process {
     pub deferred: Vec<Input>,
     pub election_conns: BTreeMap<ServerId, ElectionConn>,
     pub client_conns: BTreeMap<ClientConnId, ClientConn>,
+    pub client_lag: ClientLag,
     /// Pending reads. They are answered at the end of the step.
     pub reads: VecDeque<(ClientConnId, i32, Request)>,
     /// Sessions whose clients were heard from since the last report.
@@ -105,6 +107,7 @@ impl Process {
             deferred: Vec::new(),
             election_conns: BTreeMap::new(),
             client_conns: BTreeMap::new(),
+            client_lag: ClientLag::default(),
             reads: VecDeque::new(),
             touched: BTreeSet::new(),
             deadline: None,
@@ -209,6 +212,7 @@ impl Process {
         self.deferred.clear();
         self.election_conns.clear();
         self.client_conns.clear();
+        self.client_lag = ClientLag::default();
         self.reads.clear();
         self.touched.clear();
     }

@@ -1,7 +1,7 @@
 //! The event queue, in a total order by time and number.
 
 use crate::collections::order;
-use crate::id::{ServerId, Zxid};
+use crate::id::{ClientConnId, ServerId, Zxid};
 use crate::sim::command::ClientId;
 use crate::time::Instant;
 use crate::zab::sync::HistoryRequest;
@@ -34,6 +34,8 @@ pub(crate) enum Due {
     Ready { server: ServerId, run: u32 },
     /// A server reads more history from its disk for a learner.
     SendHistory { server: ServerId, run: u32, conn: u64, request: HistoryRequest },
+    /// A stalled client connection continues.
+    StallEnds { server: ServerId, link: ClientConnId },
 }
 
 /// The queue.

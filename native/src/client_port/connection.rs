@@ -18,7 +18,7 @@ use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
 use crate::kerberos::{Acceptor, Exchange};
-use crate::net::client_conns::{ConnHandle, MESSAGES_KEPT, Message, OUTBOX_MAX, size};
+use crate::net::client_conns::{ConnHandle, MESSAGES_KEPT, OUTBOX_MAX, size};
 use crate::net::memory::SMALL;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
@@ -35,7 +35,7 @@ use stream::{Stream, WriteError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
 use tracing::{debug, trace, warn};
-use zebu_core::client_conn::{ClientConn, ClientConnEffect};
+use zebu_core::client_conn::{ClientConn, ClientConnEffect, Message};
 use zebu_core::effect::{CloseReason, ToClient};
 use zebu_core::error::ZkError;
 use zebu_core::id::{ClientConnId, Zxid};
@@ -669,15 +669,8 @@ impl Connection {
         self.placement.read();
         let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut self.inbox);
         let mut effects = std::mem::take(&mut self.effects);
-        // Changes that the response shows may have fired watches of this client. It gets their events first.
-        for _ in 0..self.inbox.len() {
-            let Some(msg) = self.inbox.pop_front() else { break };
-            match msg.content {
-                ToClient::Event(_) => msg.deliver(&mut self.link, &mut effects),
-                _ => self.inbox.push_back(msg),
-            }
-        }
-        self.inbox_bytes = self.inbox.iter().map(size).sum();
+        self.link.catch_up(&mut self.inbox, &mut effects);
+        self.inbox_bytes = 0;
         let begins = self.link.begin_reply(zxid, events, &mut effects);
         self.steps.extend(effects.drain(..));
         if begins {

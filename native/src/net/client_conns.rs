@@ -2,7 +2,6 @@
 
 use super::conn_stats::ConnStats;
 use super::memory::{Memory, Pressure, Share};
-use bytes::Bytes;
 use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};
@@ -12,10 +11,10 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering:
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::warn;
-use zebu_core::client_conn::{ClientConn, ClientConnEffect};
+use zebu_core::client_conn::Message;
 use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::id::{ClientConnId, SessionId, Zxid};
-use zebu_core::wire::client::{EVENT_ZXID, Response, WatcherEvent};
+use zebu_core::id::{ClientConnId, SessionId};
+use zebu_core::wire::client::Response;
 
 /// The most bytes that may wait for a connection. Above this limit it is closed, since its client does not read. The
 /// connection's task may hold as many again.
@@ -40,37 +39,6 @@ pub enum Transport {
     Tls,
     /// TLS with a client certificate.
     MutualTls,
-}
-
-/// A message for a connection.
-#[derive(Debug)]
-pub struct Message {
-    /// What the server sends.
-    pub content: ToClient,
-    /// For a watch event, the transaction that fired it, and the frame that all its watchers get.
-    encoded: Option<(Zxid, Bytes)>,
-}
-
-impl Message {
-    /// A watch event and its frame, which carries the zxid of its transaction, as since ZooKeeper 3.9.
-    pub fn event(event: WatcherEvent, fired_by: Zxid, frame: Bytes) -> Message {
-        Message { content: ToClient::Event(event), encoded: Some((fired_by, frame)) }
-    }
-
-    /// Passes it to the connection, and adds what has to be done to `effects`.
-    pub fn deliver(self, conn: &mut ClientConn, effects: &mut Vec<ClientConnEffect>) {
-        match (self.encoded, self.content) {
-            (Some((fired_by, frame)), _) => conn.on_encoded_event(fired_by, frame, effects),
-            (None, ToClient::Event(event)) => conn.on_event(EVENT_ZXID, &event, effects),
-            (None, content) => conn.on_server(content, effects),
-        }
-    }
-}
-
-impl From<ToClient> for Message {
-    fn from(content: ToClient) -> Message {
-        Message { content, encoded: None }
-    }
 }
 
 /// The messages that wait for a connection.
@@ -159,7 +127,9 @@ impl ConnHandle {
             return false;
         }
         if outbox.bytes + size > OUTBOX_MAX {
-            return !self.overrun.swap(true, Relaxed) || ends;
+            self.overrun.store(true, Relaxed);
+            self.cut_off(&mut outbox, CloseReason::BadRequest("the client does not read its watch events".into()));
+            return true;
         }
         outbox.messages.push_back(msg);
         // Before any wake-up.
@@ -170,6 +140,15 @@ impl ConnHandle {
         outbox.bytes += size;
         outbox.count(&self.memory);
         outbox.messages.len() == 1 || ends
+    }
+
+    /// Ends the messages with a `Close`, because some are lost. The connection may be answering reads at this moment,
+    /// and must not show a change whose event it never gets.
+    fn cut_off(&self, outbox: &mut Outbox, why: CloseReason) {
+        outbox.is_closed = true;
+        outbox.count(&self.memory);
+        outbox.messages.push_back(ToClient::Close(why).into());
+        self.has_messages.store(true, Relaxed);
     }
 
     /// Takes all waiting messages.
@@ -215,6 +194,7 @@ impl ConnHandle {
         }
         outbox.close(&self.memory);
         self.evicted.store(true, Relaxed);
+        self.cut_off(&mut outbox, CloseReason::NotServing);
         self.wake.notify_one();
         true
     }
@@ -405,6 +385,7 @@ impl ClientConns {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zebu_core::id::Zxid;
     use zebu_core::wire::client::{EventKind, WatcherEvent};
 
     fn event() -> ToClient {
@@ -462,9 +443,9 @@ mod tests {
             assert!(!link.is_overrun());
             link.push(event.clone());
             assert!(link.is_overrun());
-            assert_eq!(link.drain().len(), fit, "{length}");
+            assert_eq!(link.drain().len(), fit + 1, "{length}: a Close follows");
             link.push(event);
-            assert_eq!(link.drain().len(), 1, "what is taken does not count any more");
+            assert!(link.drain().is_empty(), "nothing may follow a lost event");
         }
     }
 
@@ -488,7 +469,7 @@ mod tests {
         reads.holds(11 * MIB, None);
         links.queue(little.id, event());
         assert_eq!(evicted(), [true, true, true], "the limit holds for all");
-        assert!(more.drain().is_empty() && links.memory.used() == 0);
+        assert!(more.drain().len() == 1 && links.memory.used() == 0, "only a Close is left");
         links.close(reads.id);
         reads.holds(MIB, None);
         assert_eq!(links.memory.used(), 0, "what is gone does not count any more");

@@ -261,7 +261,7 @@ impl Connection {
         }
     }
 
-    /// Before a response with `zxid`, all events up to it must have come, and no later ones.
+    /// Before a response with `zxid`, all events up to it must have come.
     fn reach(&mut self, zxid: i64, committed: &CommittedState) -> Result<(), Finding> {
         loop {
             if !self.due.is_empty() && self.last_event <= zxid {
@@ -273,9 +273,13 @@ impl Connection {
             }
             match committed.order.get(self.followed) {
                 Some(placed) if placed.zxid <= zxid => self.follow(committed),
-                _ => break,
+                _ => return Ok(()),
             }
         }
+    }
+
+    /// No event may come before a read that shows an older state. It may overtake the response to a write or a sync.
+    fn check_not_overtaken(&self, zxid: i64) -> Result<(), Finding> {
         if self.last_event > zxid {
             let (event, shown) = (Zxid(self.last_event), Zxid(zxid));
             return wrong_event(format!("it got a response as of {shown} after an event of {event}"));
@@ -316,6 +320,9 @@ impl Connection {
         if zxid > committed.last() && Zxid(zxid).counter() != 0 {
             let (at, last) = (Zxid(zxid), Zxid(committed.last()));
             return wrong_answer(format!("the response to {request:?} is as of {at}, but the last commit is {last}"));
+        }
+        if !matches!(request, Request::Sync { .. }) {
+            self.check_not_overtaken(zxid)?;
         }
         match request {
             Request::SetWatches { relative, data, exist, child } => {

@@ -167,6 +167,11 @@ impl SweepDriver {
         }
     }
 
+    /// Whether the time of faults has begun and not ended.
+    pub fn makes_faults(&self) -> bool {
+        matches!(self.phase, Phase::Faults)
+    }
+
     /// When it acts next; `None` while it acts after every event.
     pub fn next_at(&self) -> Option<Instant> {
         self.next

@@ -169,6 +169,37 @@ fn create(context: &ServerContext, zxid: i64, path: &str) {
 }
 
 #[test]
+fn no_read_is_answered_after_watches_or_events_are_lost() {
+    let election: fn(&ServerContext, &ConnHandle) = |context, _| {
+        context.tree.clone().apply(|state, _| state.watches = Default::default());
+        context.conns.close_all(&CloseReason::NotServing);
+    };
+    let overrun: fn(&ServerContext, &ConnHandle) = |_, handle| handle.push(ToClient::Event(event(OUTBOX_MAX)));
+    let eviction: fn(&ServerContext, &ConnHandle) = |context, handle| {
+        handle.holds(2 << 20, None);
+        context.conns.relieve();
+    };
+
+    for (name, lose) in [("election", election), ("overrun", overrun), ("eviction", eviction)] {
+        let context = context(|limits| limits.memory = 1 << 20);
+        let mut connection = connection(&context, 60_000);
+        let watch = request_frame(1, &Request::Exists { path: "/flag".into(), watch: true });
+        comes(&mut connection, &[watch, delete(2, 1), request_frame(3, &get())].concat(), Instant::now());
+        connection.process();
+        connection.out.clear();
+
+        // The read waits for this reply, which the connection only finds after the change.
+        connection.inbox.push_back(reply(2).into());
+        lose(&context, &connection.handle);
+        create(&context, 10, "/flag");
+        connection.process();
+
+        assert_eq!(connection.out, reply_frame(2, Zxid(9), &Ok(Response::Empty)), "{name}");
+        assert!(connection.closing.is_some(), "{name}");
+    }
+}
+
+#[test]
 fn many_children_are_sent_in_pieces_as_of_one_moment() {
     let context = context(|_| {});
     let mut connection = connection(&context, 60_000);

@@ -1,0 +1,54 @@
+//! Messages that wait for a connection, for a driver whose connections run independently of the server.
+
+use super::{ClientConn, ClientConnEffect};
+use crate::effect::ToClient;
+use crate::id::Zxid;
+use crate::wire::client::{EVENT_ZXID, WatcherEvent};
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+/// A message for a connection.
+#[derive(Clone, Debug)]
+pub struct Message {
+    /// What the server sends.
+    pub content: ToClient,
+    /// For a watch event, the transaction that fired it, and the frame that all its watchers get.
+    encoded: Option<(Zxid, Bytes)>,
+}
+
+impl Message {
+    /// A watch event that may overtake replies, with the transaction that fired it and its frame.
+    pub fn event(event: WatcherEvent, fired_by: Zxid, frame: Bytes) -> Message {
+        Message { content: ToClient::Event(event), encoded: Some((fired_by, frame)) }
+    }
+
+    /// Passes it to the connection, and adds what has to be done to `out`.
+    pub fn deliver(self, conn: &mut ClientConn, out: &mut Vec<ClientConnEffect>) {
+        match (self.encoded, self.content) {
+            (Some((fired_by, frame)), _) => conn.on_encoded_event(fired_by, frame, out),
+            (None, ToClient::Event(event)) => conn.on_event(EVENT_ZXID, &event, out),
+            (None, content) => conn.on_server(content, out),
+        }
+    }
+}
+
+impl From<ToClient> for Message {
+    fn from(content: ToClient) -> Message {
+        Message { content, encoded: None }
+    }
+}
+
+impl ClientConn {
+    /// Takes all messages that waited when the tree was read. To be called before [`ClientConn::on_read`] or
+    /// [`ClientConn::begin_reply`].
+    ///
+    /// A client takes the zxid of a reply as proof that it has all events up to there, and sets its watches at the next
+    /// server as of that zxid. So events are sent first. After a [`ToClient::Close`] the read is not answered, since the
+    /// connection's watches may be gone. A driver that discards an event must queue a `Close` in its place.
+    pub fn catch_up(&mut self, waiting: &mut VecDeque<Message>, out: &mut Vec<ClientConnEffect>) {
+        while let Some(message) = waiting.pop_front() {
+            message.deliver(self, out);
+        }
+    }
+}
