@@ -1,6 +1,7 @@
 //! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
 //! resulting effects. No other thread uses the server, except the [standby] while the owner thread is blocked.
 
+mod counter_warnings;
 mod outputs;
 
 pub use outputs::Outputs;
@@ -23,6 +24,7 @@ use crate::store::lineage::LineageWriter;
 use crate::store::request::StoreRequest;
 use crate::store::thread::Records;
 use crate::stream::Readers;
+use counter_warnings::CounterWarnings;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
@@ -82,6 +84,7 @@ pub fn run(
         foreign_data: ForeignDataLog::default(),
         lineage,
         timer: Timer::default(),
+        counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         session_batches: SessionBatches::new(),
         halted: None,
@@ -144,6 +147,7 @@ struct Owner<'a> {
     foreign_data: ForeignDataLog,
     lineage: LineageWriter,
     timer: Timer,
+    counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
     session_batches: SessionBatches<OwnerRequest>,
     halted: Option<HaltReason>,
@@ -263,6 +267,7 @@ impl Owner<'_> {
         if let Some(recorder) = recorder {
             recorder.end_batch(server, now, fx.as_slice());
         }
+        self.counter_warnings.check(server, now.mono);
         if !prepared.is_empty() {
             let mut group = context.metrics.owner.lock();
             prepared.into_iter().for_each(|took| group.prep_process_time.took(took));

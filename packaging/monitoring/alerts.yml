@@ -86,3 +86,19 @@ groups:
         annotations:
           summary: >-
             The digest of {{ $labels.instance }} differed from the leader's. Compare the output of hash on both.
+      - alert: ZooKeeperZnodeCounterHigh
+        expr: |
+          znode_counters_high{job=~"(zebu|zookeeper).*"} > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A version or sequence number on {{ $labels.instance }} has passed one billion. The log names the znode.
+      - alert: ZooKeeperZnodeCounterNearLimit
+        expr: |
+          znode_counter_max{job=~"(zebu|zookeeper).*"} > 2000000000
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            A znode on {{ $labels.instance }} will soon refuse writes. The log names it. Delete it and create it again.

@@ -14,7 +14,7 @@ use crate::error::ZkError;
 use crate::id::{SessionId, Zxid};
 use crate::tree::node::{MAX_TTL_MS, NodeKind};
 use crate::tree::quota::Excess;
-use crate::tree::{Tree, digest, path};
+use crate::tree::{Counter, Tree, digest, path};
 use crate::wire::client::Request;
 use crate::wire::jute::MAX_FIELD;
 use crate::wire::op::{CreateMode, OpCode};
@@ -69,6 +69,9 @@ pub struct Prep {
     /// The latest quota that was exceeded, until it is reported.
     exceeded: Option<OverQuota>,
     max_txn: usize,
+    /// The latest counter for which a request was refused, until it is reported.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    used_up: Option<(String, Counter)>,
 }
 
 /// A request that exceeded a quota.
@@ -86,7 +89,14 @@ pub struct OverQuota {
 impl Prep {
     /// Nothing in flight. `extended_types` permits TTL nodes (`zookeeper.extendedTypesEnabled`).
     pub fn new(extended_types: bool) -> Prep {
-        Prep { overlay: Overlay::default(), extended_types, enforce_quota: false, exceeded: None, max_txn: MAX_FIELD }
+        Prep {
+            overlay: Overlay::default(),
+            extended_types,
+            enforce_quota: false,
+            exceeded: None,
+            max_txn: MAX_FIELD,
+            used_up: None,
+        }
     }
 
     /// Sets the largest size of a transaction in bytes, at least a few hundred. The default is what Apache's servers
@@ -105,6 +115,11 @@ impl Prep {
     /// Takes the latest exceeded quota, if there is one.
     pub fn take_over_quota(&mut self) -> Option<OverQuota> {
         self.exceeded.take()
+    }
+
+    /// Takes the latest counter for which a request was refused, with its znode.
+    pub(crate) fn take_used_up_counter(&mut self) -> Option<(String, Counter)> {
+        self.used_up.take()
     }
 
     /// Whether a container or TTL node may be removed, considering everything in flight.
@@ -135,6 +150,7 @@ impl Prep {
             extended_types: self.extended_types,
             enforce_quota: self.enforce_quota,
             exceeded: None,
+            used_up: &mut self.used_up,
         };
         let before = work.draft.digest();
         let prepared = work.body(request);
@@ -212,6 +228,7 @@ struct TxnBuilder<'a> {
     extended_types: bool,
     enforce_quota: bool,
     exceeded: Option<OverQuota>,
+    used_up: &'a mut Option<(String, Counter)>,
 }
 
 impl TxnBuilder<'_> {
@@ -306,6 +323,15 @@ impl TxnBuilder<'_> {
         if refused { Err(ZkError::QuotaExceeded) } else { Ok(()) }
     }
 
+    /// The next value of a counter. If none is left, the error is one after which clients don't try again.
+    fn raise(&mut self, counter: Counter, path: &str, node: &ChangeRecord) -> Result<i32, ZkError> {
+        let next = counter.next(path, &node.stat);
+        if next.is_none() {
+            *self.used_up = Some((path.into(), counter));
+        }
+        next.ok_or(ZkError::BadArguments)
+    }
+
     fn node(&self, path: &str) -> Result<ChangeRecord, ZkError> {
         self.draft.get(path).ok_or(ZkError::NoNode)
     }
@@ -348,6 +374,8 @@ impl TxnBuilder<'_> {
         self.check_access(&parent, perms::CREATE)?;
         let parent_path = parent_path.to_string();
         if sequential {
+            // Before the name is looked up: an Apache leader may have given out the last number.
+            self.raise(Counter::Creates, &parent_path, &parent)?;
             path.push_str(&format!("{:010}", parent.stat.cversion));
         }
         path::validate(&path)?;
@@ -358,7 +386,7 @@ impl TxnBuilder<'_> {
             return Err(ZkError::NoChildrenForEphemerals);
         }
         self.check_quota(&path, 1, data.as_ref().map_or(0, Bytes::len), 0)?;
-        let parent_cversion = parent.stat.cversion.wrapping_add(1);
+        let parent_cversion = self.raise(Counter::Creates, &parent_path, &parent)?;
         let content = (data.as_deref(), self.shared(&acl));
         self.draft.create(&path, (&parent_path, parent), content, kind, parent_cversion);
         Ok(match kind {
@@ -415,7 +443,8 @@ impl TxnBuilder<'_> {
         let node = self.node(&path)?;
         self.check_access(&node, perms::WRITE)?;
         self.check_quota(&path, 0, data.as_ref().map_or(0, Bytes::len), node.length)?;
-        let version = check_version(node.stat.version, version)?;
+        check_version(node.stat.version, version)?;
+        let version = self.raise(Counter::Version, &path, &node)?;
         self.draft.set_data(&path, node, data.as_deref(), version);
         Ok(TxnBody::SetData { reconfig: false, path, data, version })
     }
@@ -440,7 +469,8 @@ impl TxnBuilder<'_> {
         let acl = auth::fix_up(self.draft.tree.rules(), acl, self.auth)?;
         let node = self.node(&path)?;
         self.check_access(&node, perms::ADMIN)?;
-        let version = check_version(node.stat.aversion, version)?;
+        check_version(node.stat.aversion, version)?;
+        let version = self.raise(Counter::AclVersion, &path, &node)?;
         let shared = self.shared(&acl);
         self.draft.set_acl(&path, node, shared, version);
         Ok(TxnBody::SetAcl { path, acl, version })
@@ -451,9 +481,9 @@ impl TxnBuilder<'_> {
         path::validate(&path)?;
         let node = self.node(&path)?;
         self.check_access(&node, perms::READ)?;
-        // The log contains the version plus one, as with Apache's server.
-        let version = check_version(node.stat.version, version)?;
-        Ok(TxnBody::Check { path, version })
+        check_version(node.stat.version, version)?;
+        // The log contains the version plus one, as with Apache's server. No znode gets it.
+        Ok(TxnBody::Check { path, version: node.stat.version.wrapping_add(1) })
     }
 
     fn close_session(&mut self) -> TxnBody {
@@ -469,7 +499,7 @@ impl TxnBuilder<'_> {
     }
 }
 
-/// The version after `current`, if `expected` is `current` or -1.
-fn check_version(current: i32, expected: i32) -> Result<i32, ZkError> {
-    if expected == -1 || expected == current { Ok(current.wrapping_add(1)) } else { Err(ZkError::BadVersion) }
+/// Checks that `expected` is `current` or -1.
+fn check_version(current: i32, expected: i32) -> Result<(), ZkError> {
+    if expected == -1 || expected == current { Ok(()) } else { Err(ZkError::BadVersion) }
 }

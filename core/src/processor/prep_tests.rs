@@ -1,5 +1,7 @@
 //! The order of checks, and what a request becomes.
 
+mod counters;
+
 use super::*;
 use crate::config::{AccessRules, Ensemble};
 use crate::error::ZkError;

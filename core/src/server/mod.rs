@@ -35,10 +35,11 @@ use crate::input::Input;
 use crate::lineage::Lineage;
 use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
-use crate::tree::Tree;
 use crate::tree::replay::Volume;
+use crate::tree::{Counter, Tree};
 use crate::zab::history::{Entry, History};
 use crate::zab::{Peer, Role};
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 pub use read_store::{ReadStore, Unshared};
@@ -227,6 +228,11 @@ impl<R: ReadStore> Server<R> {
     /// The part that serves clients.
     pub fn service(&self) -> &Service {
         &self.service
+    }
+
+    /// While leading: takes the latest znode and counter for which a write was refused because no value is left.
+    pub fn take_used_up_counter(&mut self) -> Option<(String, Counter)> {
+        self.service.lead.as_mut()?.prep.take_used_up_counter()
     }
 
     /// The history in memory, in ascending order. The flag tells whether an entry is durable here.

@@ -143,6 +143,8 @@ impl Tree {
         let parent_change = changes.of(EventKind::ChildrenChanged, parent_path, &self.acls, parent.acl_key());
         let is_new = parent.children_mut().insert(name);
         let moved = parent.update_stat(|stat| node::child_created(stat, parent_cversion, header.zxid));
+        let creates = parent.stored_stat().cversion;
+        self.index_counter(parent_path, creates);
         self.move_digest(parent_path, moved);
 
         let acl = self.acls.acquire(acl);
@@ -232,6 +234,7 @@ impl Tree {
         let response = if reconfig { Response::Data(node.data_now(), stat) } else { Response::Stat(stat) };
         self.data_bytes = (self.data_bytes + new_len).saturating_sub(old_len);
         self.move_digest(key, moved);
+        self.index_counter(key, version);
         let grown =
             i64::try_from(new_len).unwrap_or(i64::MAX).saturating_sub(i64::try_from(old_len).unwrap_or(i64::MAX));
         self.count_in_quotas(path, 0, grown);
@@ -247,6 +250,7 @@ impl Tree {
         let moved = node.update_stat(|stat| stat.aversion = version);
         let stat = node.stat();
         self.move_digest(path, moved);
+        self.index_counter(path, version);
         Ok(Response::Stat(stat))
     }
 
@@ -266,6 +270,10 @@ impl Tree {
     /// Inserts a node. Its parent already has the name.
     pub(super) fn insert(&mut self, path: &str, node: Node) {
         self.index_kind(node.kind(), path);
+        let stat = node.stored_stat();
+        for value in [stat.version, stat.cversion, stat.aversion] {
+            self.index_counter(path, value);
+        }
         let bytes = node.data_len();
         self.data_bytes += (path.len() + bytes) as u64;
         self.move_digest(path, i64::from(node.digest()));
@@ -277,6 +285,7 @@ impl Tree {
     fn remove(&mut self, path: &str) -> Option<Node> {
         let node = self.nodes.remove(path)?;
         self.unindex_kind(node.kind(), path);
+        self.high_counters.remove(path);
         let bytes = node.data_len();
         self.data_bytes = self.data_bytes.saturating_sub((path.len() + bytes) as u64);
         self.move_digest(path, -i64::from(node.digest()));

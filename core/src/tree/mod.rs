@@ -6,6 +6,7 @@
 pub mod acl;
 mod apply;
 mod containers_ttl;
+mod counters;
 #[cfg(any(test, target_arch = "wasm32"))]
 mod crc32;
 pub mod digest;
@@ -25,6 +26,7 @@ mod touched;
 mod walk;
 
 pub use apply::Applied;
+pub use counters::{Counter, HighCounter};
 pub use digest_check::{DigestCheck, DigestMismatch};
 pub use digest_log::DigestLog;
 pub use loader::TreeLoader;
@@ -82,6 +84,9 @@ pub struct Tree {
     /// The size of all paths and data in bytes.
     data_bytes: u64,
     ttl_counts: TtlCounts,
+    /// The znodes that may have a high counter. Only for warnings, so a replay doesn't need them.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    high_counters: BTreeSet<Arc<str>>,
 }
 
 impl Default for Tree {
@@ -129,6 +134,7 @@ impl Tree {
             digests: DigestLog::default(),
             data_bytes: 0,
             ttl_counts: TtlCounts::default(),
+            high_counters: BTreeSet::new(),
         }
     }
 

@@ -46,6 +46,7 @@ impl ServerContext {
             out.gauge("ephemerals_count", s.tree.ephemerals().values().map(BTreeSet::len).sum::<usize>());
             out.gauge("approximate_data_size", s.tree.approximate_size());
             out.gauge("global_sessions", s.tree.sessions().len());
+            report_counters(&s.tree, &mut out);
             report_quotas(&s.tree, &mut out);
         });
         let local = self.inspect(|server| server.service().local_sessions().len()).await;
@@ -95,6 +96,13 @@ impl ServerContext {
             ServerState::Observing => "observing - broadcast",
         })
     }
+}
+
+/// Adds how many counters of znodes are high, and how much of its range the one that ends first has used.
+fn report_counters(tree: &Tree, out: &mut Report) {
+    let left = tree.high_counters().map(|high| high.left).min();
+    out.gauge("znode_counters_high", tree.high_counters().count());
+    out.gauge("znode_counter_max", left.map_or(0, |left| i64::from(i32::MAX) - i64::from(left)));
 }
 
 /// Adds quota limits (the hard limit if there is one) and usage. As in Apache's server, only quotas on top-level znodes

@@ -1,0 +1,99 @@
+//! The 32-bit counters of a znode, and where they end.
+//!
+//! Locks and conditional writes rely on counters that never repeat a value. So the leader refuses a write for which no
+//! value is left. Transactions are applied as they come, also those of an Apache leader, which has no such limit.
+
+use super::{Tree, path};
+use crate::wire::snapshot_body::StatPersisted;
+
+/// From this value on a counter is high. It is below 2^30 creates, where the `cversion` that clients see can become
+/// negative, because that one also counts deletes.
+const HIGH: u32 = 1_000_000_000;
+
+/// A counter of a znode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Counter {
+    /// Changes of the data.
+    Version,
+    /// Creates of children: the stored `cversion`, which is also the next sequence number.
+    Creates,
+    /// Changes of the access list.
+    AclVersion,
+}
+
+impl Counter {
+    const ALL: [Counter; 3] = [Counter::Version, Counter::Creates, Counter::AclVersion];
+
+    fn of(self, stat: &StatPersisted) -> i32 {
+        match self {
+            Counter::Version => stat.version,
+            Counter::Creates => stat.cversion,
+            Counter::AclVersion => stat.aversion,
+        }
+    }
+
+    /// How often the counter of this znode can still be raised.
+    fn left(self, path: &str, stat: &StatPersisted) -> u32 {
+        match (self, self.of(stat)) {
+            (_, value @ 0..) => value.abs_diff(i32::MAX),
+            (Counter::Creates, _) => 0,
+            // The versions of this znode begin at -1.
+            (_, -1) if path == path::CONFIG => i32::MAX.abs_diff(-1),
+            (_, -1) => 0,
+            // Another server has let it wrap. Its values are new until -1, which means "any version".
+            (_, value) => value.abs_diff(-2),
+        }
+    }
+
+    /// The next value, if one is left.
+    pub(crate) fn next(self, path: &str, stat: &StatPersisted) -> Option<i32> {
+        (self.left(path, stat) > 0).then(|| self.of(stat) + 1)
+    }
+
+    fn is_high(self, path: &str, stat: &StatPersisted) -> bool {
+        let value = self.of(stat);
+        is_high(value) && (value, path) != (-1, path::CONFIG)
+    }
+}
+
+/// A negative counter has passed all high values.
+fn is_high(value: i32) -> bool {
+    value.cast_unsigned() >= HIGH
+}
+
+/// A counter that has reached one billion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HighCounter<'a> {
+    /// Its znode.
+    pub path: &'a str,
+    /// Which counter it is.
+    pub counter: Counter,
+    /// Its value.
+    pub value: i32,
+    /// How often it can still be raised.
+    pub left: u32,
+}
+
+impl Tree {
+    /// All high counters, in the order of their paths. The time for this doesn't depend on the size of the tree.
+    pub fn high_counters(&self) -> impl Iterator<Item = HighCounter<'_>> {
+        let stats = self.high_counters.iter().filter_map(|path| Some((&**path, self.get(path)?.stored_stat())));
+        stats.flat_map(|(path, stat)| {
+            let high = Counter::ALL.into_iter().filter(move |counter| counter.is_high(path, &stat));
+            high.map(move |counter| HighCounter {
+                path,
+                counter,
+                value: counter.of(&stat),
+                left: counter.left(path, &stat),
+            })
+        })
+    }
+
+    /// Remembers the znode if one of its counters has got this value, and the value is high.
+    pub(super) fn index_counter(&mut self, path: &str, value: i32) {
+        if is_high(value) && !self.high_counters.contains(path) {
+            self.high_counters.insert(path.into());
+        }
+    }
+}
