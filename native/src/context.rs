@@ -10,6 +10,7 @@ use crate::metrics::Metrics;
 use crate::net::client_conns::ClientConns;
 use crate::net::limits::Limits;
 use crate::shared_tree::SharedTree;
+use crate::store::backlog::DiskBacklog;
 use crate::store::request::StoreRequest;
 use crate::store::snapshots::LastSnapshot;
 use crate::trace_mask::TraceMask;
@@ -77,6 +78,8 @@ pub struct ServerContext {
     pub limits: Arc<Limits>,
     /// The owner thread's queue.
     pub owner: Arc<OwnerMailbox>,
+    /// What the disk has not synced yet.
+    pub disk: Arc<DiskBacklog>,
     /// Whether and in which role the server serves clients.
     pub serving: Mutex<Option<Serving>>,
     /// The metrics.
@@ -102,6 +105,7 @@ impl ServerContext {
             inline: InlineSlots::default(),
             limits: Arc::new(Limits::new(cfg.limits.clone(), cfg.service.local_sessions)),
             owner: Arc::new(Mailbox::new()),
+            disk: Arc::new(DiskBacklog::new(cfg.core().sync_time())),
             serving: Mutex::new(None),
             metrics,
             trace: TraceMask::default(),

@@ -462,6 +462,10 @@ impl Learner {
             // An established leader that runs Apache's server pings right after NEWLEADER, but drops a learner whose
             // next packet is not the acknowledgement of NEWLEADER. So don't answer.
             (Step::Receiving { .. } | Step::PersistingSync { .. }, PeerMsg::Ping { .. }) => Ok(()),
+            // The leader drops a follower that acknowledges nothing, but can't know about the disk of an observer.
+            (Step::Serving { .. }, PeerMsg::Ping { .. }) if !self.votes && state.is_disk_hung(cx.now.mono) => {
+                Err(Refusal::StandDown(StandDown::DiskHangs))
+            }
             (_, PeerMsg::Ping { zxid }) => {
                 let touched: Vec<_> = core::mem::take(&mut state.touched).into_iter().collect();
                 cx.send(conn, PeerMsg::Pong { zxid, touched });

@@ -1,5 +1,6 @@
 //! One client connection. Its task decodes frames, answers reads, submits writes to the owner thread and sends responses.
 
+mod disk_wait;
 mod finishing;
 mod incoming;
 mod kerberos;
@@ -20,6 +21,7 @@ use crate::four_letter;
 use crate::kerberos::{Acceptor, Exchange};
 use crate::net::client_conns::{ConnHandle, MESSAGES_KEPT, OUTBOX_MAX, size};
 use crate::net::memory::SMALL;
+use crate::store::backlog::Source;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
 use incoming::Incoming;
@@ -113,6 +115,8 @@ pub struct Connection {
     announced: Option<usize>,
     /// If the last request was a closeSession, the time until which the client is expected to send nothing more.
     silent_until: Option<Instant>,
+    /// Whether the next frame was left unprocessed because of the disk.
+    waits_for_disk: bool,
     closing: Option<CloseReason>,
 }
 
@@ -166,6 +170,7 @@ impl Connection {
             large_waiting: VecDeque::new(),
             announced: None,
             silent_until: None,
+            waits_for_disk: false,
             closing: None,
         }
     }
@@ -203,7 +208,7 @@ impl Connection {
             let stalled = self.is_stalled();
             // While requests are throttled, a little is read ahead to detect closed connections and to know how long
             // requests wait.
-            let may_read = self.may_read() || (stalled && self.incoming.has_room());
+            let may_read = if stalled || self.waits_for_disk { self.incoming.has_room() } else { self.may_read() };
             if may_read {
                 self.incoming.make_room();
             }
@@ -228,6 +233,7 @@ impl Connection {
                         self.context.metrics.counters.request_throttle_wait_count.fetch_add(1, Relaxed);
                     }
                 }
+                () = self.context.disk.room_for(Source::Client), if self.waits_for_disk => {}
                 () = &mut silence => {
                     if self.link.session().is_none() {
                         self.context.metrics.counters.sessionless_connections_expired.fetch_add(1, Relaxed);
@@ -350,12 +356,14 @@ impl Connection {
     fn process(&mut self) {
         spare::borrow(&mut self.out);
         self.execute_steps();
+        self.waits_for_disk = false;
         let (mut frames, mut preloaded) = (0, 0);
         while self.closing.is_none()
             && self.out.len() < WRITE_SIZE
             && self.steps.is_empty()
             && self.may_read()
             && self.may_process_here()
+            && self.disk_admits_next()
             && self.announce()
         {
             if frames >= preloaded && self.link.pending() == 0 {

@@ -202,6 +202,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         force_sync: cfg.force_sync,
         fsync_warning: cfg.fsync_warning,
         metrics: context.metrics.clone(),
+        backlog: context.disk.clone(),
         membership: cfg.reconfig.is_enabled().then(|| MembershipFiles::new(&cfg.file, cfg.id)),
     };
     let owner = context.owner.clone();
@@ -263,6 +264,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     if let Some(admin) = cfg.admin.clone() {
         runtime.spawn(admin::run(admin, admin_scheme, context.clone(), subscriptions));
     }
+    peer_runtime.spawn(context.disk.clone().watch());
     peer_runtime.spawn(relieve_memory(context.clone()));
     // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
     peer_runtime.spawn(report_touched(context.clone()));
@@ -294,7 +296,9 @@ async fn open_peer_ports(
     let cfg = &context.cfg;
     let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
     let security = Arc::new(PeerSecurity::new(cfg)?);
-    let quorum = Quorum::start(cfg, own, security.clone(), context.owner.clone(), owner_runtime.clone()).await?;
+    let quorum =
+        Quorum::start(cfg, own, security.clone(), context.owner.clone(), context.disk.clone(), owner_runtime.clone())
+            .await?;
     let owner = context.owner.clone();
     let deliver = Arc::new(move |input| match input {
         Input::Notification { from, notification } => owner.push_notification(from, notification),

@@ -31,6 +31,7 @@ impl ServerContext {
         process::write_to(&mut out);
         out.gauge("num_alive_connections", self.conns.len());
         out.gauge("inline_connections", self.inline.used());
+        out.gauge("unsynced_bytes", self.disk.bytes());
         let (local, remote) = self.connections_by_place();
         out.gauge("non_mtls_local_conn_count", local);
         out.gauge("non_mtls_remote_conn_count", remote);

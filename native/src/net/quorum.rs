@@ -20,6 +20,7 @@ use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::mailbox::{Mailbox, packet_weight};
 use crate::metrics::observers::Transport;
+use crate::store::backlog::{DiskBacklog, Source};
 use bytes::{Buf as _, Bytes, BytesMut};
 use history::HistoryFiles;
 use parking_lot::Mutex;
@@ -85,6 +86,7 @@ pub struct Quorum<Q> {
 /// The state that all connections share.
 struct Shared<Q> {
     mailbox: Arc<Mailbox<Q>>,
+    disk: Arc<DiskBacklog>,
     /// The runtime of the owner thread.
     owner: Handle,
     open: Mutex<BTreeMap<ConnId, Queue>>,
@@ -190,6 +192,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         own: &ServerLine,
         security: Arc<PeerSecurity>,
         mailbox: Arc<Mailbox<Q>>,
+        disk: Arc<DiskBacklog>,
         owner: Handle,
     ) -> Result<Quorum<Q>, ListenError> {
         let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
@@ -200,6 +203,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let core = cfg.core();
         let shared = Arc::new(Shared {
             mailbox,
+            disk,
             owner,
             open: Mutex::default(),
             next: AtomicU64::new(0),
@@ -468,7 +472,7 @@ impl<Q: Send + 'static> Shared<Q> {
             sleep(LINGER).await;
         };
         tokio::select! {
-            ended = self.receive(conn, reader, received, PacketDecoder::new(other, self.limits_for(other))) => match ended {
+            ended = self.receive(conn, reader, received, other) => match ended {
                 Ok(()) => debug!("quorum connection {conn} with {remote} ended"),
                 Err(why) => warn!("quorum connection {conn} with {remote}: closing it: {why}"),
             },
@@ -488,13 +492,12 @@ impl<Q: Send + 'static> Shared<Q> {
         }
     }
 
-    async fn receive(
-        &self,
-        conn: ConnId,
-        mut read: Reader,
-        mut buf: BytesMut,
-        mut decoder: PacketDecoder,
-    ) -> Result<(), String> {
+    async fn receive(&self, conn: ConnId, mut read: Reader, mut buf: BytesMut, other: Sender) -> Result<(), String> {
+        let mut decoder = PacketDecoder::new(other, self.limits_for(other));
+        let source = match other {
+            Sender::Leader => Source::Leader,
+            Sender::Learner => Source::Learner,
+        };
         let mut is_first = true;
         let (mut packets, mut retention) = (Vec::new(), Retention::default());
         let mut reported = Instant::now();
@@ -514,6 +517,7 @@ impl<Q: Send + 'static> Shared<Q> {
                 retention.detach(&mut packets, &mut buf);
                 self.mailbox.push_all(packets.drain(..));
                 self.mailbox.room().await;
+                self.disk.room_for(source).await;
                 reported = Instant::now();
             } else if reported.elapsed() >= PROGRESS {
                 // A snapshot, which is a single packet.

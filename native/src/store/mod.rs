@@ -4,7 +4,9 @@
 //! start. [`compactor`] makes snapshots from files on its own thread. Any I/O error ends the server: after a failed write
 //! or sync the content of the disk is unknown, so nothing is retried.
 
+pub mod backlog;
 pub mod backup;
+mod batch_limit;
 pub mod compactor;
 pub mod compression;
 mod containment;

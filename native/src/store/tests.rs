@@ -122,6 +122,7 @@ impl Disk {
             fsync_warning: Duration::from_secs(60),
             metrics: Arc::new(Metrics::new()),
             membership: None,
+            backlog: Arc::new(super::backlog::DiskBacklog::new(Duration::from_secs(60))),
         }
     }
 

@@ -1,7 +1,10 @@
-//! The storage thread executes the core's storage effects in order. One sync covers everything that is queued.
+//! The storage thread executes the core's storage effects in order. One sync covers what is queued, up to a
+//! [limit](super::batch_limit).
 //!
 //! While it has nothing to do, the owner thread may use its log for an [inline sync](super::inline_sync).
 
+use super::backlog::{DiskBacklog, weight};
+use super::batch_limit::BatchLimit;
 use super::compactor::{Compactor, RetryPauses};
 use super::inline_sync::{RecentSyncs, txn_bytes};
 use super::log::LogWriter;
@@ -55,6 +58,8 @@ pub struct Settings {
     pub metrics: Arc<Metrics>,
     /// The files with the list of members, if reconfiguration is enabled.
     pub membership: Option<MembershipFiles>,
+    /// Counts the records that are not synced yet.
+    pub backlog: Arc<DiskBacklog>,
 }
 
 /// Receives the results of the storage thread.
@@ -82,6 +87,7 @@ pub struct Storage {
     work: Sender<Work>,
     /// The number of tasks that the executor has not begun. It only decreases while the executor is locked.
     waiting: Arc<AtomicU64>,
+    backlog: Arc<DiskBacklog>,
     executor: Arc<Mutex<Executor>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -106,13 +112,14 @@ impl Storage {
     pub fn start(settings: Settings, deliver: Arc<Deliver>) -> std::io::Result<Storage> {
         let (work, queue) = channel();
         let waiting = Arc::new(AtomicU64::new(0));
+        let backlog = settings.backlog.clone();
         let executor = Arc::new(Mutex::new(Executor::new(settings, deliver.clone(), waiting.clone())));
         let shared = executor.clone();
         let thread = std::thread::Builder::new().name("zebu-storage".into()).spawn(move || {
             let _guard = PanicGuard(deliver);
             serve(&shared, &queue);
         })?;
-        Ok(Storage { work, waiting, executor, thread: Some(thread) })
+        Ok(Storage { work, waiting, backlog, executor, thread: Some(thread) })
     }
 
     fn queue(&self, work: Work) {
@@ -121,10 +128,17 @@ impl Storage {
         let _ = self.work.send(work);
     }
 
+    /// Adds effects to the backlog, and returns their task.
+    fn count(&self, records: Records) -> Work {
+        let now = Instant::now();
+        self.backlog.add(records.iter().map(|(_, record)| weight(record)).sum(), now);
+        Work::Records(records, now)
+    }
+
     /// Queues effects.
     pub fn store(&self, records: Records) {
         if !records.is_empty() {
-            self.queue(Work::Records(records, Instant::now()));
+            self.queue(self.count(records));
         }
     }
 
@@ -135,7 +149,7 @@ impl Storage {
             && executor.recent.allow_inline(&records)
         {
             self.waiting.fetch_add(1, Relaxed);
-            return Some(InlineSync { executor, work: Work::Records(records, Instant::now()) });
+            return Some(InlineSync { executor, work: self.count(records) });
         }
         self.store(records);
         None
@@ -205,6 +219,7 @@ struct Executor {
     deliver: Arc<Deliver>,
     waiting: Arc<AtomicU64>,
     recent: RecentSyncs,
+    limit: BatchLimit,
     last_batch: Instant,
     /// After a failure, a panic or a stop, nothing may be executed.
     has_ended: bool,
@@ -215,7 +230,8 @@ impl Executor {
         let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
         let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
         let (recent, last_batch) = (RecentSyncs::new(), Instant::now());
-        Executor { log, settings, compactor: None, deliver, waiting, recent, last_batch, has_ended: false }
+        let limit = BatchLimit::new(settings.backlog.sync_time());
+        Executor { log, settings, compactor: None, deliver, waiting, recent, limit, last_batch, has_ended: false }
     }
 
     /// Whether no task waits, and no snapshot keeps the disk busy.
@@ -223,13 +239,13 @@ impl Executor {
         self.waiting.load(Relaxed) == 0 && self.compactor.as_ref().is_none_or(Compactor::is_finished)
     }
 
-    /// Executes a batch and reports the result, unless the executor has ended.
+    /// Executes tasks and reports the result, unless the executor has ended.
     fn run(&mut self, tasks: impl Iterator<Item = Work>) {
-        // It stays set if the batch fails or panics.
+        // It stays set if a task fails or panics.
         if std::mem::replace(&mut self.has_ended, true) {
             return;
         }
-        match self.batch(tasks) {
+        match self.execute_tasks(tasks) {
             Ok(continues) => self.has_ended = !continues,
             Err(failure) => self.fail(&failure),
         }
@@ -253,53 +269,70 @@ impl Executor {
         })
     }
 
-    /// Executes the tasks with one sync and one report. Returns `Ok(false)` if the thread should end.
-    fn batch(&mut self, tasks: impl Iterator<Item = Work>) -> Result<bool, FileError> {
-        let (begun, mut done, mut bytes) = (Instant::now(), None, 0);
-        let mut continues = true;
-        let mut measured = Batch::default();
+    /// Executes the tasks in as few batches as possible. Returns `Ok(false)` if the thread should end.
+    fn execute_tasks(&mut self, tasks: impl Iterator<Item = Work>) -> Result<bool, FileError> {
+        let mut batch = Batch::begin();
         for work in tasks {
             let waiting = self.waiting.fetch_sub(1, Relaxed);
             match work {
                 Work::Records(records, queued) => {
-                    measured.took(waiting, records.len(), queued);
-                    let mut records = records.into_iter();
-                    while let Some((lsn, record)) = records.next() {
-                        if let Some((_, Record::Txn { txn, .. })) = records.as_slice().get(1) {
-                            prefetch(txn);
-                        }
-                        bytes += txn_bytes(&record).unwrap_or(0);
-                        self.execute(record)?;
-                        done = Some(lsn);
-                    }
+                    batch.tasks.push((waiting, queued, Instant::now()));
+                    self.execute_records(records, &mut batch)?;
                 }
                 Work::Compact(upto) => self.compact(upto)?,
                 Work::Restore { file, zxid, accepted, finished } => {
                     self.restore(&file, zxid, accepted)?;
-                    done = None;
+                    batch.last = None;
                     // If nobody waits, the server is ending.
                     let _ = finished.send(());
                 }
                 Work::Stop => {
-                    continues = false;
-                    break;
+                    self.sync(&batch)?;
+                    self.log.roll()?;
+                    return Ok(false);
                 }
             }
         }
+
+        self.sync(&batch)?;
+        Ok(true)
+    }
+
+    /// Adds records to the batch, and begins another one whenever it is full.
+    fn execute_records(&mut self, records: Records, batch: &mut Batch) -> Result<(), FileError> {
+        let mut records = records.into_iter();
+        while let Some((lsn, record)) = records.next() {
+            if let Some((_, Record::Txn { txn, .. })) = records.as_slice().get(1) {
+                prefetch(txn);
+            }
+            batch.add(lsn, &record);
+            self.execute(record)?;
+
+            if self.limit.is_reached(batch.bytes, batch.begun) {
+                self.sync(batch)?;
+                *batch = Batch::begin();
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends a batch with one sync and one report.
+    fn sync(&mut self, batch: &Batch) -> Result<(), FileError> {
         let flushing = Instant::now();
         let synced = self.log.sync()?;
         self.last_batch = Instant::now();
-        if bytes > 0 {
-            self.recent.add(self.last_batch - begun, bytes);
-        }
-        if let Some(upto) = done {
+        if let Some(upto) = batch.last {
             (self.deliver)(Input::Synced { upto });
         }
-        measured.record(flushing, synced, &self.settings);
-        if !continues {
-            self.log.roll()?;
+        self.settings.backlog.remove(batch.weight, self.last_batch);
+
+        if batch.bytes > 0 {
+            let took = self.last_batch - batch.begun;
+            self.recent.add(took, batch.bytes);
+            self.limit.adapt(batch.bytes, took);
         }
-        Ok(continues)
+        batch.record(flushing, synced, &self.settings);
+        Ok(())
     }
 
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
@@ -395,33 +428,48 @@ impl Executor {
     }
 }
 
-/// The measurements of one batch. They are recorded after the sync, when no client waits.
-#[derive(Debug, Default)]
+/// The records that share one sync.
+#[derive(Debug)]
 struct Batch {
-    /// For each task: how many were queued when it was taken, how many effects it had, when it was queued, and when taken.
-    tasks: Vec<(u64, usize, Instant, Instant)>,
+    begun: Instant,
+    /// The record to report as synced.
+    last: Option<Lsn>,
+    records: u64,
+    /// The size of the transactions.
+    bytes: usize,
+    /// Its part of the backlog.
+    weight: usize,
+    /// For each task that began in it: how many were queued when it was taken, when it was queued, and when taken.
+    tasks: Vec<(u64, Instant, Instant)>,
 }
 
 impl Batch {
-    fn took(&mut self, waiting: u64, effects: usize, queued: Instant) {
-        self.tasks.push((waiting, effects, queued, Instant::now()));
+    fn begin() -> Batch {
+        Batch { begun: Instant::now(), last: None, records: 0, bytes: 0, weight: 0, tasks: Vec::new() }
     }
 
-    fn record(self, flushing: Instant, synced: Option<Duration>, settings: &Settings) {
-        if self.tasks.is_empty() && synced.is_none() {
+    fn add(&mut self, lsn: Lsn, record: &Record) {
+        self.last = Some(lsn);
+        self.records += 1;
+        self.bytes += txn_bytes(record).unwrap_or(0);
+        self.weight += weight(record);
+    }
+
+    /// Updates the metrics. This is done after the sync, when no client waits.
+    fn record(&self, flushing: Instant, synced: Option<Duration>, settings: &Settings) {
+        if self.records == 0 && synced.is_none() {
             return;
         }
         let now = Instant::now();
         let mut group = settings.metrics.disk.lock();
-        let effects = self.tasks.iter().map(|(_, effects, ..)| *effects as u64).sum();
-        group.sync_processor_request_queued += effects;
-        group.sync_processor_batch_size.add(effects);
+        group.sync_processor_request_queued += self.records;
+        group.sync_processor_batch_size.add(self.records);
         group.sync_processor_queue_flush_time_ms.took(now - flushing);
         if let Some(took) = synced {
             group.fsynctime.took(took);
             group.slow_syncs += u64::from(took > settings.fsync_warning);
         }
-        for (waiting, _, queued, taken) in self.tasks {
+        for &(waiting, queued, taken) in &self.tasks {
             group.sync_process_time.took(now - taken);
             group.sync_processor_queue_size.add(waiting);
             group.sync_processor_queue_time_ms.took(taken - queued);

@@ -106,3 +106,22 @@ fn a_standalone_leader_waits_for_its_disk() {
     let written = |msg: &ToClient| matches!(msg, ToClient::Reply { xid: 2, outcome: Ok(_), .. });
     assert!(net.said.iter().any(|(_, _, msg)| written(msg)), "{:?}", net.said);
 }
+
+/// Everything that it receives would stay in its memory.
+#[test]
+fn a_learner_with_a_hung_disk_stays_out_until_the_disk_works() {
+    for id in [2, 4] {
+        let (mut net, session) = with_znode(3, 1, 1);
+        let serves = |net: &Net| net.servers[&ServerId(id)].as_ref().unwrap().status().serving;
+        net.hang(id);
+        net.write(1, 1, session, 2, &create("/b", 0), OpCode::Create).unwrap();
+        assert!(serves(&net));
+
+        net.run(Duration::from_secs(30));
+        assert!(!serves(&net), "server {id}");
+
+        net.mend(id);
+        net.run(Duration::from_secs(5));
+        assert!(serves(&net), "server {id}");
+    }
+}

@@ -46,6 +46,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let (ours, _) = listener.accept().await.unwrap();
     let shared = Arc::new(Shared {
         mailbox: Arc::new(Mailbox::new()),
+        disk: Arc::new(DiskBacklog::new(LINGER)),
         owner: Handle::current(),
         open: Mutex::default(),
         next: AtomicU64::new(0),

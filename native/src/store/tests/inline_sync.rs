@@ -8,6 +8,7 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
+use zebu_core::effect::Record;
 use zebu_core::id::{Lsn, Zxid};
 use zebu_core::input::Input;
 
@@ -59,6 +60,19 @@ fn records_and_reports_keep_their_order() {
     assert!(synced.is_sorted() && synced.starts_with(&[lsn(first)]) && synced.ends_with(&[lsn(last)]), "{synced:?}");
     let expected: Vec<_> = (1..=last).map(|counter| (z(counter), txn(z(counter), 20))).collect();
     assert_eq!(disk.recover().expect("valid").entries, expected);
+}
+
+#[test]
+fn a_long_queue_is_synced_in_parts() {
+    let disk = Disk::new();
+    let (storage, said) = start(&disk, false);
+    let large = |counter| (lsn(counter), Record::Txn { zxid: z(counter), txn: txn(z(counter), 512 << 10) });
+    storage.store((1..=20).map(large).collect());
+    storage.stop();
+
+    let upto = |input| if let Input::Synced { upto } = input { upto.0 } else { panic!("{input:?}") };
+    let synced: Vec<_> = [0].into_iter().chain(said.try_iter().map(upto)).collect();
+    assert!(synced.ends_with(&[20]) && synced.windows(2).all(|pair| pair[1] - pair[0] <= 8), "{synced:?}");
 }
 
 #[test]

@@ -1,0 +1,47 @@
+//! Writes wait in their connections while the disk is far behind. The limits for outstanding requests are not enough:
+//! a write stays in memory when its client reconnects and sends the next one.
+
+use super::Connection;
+use crate::store::backlog::Source;
+use std::ops::Range;
+use zebu_core::wire::op::OpCode;
+
+/// The place of the session in the first frame: after the length, the protocol, the last zxid and the timeout.
+const SESSION_IN_HANDSHAKE: Range<usize> = 20..28;
+
+impl Connection {
+    /// Decides whether the next frame may be processed now. Clients can always read, and resume their sessions.
+    pub(super) fn disk_admits_next(&mut self) -> bool {
+        self.waits_for_disk = !self.context.disk.admits(Source::Client) && self.next_needs_disk();
+        !self.waits_for_disk
+    }
+
+    fn next_needs_disk(&self) -> bool {
+        // Such a server refuses writes at once, so that clients find another one.
+        if self.context.serving().is_none_or(|serving| serving.is_read_only()) {
+            return false;
+        }
+        if self.link.session().is_none() && self.link.pending() == 0 {
+            return self.incoming.bytes.get(SESSION_IN_HANDSHAKE).is_some_and(|session| session == [0; 8]);
+        }
+        self.incoming.next_header().and_then(|(op, _)| op).is_some_and(needs_disk)
+    }
+}
+
+/// Whether the server keeps this request in memory until the disk has synced something.
+fn needs_disk(op: OpCode) -> bool {
+    matches!(
+        op,
+        OpCode::Create
+            | OpCode::Create2
+            | OpCode::CreateContainer
+            | OpCode::CreateTtl
+            | OpCode::Delete
+            | OpCode::SetData
+            | OpCode::SetAcl
+            | OpCode::Multi
+            | OpCode::Reconfig
+            | OpCode::CloseSession
+            | OpCode::Sync
+    )
+}

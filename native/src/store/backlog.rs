@@ -1,0 +1,178 @@
+//! What the disk has been given and has not synced yet. All of it is in memory, so those who bring more have to wait.
+
+use super::inline_sync::txn_bytes;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::time::{Duration, Instant};
+use tokio::sync::Notify;
+use tracing::{info, warn};
+use zebu_core::effect::Record;
+
+/// With more bytes the backlog is full.
+const FULL_BYTES: usize = 64 << 20;
+
+/// The approximate memory of a record in addition to its transaction.
+const OVERHEAD: usize = 256;
+
+/// How long after a sync a leader with a full backlog still reads from its learners.
+const LEARNERS_READ_FOR: Duration = Duration::from_secs(1);
+
+/// With more bytes it doesn't read from them at all, even if it loses its quorum by that.
+const LEARNERS_READ_UPTO: usize = 8 * FULL_BYTES;
+
+/// The time between two looks at whether the disk hangs.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Where writes come from.
+#[derive(Clone, Copy, Debug)]
+pub enum Source {
+    /// A client of this server.
+    Client,
+    /// The leader of this server.
+    Leader,
+    /// A learner of this server.
+    Learner,
+}
+
+/// The unsynced records of a server.
+#[derive(Debug)]
+pub struct DiskBacklog {
+    /// `syncLimit` as a time.
+    sync_time: Duration,
+    /// When the last sync ended, or the first record after a pause came. Locked while the next two fields change.
+    progress_at: Mutex<Instant>,
+    bytes: AtomicUsize,
+    hangs: AtomicBool,
+    synced: Notify,
+}
+
+impl DiskBacklog {
+    /// An empty backlog. The disk counts as hung if it completes nothing for `sync_time`.
+    pub fn new(sync_time: Duration) -> DiskBacklog {
+        let (progress_at, synced) = (Mutex::new(Instant::now()), Notify::new());
+        DiskBacklog { sync_time, progress_at, bytes: AtomicUsize::new(0), hangs: AtomicBool::new(false), synced }
+    }
+
+    /// The approximate memory of the unsynced records.
+    pub fn bytes(&self) -> usize {
+        self.bytes.load(SeqCst)
+    }
+
+    /// Whether more writes may be taken from this source.
+    pub fn admits(&self, source: Source) -> bool {
+        let has_room = self.bytes() <= FULL_BYTES;
+        match source {
+            Source::Client => has_room && !self.hangs.load(SeqCst),
+            // A learner whose disk hangs leaves its leader.
+            Source::Leader => has_room,
+            // Acknowledgements arrive behind forwarded writes. A leader whose disk is only slow must get them.
+            Source::Learner => {
+                has_room
+                    || (self.bytes() <= LEARNERS_READ_UPTO && self.progress_at.lock().elapsed() < LEARNERS_READ_FOR)
+            }
+        }
+    }
+
+    /// Waits until more writes may be taken from this source.
+    pub async fn room_for(&self, source: Source) {
+        loop {
+            let synced = self.synced.notified();
+            if self.admits(source) {
+                return;
+            }
+            synced.await;
+        }
+    }
+
+    /// Notices and logs when the disk hangs, and when it works again. Never returns.
+    pub async fn watch(self: Arc<Self>) {
+        let mut was_hung = false;
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let hangs = self.check(Instant::now());
+            match (std::mem::replace(&mut was_hung, hangs), hangs) {
+                (false, true) => warn!(
+                    "the disk has completed no write for {} ms; this server takes no writes from clients until it \
+                     does. Check the disks of dataDir and dataLogDir",
+                    self.sync_time.as_millis()
+                ),
+                (true, false) => info!("the disk completes writes again"),
+                (false, false) | (true, true) => {}
+            }
+        }
+    }
+
+    /// Decides whether the disk hangs.
+    fn check(&self, now: Instant) -> bool {
+        let progress_at = self.progress_at.lock();
+        let hangs = self.bytes() > 0 && now.saturating_duration_since(*progress_at) > self.sync_time;
+        self.hangs.store(hangs, SeqCst);
+        hangs
+    }
+
+    pub(super) fn sync_time(&self) -> Duration {
+        self.sync_time
+    }
+
+    /// Records of this [`weight`] were queued.
+    pub(super) fn add(&self, bytes: usize, now: Instant) {
+        let mut progress_at = self.progress_at.lock();
+        if self.bytes.fetch_add(bytes, SeqCst) == 0 {
+            *progress_at = now;
+        }
+    }
+
+    /// Records of this [`weight`] were synced.
+    pub(super) fn remove(&self, bytes: usize, now: Instant) {
+        let mut progress_at = self.progress_at.lock();
+        *progress_at = now;
+        self.bytes.fetch_sub(bytes, SeqCst);
+        self.hangs.store(false, SeqCst);
+        drop(progress_at);
+        self.synced.notify_waiters();
+    }
+}
+
+/// What a record adds to the backlog. A leader's snapshot doesn't count: there is one at most, and the transactions
+/// after it have to be received while it is written.
+pub(super) fn weight(record: &Record) -> usize {
+    OVERHEAD + txn_bytes(record).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SYNC_TIME: Duration = Duration::from_secs(10);
+
+    fn admitted(backlog: &DiskBacklog) -> [bool; 3] {
+        [Source::Client, Source::Leader, Source::Learner].map(|source| backlog.admits(source))
+    }
+
+    #[test]
+    fn a_full_backlog_admits_only_learners_and_only_after_a_sync() {
+        let (backlog, now) = (DiskBacklog::new(SYNC_TIME), Instant::now());
+        backlog.add(FULL_BYTES + 2, now - LEARNERS_READ_FOR);
+        assert_eq!(admitted(&backlog), [false; 3]);
+        backlog.remove(1, now + SYNC_TIME);
+        assert_eq!(admitted(&backlog), [false, false, true]);
+        backlog.add(LEARNERS_READ_UPTO, now);
+        assert_eq!(admitted(&backlog), [false; 3]);
+        backlog.remove(LEARNERS_READ_UPTO + 1, now);
+        assert_eq!(admitted(&backlog), [true; 3]);
+    }
+
+    #[test]
+    fn a_disk_hangs_if_it_has_work_and_completes_none() {
+        let (backlog, now) = (DiskBacklog::new(SYNC_TIME), Instant::now() + 5 * SYNC_TIME);
+        assert!(!backlog.check(now), "it is idle");
+        backlog.add(1, now);
+        assert!(!backlog.check(now + SYNC_TIME));
+
+        backlog.add(1, now + 2 * SYNC_TIME);
+        assert!(backlog.check(now + 2 * SYNC_TIME) && !backlog.admits(Source::Client));
+        backlog.remove(1, now + 2 * SYNC_TIME);
+        assert!(backlog.admits(Source::Client));
+    }
+}
