@@ -65,6 +65,10 @@ pub fn run(
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
+    // The server may have stopped during a reconfiguration. The core only reports changes.
+    if server.peer().members().proposed.is_some() {
+        outputs.update_transports(server.peer().members());
+    }
     let recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
     if cut_links.is_some() {
         readers.await_first(WAIT_FOR_LAB, &server, || clock.now().mono, fx.as_slice());

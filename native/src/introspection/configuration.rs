@@ -76,6 +76,8 @@ impl ServerContext {
     }
 
     fn quorum_configuration(&self, own: &ServerLine) -> QuorumConfiguration {
+        let reconfigured = crate::config_file::lines(&self.members.lock()).remove(&self.cfg.id);
+        let own = reconfigured.as_ref().unwrap_or(own);
         QuorumConfiguration {
             init_limit: self.cfg.init_limit,
             sync_limit: self.cfg.sync_limit,

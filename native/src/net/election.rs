@@ -10,10 +10,11 @@ mod peer;
 mod place;
 mod reach;
 
-use super::listen::{self, ListenError, listen_patiently};
+use super::listen::{self, ListenError};
+use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use peer::{Deliver, KEEPALIVE_TIMEOUT, Peer, Rules};
 use place::Place;
@@ -21,11 +22,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
-use tokio::task::AbortHandle;
+use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
-use zebu_core::config::LARGEST_ID;
+use zebu_core::config::{LARGEST_ID, Membership};
 use zebu_core::id::ServerId;
 use zebu_core::input::Input;
 use zebu_core::wire::notification::{InitialMessage, Notification};
@@ -36,6 +36,7 @@ const MAX_HANDSHAKES: usize = 64;
 /// The election transport of one server.
 pub struct Election {
     me: ServerId,
+    listener: PeerListener,
     peers: Arc<Peers>,
     deliver: Arc<Deliver>,
 }
@@ -58,6 +59,17 @@ struct PeerEntry {
 impl Peers {
     fn get(&self, id: ServerId) -> Option<Arc<Peer>> {
         self.known.lock().get(&id).map(|known| known.peer.clone())
+    }
+
+    /// Sets the addresses of the peers, and the one that this server states to them.
+    fn update(&self, servers: &BTreeMap<ServerId, ServerLine>) {
+        for (id, line) in servers {
+            if *id == self.rules.me {
+                *self.rules.initial.lock() = initial_message(*id, line);
+            } else {
+                self.put(*id, Place { host: line.host.clone(), port: line.election_port });
+            }
+        }
     }
 
     /// Sets the configured address of a peer.
@@ -99,36 +111,35 @@ impl Election {
         security: Arc<PeerSecurity>,
         deliver: Arc<Deliver>,
     ) -> Result<Election, ListenError> {
-        let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
-        let key = format!("server.{}", cfg.id);
-        let listener = listen_patiently(host, own.election_port, "election port", &key, cfg.bind_retries).await?;
-        let mut initial = BytesMut::new();
-        let address = format!("{}:{}", bracketed(&own.host), own.election_port);
-        InitialMessage { server: cfg.id, addresses: vec![address] }.encode(&mut initial);
         let rules = Rules {
             me: cfg.id,
-            initial: initial.freeze(),
+            initial: Arc::new(Mutex::new(initial_message(cfg.id, own))),
             connect_timeout: cfg.connect_timeout,
             handshake_timeout: cfg.handshake_timeout,
             security,
         };
         let peers = Arc::new(Peers {
             known: Mutex::default(),
-            rules: rules.clone(),
+            rules,
             deliver: deliver.clone(),
             runtime: tokio::runtime::Handle::current(),
         });
-        let election = Election { me: cfg.id, peers, deliver };
-        election.members(&cfg.servers);
-        tokio::spawn(accept(listener, rules, election.peers.clone(), election.deliver.clone()));
-        Ok(election)
+        peers.update(&cfg.servers);
+
+        let accepting = peers.clone();
+        let spawn = move |listener| tokio::spawn(accept(listener, accepting.clone()));
+        let listener = PeerListener::start(PeerPort::Election, cfg, own, spawn).await?;
+        Ok(Election { me: cfg.id, listener, peers, deliver })
+    }
+
+    /// Moves the port if this server has another address now.
+    pub fn move_port(&self, members: &Membership, cfg: &ZooCfg) {
+        self.listener.follow(members, cfg);
     }
 
     /// Updates the members. Former members still get responses.
     pub fn members(&self, servers: &BTreeMap<ServerId, ServerLine>) {
-        for (id, line) in servers.iter().filter(|(id, _)| **id != self.me) {
-            self.peers.put(*id, Place { host: line.host.clone(), port: line.election_port });
-        }
+        self.peers.update(servers);
     }
 
     /// Sends a notification. It replaces a waiting one to the same server.
@@ -148,36 +159,50 @@ impl Election {
     }
 }
 
-async fn accept(listener: TcpListener, rules: Rules, peers: Arc<Peers>, deliver: Arc<Deliver>) {
-    let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
+/// The first message on a connection that this server opens.
+fn initial_message(me: ServerId, own: &ServerLine) -> Bytes {
+    let mut message = BytesMut::new();
+    let address = format!("{}:{}", bracketed(&own.host), own.election_port);
+    InitialMessage { server: me, addresses: vec![address] }.encode(&mut message);
+    message.freeze()
+}
+
+/// Replaces the accepted connections when a listener is closed. A peer that connects is not told whom it has reached,
+/// and it may have meant the next owner of the address.
+struct ReconnectOnClose(Arc<Peers>);
+
+impl Drop for ReconnectOnClose {
+    fn drop(&mut self) {
+        self.0.known.lock().range(self.0.rules.me..).for_each(|(_, known)| known.peer.reconnect());
+    }
+}
+
+async fn accept(listener: TcpListener, peers: Arc<Peers>) {
+    let _reconnect = ReconnectOnClose(peers.clone());
+    let mut handshakes = JoinSet::new();
     loop {
         let (stream, remote) = listen::accept(&listener, "election port").await;
-        let Ok(permit) = handshakes.clone().try_acquire_owned() else {
+        while handshakes.try_join_next().is_some() {}
+        if handshakes.len() >= MAX_HANDSHAKES {
             warn!(
                 "election port: rejected connection from {remote}: {MAX_HANDSHAKES} other connections have not sent their server id yet"
             );
             continue;
-        };
-        let (rules, peers, deliver) = (rules.clone(), peers.clone(), deliver.clone());
-        tokio::spawn(async move {
-            match timeout(rules.handshake_timeout, greet(stream, remote, &rules, &peers, deliver)).await {
+        }
+        let peers = peers.clone();
+        handshakes.spawn(async move {
+            match timeout(peers.rules.handshake_timeout, greet(stream, remote, &peers)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(why)) => warn!("election port: rejected connection from {remote}: {why}"),
                 Err(_) => warn!("election port: rejected connection from {remote}: it did not identify itself in time"),
             }
-            drop(permit);
         });
     }
 }
 
 /// Reads the peer's first message. Keeps the connection, or connects back if the peer has the smaller id.
-async fn greet(
-    stream: TcpStream,
-    remote: SocketAddr,
-    rules: &Rules,
-    peers: &Peers,
-    deliver: Arc<Deliver>,
-) -> Result<(), String> {
+async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(), String> {
+    let rules = &peers.rules;
     listen::tune(&stream, KEEPALIVE_TIMEOUT);
     let Some(mut channel) = rules.security.accept(stream).await.map_err(|e| e.to_string())? else { return Ok(()) };
     channel.received.reserve(512);
@@ -229,7 +254,7 @@ async fn greet(
         ));
     }
     debug!("election port: connected with server {from} at {remote}");
-    peer.keep(channel, deliver);
+    peer.keep(channel, peers.deliver.clone());
     Ok(())
 }
 

@@ -9,14 +9,24 @@ use tracing::warn;
 
 /// Why a port could not be opened.
 #[derive(Debug, thiserror::Error)]
-#[error("can't listen on {address} ({purpose}): {why}")]
+#[error("can't listen on {address} ({purpose}): {why}; {advice}")]
 pub struct ListenError {
     purpose: &'static str,
     address: String,
     why: String,
+    advice: String,
     /// Whether a later try may succeed: another process uses the port, or the host name does not yet resolve to this
     /// machine.
     pub is_temporary: bool,
+    /// Whether another listener has the address.
+    pub is_in_use: bool,
+}
+
+impl ListenError {
+    /// The message for an address that doesn't come from `zoo.cfg`.
+    pub fn without_advice(&self) -> String {
+        format!("can't listen on {} ({}): {}", self.address, self.purpose, self.why)
+    }
 }
 
 /// How long to wait for a port that an ending process still uses, such as an earlier run of this server.
@@ -86,22 +96,31 @@ pub async fn listen(
     key: &str,
 ) -> Result<TcpListener, ListenError> {
     let shown = format!("{}:{port}", host.map_or("*".to_string(), crate::config_file::bracketed));
-    let error = |why: String, is_temporary| ListenError { purpose, address: shown.clone(), why, is_temporary };
+    let error = |why: String, is_temporary| ListenError {
+        purpose,
+        address: shown.clone(),
+        why,
+        advice: format!("correct {key} in zoo.cfg"),
+        is_temporary,
+        is_in_use: false,
+    };
     let addresses: Vec<SocketAddr> = match host {
         Some(host) => lookup_host((host, port))
             .await
-            .map_err(|e| error(format!("can't resolve the host name {host} ({e}); correct {key} in zoo.cfg"), true))?
+            .map_err(|e| error(format!("can't resolve the host name {host} ({e})"), true))?
             .collect(),
         None => vec![SocketAddr::from((std::net::Ipv6Addr::UNSPECIFIED, port)), SocketAddr::from(([0, 0, 0, 0], port))],
     };
-    let mut failed = error(format!("the host name resolves to no IP address; correct {key} in zoo.cfg"), false);
+    let mut failed = error("the host name resolves to no IP address".into(), false);
     for address in addresses {
         match bind(address, backlog) {
             Ok(listener) => return Ok(listener),
             Err(e) => {
                 let is_temporary = matches!(e.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::AddrNotAvailable);
-                failed = error(advice(&e, key), is_temporary);
-                if e.kind() == io::ErrorKind::AddrInUse {
+                let (why, advice) = explain(&e, key);
+                failed =
+                    ListenError { advice, is_in_use: e.kind() == io::ErrorKind::AddrInUse, ..error(why, is_temporary) };
+                if failed.is_in_use {
                     break;
                 }
             }
@@ -141,24 +160,21 @@ pub fn tune(stream: &TcpStream, silence: Duration) {
     let _ = socket.set_tcp_user_timeout(Some(silence));
 }
 
-fn advice(error: &io::Error, key: &str) -> String {
+/// What is wrong, and what to do.
+fn explain(error: &io::Error, key: &str) -> (String, String) {
     match error.kind() {
-        io::ErrorKind::AddrInUse => {
-            format!(
-                "another process uses this port (is this server already running?); stop that process, or change {key} \
-                 in zoo.cfg"
-            )
-        }
-        io::ErrorKind::AddrNotAvailable => {
-            format!(
-                "this machine does not have this address; correct {key} in zoo.cfg, or check that the file myid \
-                 has this server's id"
-            )
-        }
+        io::ErrorKind::AddrInUse => (
+            "another process uses this port (is this server already running?)".into(),
+            format!("stop that process, or change {key} in zoo.cfg"),
+        ),
+        io::ErrorKind::AddrNotAvailable => (
+            "this machine does not have this address".into(),
+            format!("correct {key} in zoo.cfg, or check that the file myid has this server's id"),
+        ),
         io::ErrorKind::PermissionDenied => {
-            format!("permission denied; choose a port above 1023 for {key} in zoo.cfg")
+            ("permission denied".into(), format!("choose a port above 1023 for {key} in zoo.cfg"))
         }
-        _ => format!("{error}; check {key} in zoo.cfg"),
+        _ => (error.to_string(), format!("check {key} in zoo.cfg")),
     }
 }
 

@@ -9,6 +9,7 @@ pub mod http;
 pub mod limits;
 pub mod listen;
 pub mod memory;
+mod peer_listener;
 pub mod peer_security;
 pub mod quorum;
 mod quorum_sasl;

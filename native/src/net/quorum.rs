@@ -15,7 +15,8 @@ mod snapshot_body;
 mod tests;
 
 use super::channel::{Channel, Reader, Writer};
-use super::listen::{self, ListenError, listen_patiently};
+use super::listen::{self, ListenError};
+use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::mailbox::{Mailbox, packet_weight};
@@ -40,6 +41,7 @@ use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, channel, u
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
+use zebu_core::config::Membership;
 use zebu_core::disk::txn_log::MAX_ENTRY;
 use zebu_core::effect::DropReason;
 use zebu_core::id::{ConnId, ServerId};
@@ -77,6 +79,7 @@ const MAX_CONNECTIONS: usize = 512;
 /// The quorum transport of one server.
 pub struct Quorum<Q> {
     shared: Arc<Shared<Q>>,
+    listener: PeerListener,
     runtime: Handle,
     peers: Mutex<BTreeMap<ServerId, (String, u16)>>,
     connect_timeout: Duration,
@@ -195,9 +198,6 @@ impl<Q: Send + 'static> Quorum<Q> {
         disk: Arc<DiskBacklog>,
         owner: Handle,
     ) -> Result<Quorum<Q>, ListenError> {
-        let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
-        let key = format!("server.{}", cfg.id);
-        let listener = listen_patiently(host, own.quorum_port, "quorum port", &key, cfg.bind_retries).await?;
         // Apache's servers send up to twice jute.maxbuffer.
         let field = cfg.max_buffer.saturating_mul(2);
         let core = cfg.core();
@@ -212,16 +212,24 @@ impl<Q: Send + 'static> Quorum<Q> {
             silence: core.init_time().max(core.sync_time()),
             security,
         });
-        tokio::spawn(accept(listener, shared.clone()));
+        let (accepting, slots) = (shared.clone(), Arc::new(Semaphore::new(MAX_CONNECTIONS)));
+        let spawn = move |listener| tokio::spawn(accept(listener, accepting.clone(), slots.clone()));
+        let listener = PeerListener::start(PeerPort::Quorum, cfg, own, spawn).await?;
         let runtime = Handle::current();
         let files = HistoryFiles {
             snapshots: cfg.data_dir.join("version-2"),
             logs: cfg.data_log_dir.join("version-2"),
             size_factor: cfg.snapshot_size_factor,
         };
-        let quorum = Quorum { shared, runtime, peers: Mutex::default(), connect_timeout: cfg.connect_timeout, files };
+        let quorum =
+            Quorum { shared, listener, runtime, peers: Mutex::default(), connect_timeout: cfg.connect_timeout, files };
         quorum.members(&cfg.servers);
         Ok(quorum)
+    }
+
+    /// Moves the port if this server has another address now. Open connections stay.
+    pub fn move_port(&self, members: &Membership, cfg: &ZooCfg) {
+        self.listener.follow(members, cfg);
     }
 
     /// Updates the members.
@@ -383,8 +391,7 @@ fn weight(msg: &PeerMsg) -> usize {
     64 + packet_weight(msg)
 }
 
-async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>) {
-    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>, slots: Arc<Semaphore>) {
     loop {
         let (stream, remote) = listen::accept(&listener, "quorum port").await;
         let Ok(slot) = slots.clone().try_acquire_owned() else {

@@ -46,15 +46,24 @@ pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send + Sync;
 impl Outputs {
     /// Passes new members to all parts that need them, also if they are only proposed.
     fn members_changed(&self, members: &Membership) {
-        let servers = crate::config_file::reachable_lines(members, &self.context.cfg.servers);
+        let servers = self.update_transports(members);
+        *self.context.members.lock() = members.clone();
+        (self.on_members)(&servers);
+    }
+
+    /// Passes the members to the quorum port and the election port, and returns their addresses.
+    pub(super) fn update_transports(&self, members: &Membership) -> BTreeMap<ServerId, ServerLine> {
+        let cfg = &self.context.cfg;
+        let servers = crate::config_file::reachable_lines(members, &cfg.servers);
         if let Some(quorum) = &self.quorum {
+            quorum.move_port(members, cfg);
             quorum.members(&servers);
         }
         if let Some(election) = &self.election {
+            election.move_port(members, cfg);
             election.members(&servers);
         }
-        *self.context.members.lock() = members.clone();
-        (self.on_members)(&servers);
+        servers
     }
 
     /// Connects to a leader's quorum port, on the host where its election port was reached. The configuration may still

@@ -46,8 +46,8 @@ pub type Deliver = dyn Fn(Input) + Send + Sync;
 pub struct Rules {
     /// The id of this server.
     pub me: ServerId,
-    /// The first message on a connection.
-    pub initial: Bytes,
+    /// The first message on a connection. It changes with this server's address.
+    pub initial: Arc<Mutex<Bytes>>,
     /// How long a connection attempt may take.
     pub connect_timeout: Duration,
     /// How long a peer may take to identify itself.
@@ -169,6 +169,11 @@ impl Peer {
         if let Some(place) = named {
             self.places.lock().name(place);
         }
+        self.reconnect();
+    }
+
+    /// Replaces its connection.
+    pub fn reconnect(&self) {
         let mut slot = self.slot.lock();
         slot.end_connection();
         slot.call = true;
@@ -278,7 +283,8 @@ impl Peer {
             match place.connect(limit).await {
                 Ok(stream) => {
                     listen::tune(&stream, KEEPALIVE_TIMEOUT);
-                    let handshake = rules.security.connect(&place.host, stream, &rules.initial);
+                    let initial = rules.initial.lock().clone();
+                    let handshake = rules.security.connect(&place.host, stream, &initial);
                     let channel = within(rules.handshake_timeout, handshake).await;
                     let channel = channel.map_err(|e| Unreachable::Failed(place.clone(), e.to_string()))?;
                     self.note_place(&place);

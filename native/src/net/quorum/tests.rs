@@ -57,7 +57,8 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     });
     let files = HistoryFiles { snapshots: "unused".into(), logs: "unused".into(), size_factor: 0.0 };
     let runtime = Handle::current();
-    (Quorum { shared, runtime, peers: Mutex::default(), connect_timeout: LINGER, files }, ours, theirs)
+    let listener = PeerListener::unused(PeerPort::Quorum);
+    (Quorum { shared, listener, runtime, peers: Mutex::default(), connect_timeout: LINGER, files }, ours, theirs)
 }
 
 fn encoded(msg: &PeerMsg) -> BytesMut {
