@@ -3,9 +3,8 @@
 import struct
 import zlib
 
-from kazoo.exceptions import BadArgumentsError
-
 from ensemble import Ensemble, EnsembleTest
+from kazoo.exceptions import BadArgumentsError
 from raw import string
 
 LIMIT = 2**31 - 1

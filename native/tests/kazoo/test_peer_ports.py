@@ -3,9 +3,8 @@
 import contextlib
 import socket
 
-from kazoo.exceptions import ConnectionLoss
-
 from ensemble import OwnEnsembleTest, free_ports, synced, wait_for
+from kazoo.exceptions import ConnectionLoss
 
 
 def listens(host, port):

@@ -12,9 +12,9 @@ from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, synced, wait_for
 
 SET_DATA = 5
 VALUE = bytes(1_000_000)
-# Each test offers this many values, of which a server may keep 64 MiB and what it is just receiving.
-OFFERED = 180
-MOST_GROWTH_MIB = 150
+# Each test offers this many values. A server may keep 64 MiB for its disk, and as much in its queue of packets.
+OFFERED = 200
+MOST_GROWTH_MIB = 165
 
 
 class ServerWithSwitches(Server):
