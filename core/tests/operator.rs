@@ -78,6 +78,19 @@ fn all_running_servers_take_writes_at_each_step_of_a_growth() {
 }
 
 #[test]
+fn an_observer_becomes_a_voter_whether_it_restarts_first_or_last() {
+    let four = &FIVE[..4];
+    for order in [[4, 1, 2, 3], [3, 2, 1, 4], [2, 3, 1, 4]] {
+        let mut script = Script::new(json!({}));
+        script.operate(four, json!({ "configure": { "voters": THREE, "observers": [4] } })).start(four).write(four);
+        for server in order {
+            script.stop(&[server]).start_with(&[server], four).write(THREE);
+        }
+        script.write(four).stop(&[3]).write(&[1, 2, 4]).play();
+    }
+}
+
+#[test]
 fn five_servers_become_three_and_then_one() {
     let mut script = Script::running(json!({}), FIVE);
     script.stop(&[4, 5]).write(THREE);

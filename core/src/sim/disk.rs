@@ -282,7 +282,7 @@ impl Disk {
 
     /// Whether it has this transaction, or had it before it was wiped.
     pub fn has_held(&self, zxid: Zxid, txn: &Bytes) -> bool {
-        let holds = |media: &Media| media.base() >= zxid || media.entry(zxid) == Some(txn);
+        let holds = |media: &Media| !media.foreign && (media.base() >= zxid || media.entry(zxid) == Some(txn));
         holds(&self.media) || self.emptied.as_deref().is_some_and(holds)
     }
 

@@ -167,7 +167,6 @@ impl World {
         self.be_busy_for_work(index);
         let process = &mut self.processes[index];
         process.set_timer();
-        process.store_changed_lineage();
         if process.disk.begin_sync() {
             let wait = self.spec.disk_sync.draw(&mut process.rng) + process.disk.extra;
             let (server, run) = (process.id, process.run);
@@ -252,6 +251,7 @@ impl World {
     pub(super) fn on_server_timer(&mut self, index: usize) -> bool {
         use crate::status::Deadline;
         let reason = self.processes[index].server.as_ref().and_then(Server::next_deadline).map(|(_, reason)| reason);
+        self.processes[index].store_changed_lineage();
         self.touch_inherited_sessions(index);
         self.drive(index, Input::Tick);
         self.check_stuck_peers(index);
@@ -271,6 +271,7 @@ impl World {
         let checks = &mut self.checks;
         match process.disk.finish_sync(|media, record| checks.on_durable(index, media, record)) {
             DiskDone::Synced { upto, records } => {
+                process.store_changed_lineage();
                 let (last, records) = (process.disk.media.last(), records as u32);
                 self.record(|| TraceEvent::Synced { server, upto: last, records });
                 self.checks.after_writing(&self.processes);

@@ -176,21 +176,21 @@ impl Process {
         self.set_timer();
     }
 
-    /// Stores a changed lineage, now or in a later step. A real server does that in the background.
+    /// Stores the lineage if its version has changed. A real server does that in the background, so it is late here too:
+    /// this is called after a sync or a timer.
     pub fn store_changed_lineage(&mut self) {
-        if self.server.as_ref().is_some_and(|server| server.peer().lineage_version() != self.stored_lineage) {
-            self.maybe_store_lineage();
+        if self.lineage_version() != self.stored_lineage {
+            self.store_lineage();
         }
     }
 
-    fn maybe_store_lineage(&mut self) {
-        let Some(peer) = self.server.as_ref().map(Server::peer).filter(|peer| peer.lineage_version() != 0) else {
-            return;
-        };
-        if let Some(lineage) = peer.lineage()
-            && self.rng.below(2) == 0
-        {
-            self.stored_lineage = peer.lineage_version();
+    fn lineage_version(&self) -> u64 {
+        self.server.as_ref().map_or(0, |server| server.peer().lineage_version())
+    }
+
+    fn store_lineage(&mut self) {
+        if let Some(lineage) = self.server.as_ref().and_then(|server| server.peer().lineage()) {
+            self.stored_lineage = self.lineage_version();
             self.disk.media.lineage = lineage;
         }
     }
@@ -198,7 +198,9 @@ impl Process {
     /// The process ends and loses its memory.
     pub fn forget(&mut self) {
         // A real server also stores its lineage every few seconds, and when it is stopped.
-        self.maybe_store_lineage();
+        if self.lineage_version() != 0 && self.rng.below(2) == 0 {
+            self.store_lineage();
+        }
         self.stored_lineage = 0;
 
         if let Some(server) = self.server.take() {

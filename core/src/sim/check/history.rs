@@ -292,7 +292,8 @@ impl History {
     /// proposed.
     fn find_missing(&self, after: Zxid, upto: Zxid, processes: &[Process]) -> Vec<(Zxid, Bytes)> {
         let wanted = |zxid: &Zxid| *zxid > after && *zxid <= upto;
-        let holder = processes.iter().map(|p| &p.disk.media).find(|m| m.base() <= after && m.entry(upto).is_some());
+        let mut disks = processes.iter().map(|p| &p.disk.media).filter(|media| !media.foreign);
+        let holder = disks.find(|m| m.base() <= after && m.entry(upto).is_some());
         match holder {
             Some(media) => media.entries.iter().filter(|(z, _)| wanted(z)).cloned().collect(),
             None => self.proposed.iter().filter(|(z, _)| wanted(z)).map(|(z, t)| (*z, t.clone())).collect(),
