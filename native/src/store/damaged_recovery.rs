@@ -41,8 +41,8 @@ pub fn recover_in_ensemble(
             let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
             warn!(
                 "{}: this server's data was damaged or truncated earlier; all data will be copied from the leader. \
-                 To keep the local data instead, delete this marker file, but only if the server was standalone at \
-                 that time and has the only copy of the data",
+                 To keep the local data instead, delete this marker file, but only if you have put all files back, \
+                 or if the server was standalone at that time and has the only copy of the data",
                 marked.join(damage_marker::MARKER).display()
             );
             let (accepted, current) = (found.accepted, found.current);

@@ -219,7 +219,7 @@ impl LogWriter {
             let is_first = log.durable.is_none() && log.appended.is_some();
             log.durable = log.appended;
             if is_first {
-                log_index::add(&self.dir, log.first)?;
+                log_index::add(&self.dir, log.first);
             }
         }
         Ok(synced)
@@ -263,7 +263,10 @@ impl LogWriter {
             warn!("{}: can't release unused space after the last record: {error}", log.path.display());
         }
         self.spare = Some(log.file.into_buffer());
-        log.durable.map_or(Ok(()), |last| log_index::add(&self.dir, last))
+        if let Some(last) = log.durable {
+            log_index::add(&self.dir, last);
+        }
+        Ok(())
     }
 
     /// Ends the current file. The next record begins a new one.

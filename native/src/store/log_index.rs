@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::path::Path;
 use std::{fs, io};
+use tracing::warn;
 use zebu_core::id::{Epoch, Zxid};
 
 /// The file's name, in the folder of the log.
@@ -64,6 +65,14 @@ impl LogIndex {
         files::write_whole(&log_dir.join(NAME), self.encode().as_bytes())
     }
 
+    /// Writes an index to which transactions were only added. Without a sync, no client waits for the disk.
+    pub fn write_unsynced(&self, log_dir: &Path) -> Result<(), FileError> {
+        let path = log_dir.join(NAME);
+        let beside = files::beside(&path);
+        let written = fs::write(&beside, self.encode()).and_then(|()| fs::rename(&beside, &path));
+        written.map_err(FileError::new("can't write", &path))
+    }
+
     fn encode(&self) -> String {
         let epochs = self.epochs.map_or("none".into(), |(accepted, current)| format!("{} {}", accepted.0, current.0));
         let mut lines = vec![format!("epochs {epochs}")];
@@ -92,25 +101,26 @@ fn load(log_dir: &Path) -> Result<Option<LogIndex>, FileError> {
     }
 }
 
-/// Changes the index without a sync, so that no client waits for it. Only a start creates a missing index.
-fn update(log_dir: &Path, change: impl FnOnce(&mut LogIndex)) -> Result<(), FileError> {
-    let Some(mut index) = load(log_dir)? else { return Ok(()) };
-    change(&mut index);
-
-    let path = log_dir.join(NAME);
-    let beside = files::beside(&path);
-    let written = fs::write(&beside, index.encode()).and_then(|()| fs::rename(&beside, &path));
-    written.map_err(FileError::new("can't write", &path))
+/// Changes the index, if there is one. A failure doesn't stop the server, since the older version is still true.
+fn update(log_dir: &Path, change: impl FnOnce(&mut LogIndex)) {
+    let updated = load(log_dir).and_then(|index| {
+        let Some(mut index) = index else { return Ok(()) };
+        change(&mut index);
+        index.write_unsynced(log_dir)
+    });
+    if let Err(error) = updated {
+        warn!("{error}; check the disk. Continuing, but the next start may not notice a missing log file");
+    }
 }
 
 /// Lists a durable transaction.
-pub fn add(log_dir: &Path, zxid: Zxid) -> Result<(), FileError> {
-    update(log_dir, |index| index.insert(zxid))
+pub fn add(log_dir: &Path, zxid: Zxid) {
+    update(log_dir, |index| index.insert(zxid));
 }
 
 /// Keeps the index valid after this server has written an epoch file.
-pub fn follow_epochs(snapshot_dir: &Path, log_dir: &Path) -> Result<(), FileError> {
-    update(log_dir, |index| index.epochs = epochs::both_if_valid(snapshot_dir))
+pub fn follow_epochs(snapshot_dir: &Path, log_dir: &Path) {
+    update(log_dir, |index| index.epochs = epochs::both_if_valid(snapshot_dir));
 }
 
 /// Makes `last` the last listed transaction, durably.

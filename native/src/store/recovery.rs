@@ -189,7 +189,7 @@ pub fn recover(
         return Err(RecoveryError::EpochBehindLog { dir: dirs.snapshots.clone(), last, accepted });
     }
     epochs.repair(&dirs.snapshots)?;
-    reader.index.write(&dirs.logs)?;
+    reader.index.write_unsynced(&dirs.logs)?;
     let integrity = DiskIntegrity::of_disk(current, last);
     Ok(Recovered { accepted, current, tree, snapshot, replayed: applied, entries: tail, integrity })
 }

@@ -391,7 +391,8 @@ impl Executor {
     fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
         let _ = self.log.sync()?;
         epochs::write(&self.settings.snapshot_dir, name, epoch)?;
-        log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir)
+        log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir);
+        Ok(())
     }
 
     fn compact(&mut self, upto: Zxid) -> Result<(), FileError> {

@@ -118,11 +118,11 @@ fn a_file_left_by_a_crash_is_finished_once() {
     let (end, synced) = folder.end();
     assert_eq!(synced, Some(HEADER_SIZE));
     assert!(folder.used() > 600_000, "{} bytes", folder.used());
-    finish_old_file(&folder.log(), end, true);
+    finish_old_file(&folder.log(), end, true).expect("finished");
     assert_eq!(folder.end(), (end, Some(end)));
     assert!(folder.used() < 480_000, "{} bytes", folder.used());
     let bytes = std::fs::read(folder.log()).expect("read");
-    finish_old_file(&folder.log(), end, true);
+    finish_old_file(&folder.log(), end, true).expect("finished");
     assert!(std::fs::read(folder.log()).expect("read") == bytes);
 }
 
@@ -137,6 +137,6 @@ fn a_file_without_a_seal_stays_unchanged() {
     let (end, synced) = folder.end();
     assert_eq!(synced, None);
     let bytes = std::fs::read(folder.log()).expect("read");
-    finish_old_file(&folder.log(), end, true);
+    finish_old_file(&folder.log(), end, true).expect("finished");
     assert!(std::fs::read(folder.log()).expect("read") == bytes);
 }
