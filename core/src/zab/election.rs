@@ -3,6 +3,7 @@
 
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::BrokenRule;
+use crate::disk_integrity::DiskIntegrity;
 use crate::effect::Effect;
 use crate::id::ServerId;
 use crate::protocol_event::{ProtocolEvent, VoteCriterion};
@@ -228,6 +229,18 @@ impl PeerState {
         let is_quorum = self.members.committed.has_quorum(supporters) && self.covers_shorter_lists(&with_me);
         is_quorum || self.is_quorum_of_leader(leader, supporters)
     }
+
+    /// Whether this server could have elected a leader together with `supporters`. That leader may be waiting for a
+    /// voter that was restarted after its vote.
+    fn completes_quorum(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+        let own = self.own_vote();
+        let may_vote = self.has_vote() && self.integrity != DiskIntegrity::Empty && vote.leader != self.config.id;
+        let with_me = supporters.iter().copied().chain([self.config.id]).collect();
+        self.knows_peers()
+            && may_vote
+            && (vote.epoch, vote.zxid) >= (own.epoch, own.zxid)
+            && self.elects(vote, &with_me)
+    }
 }
 
 impl Peer {
@@ -274,7 +287,7 @@ impl Peer {
         let Role::Looking(Election::Voting(voting)) = &self.role else { return };
         let mut counted = voting.ballots.iter().chain(&voting.established_votes);
         let is_invalid = counted.any(|(from, b)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader));
-        if is_invalid || (self.state.lineage.is_some() && voting.own != self.state.own_vote()) {
+        if is_invalid || (self.state.knows_peers() && voting.own != self.state.own_vote()) {
             self.role = Role::Looking(Election::waiting(None));
             self.begin_election(cx);
         }
@@ -326,7 +339,9 @@ impl Peer {
         }
         if !is_fresh && self.needs_fresh_notifications() {
             self.request_notification(from, cx);
-            if self.state.integrity.is_lost() {
+            // An old configuration may list only servers that are gone, so that there is nobody left to ask.
+            let may_set_members = self.state.knows_peers() && self.state.config.reconfig.is_enabled();
+            if self.state.integrity.is_lost() || (may_set_members && !notification.is_inquiry()) {
                 return;
             }
         }
@@ -441,7 +456,11 @@ impl Peer {
                 } else {
                     voting.consider_runner_up(notification.vote);
                 }
-                voting.ballots.insert(from, ballot);
+                let is_repeated = voting.ballots.insert(from, ballot) == Some(ballot);
+                if is_repeated && voting.finalize_at.is_some() && self.state.knows_peers() {
+                    // A server that repeats its vote every tick would never let the final wait end.
+                    return;
+                }
                 if self.state.is_voter() {
                     let vote = voting.proposal;
                     let own = Ballot { vote, round: self.round, state: ServerState::Looking, version: 2 };
@@ -519,8 +538,10 @@ impl Peer {
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         // `zab/data_loss.rs` explains why the leader itself has to confirm this epoch.
         let witness = self.state.integrity.is_lost().then_some(ballot.vote.leader);
+        let is_reachable = !self.unreachable.contains(ballot.vote.leader, cx.now.mono);
         let enough = |supporters: &BTreeSet<ServerId>| {
-            self.state.shows_leader(ballot.vote.leader, supporters)
+            let is_needed = is_reachable && self.state.completes_quorum(&ballot.vote, supporters);
+            (is_needed || self.state.shows_leader(ballot.vote.leader, supporters))
                 && witness.is_none_or(|leader| supporters.contains(&leader))
         };
         let leader = ballot.vote.leader;
@@ -574,7 +595,7 @@ impl Peer {
             let vote = voting.proposal;
             let like = Ballot { vote, round: self.round, state: ServerState::Looking, version: 2 };
             let voters = Voting::supporters(&voting.ballots, &like);
-            if self.state.lineage.is_some() && !self.state.elects(&vote, &voters) {
+            if self.state.knows_peers() && !self.state.elects(&vote, &voters) {
                 // A notification during the final wait has shown another member list or later commits.
                 voting.finalize_at = None;
                 return;

@@ -26,7 +26,7 @@ impl PeerState {
     /// Whether `leader` has shown what it knows of its history, and that doesn't conflict. Its vote may have come through
     /// a server that can't tell.
     pub(super) fn may_follow(&self, leader: ServerId) -> bool {
-        self.lineage.is_none() || self.peers.get(&leader).is_some_and(|info| info.conflict().is_none())
+        !self.knows_peers() || self.peers.get(&leader).is_some_and(|info| info.conflict().is_none())
     }
 
     /// Whether a learner has another history, or an epoch that is about to be disproved.

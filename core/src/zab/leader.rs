@@ -583,8 +583,9 @@ impl Leader {
             self.remove_learner(conn, cx);
         }
         if !self.half_tick {
-            let mut alive: BTreeSet<_> =
-                self.learners.values().filter(|l| l.step.gets_proposals()).map(|l| l.server).collect();
+            // A new voter that has joined as an observer acknowledges nothing.
+            let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers());
+            let mut alive: BTreeSet<_> = self.learners.values().filter(counts).map(|l| l.server).collect();
             alive.insert(state.config.id);
             if !state.members.has_quorum(&alive) || !state.excludes_other_leaders(&alive) {
                 return Err(StandDown::LostQuorum);

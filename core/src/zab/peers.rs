@@ -40,6 +40,12 @@ impl PeerInfo {
 }
 
 impl PeerState {
+    /// Whether the rules for an operator's changes apply. Recordings and saved runs from before these rules must still
+    /// have the same steps.
+    pub(super) fn knows_peers(&self) -> bool {
+        self.lineage.is_some()
+    }
+
     /// The other voters that have sent a notification.
     pub(super) fn known_voters(&self) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
         self.peers.iter().map(|(id, info)| (*id, info)).filter(|(id, _)| self.members.is_voter(*id))
@@ -84,7 +90,7 @@ impl Peer {
     /// Records what a notification says about its sender, and acts on it. This comes before its vote is counted.
     pub(super) fn learn_about_peer(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
         let from = received.from;
-        if self.state.lineage.is_none() || from == self.state.config.id {
+        if !self.state.knows_peers() || from == self.state.config.id {
             return;
         }
         let was_foreign = self.state.is_foreign(from);

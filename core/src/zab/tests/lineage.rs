@@ -96,3 +96,40 @@ fn three_of_five_do_not_elect_beside_two_of_three() {
     one.hear(2, told(Leading, 2, OWN, 3));
     assert_eq!(one.peer.leader(), Some(ServerId(2)));
 }
+
+#[test]
+fn a_restarted_voter_joins_the_leader_that_waits_for_it() {
+    let mut one = with_data(1, 3);
+    one.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    assert_eq!(one.peer.leader(), Some(ServerId(3)));
+
+    let mut emptied = start(1, 3, &[]);
+    emptied.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    assert_eq!(emptied.peer.leader(), None);
+}
+
+#[test]
+fn a_repeated_vote_does_not_prolong_the_final_wait() {
+    let mut one = with_data(1, 3);
+    for _ in 0..2 {
+        one.hear(3, told(Looking, 3, OWN, 3));
+        one.wait(Duration::from_millis(100));
+    }
+    assert_eq!(one.peer.leader(), Some(ServerId(3)));
+}
+
+#[test]
+fn a_voter_that_still_observes_does_not_keep_the_leader() {
+    let mut one = with_data(ME, 3);
+    let epoch = one.lead();
+    one.hear(3, told(ServerState::Observing, ME, OWN, 2));
+    one.step(Input::Accepted { conn: ConnId(3) });
+    one.packet(3, PeerMsg::ObserverInfo { accepted: Epoch(1), info: info(3) });
+    one.packet(3, PeerMsg::AckEpoch { last: z(1, 2), current: Some(Epoch(1)) });
+    assert_eq!(sent(&one.packet(3, PeerMsg::Ack { zxid: epoch.start() })), [PeerMsg::UpToDate]);
+
+    one.step(Input::Closed { conn: ConnId(1) });
+    one.wait(Duration::from_secs(1));
+    one.wait(Duration::from_secs(1));
+    assert_eq!(one.peer.server_state(), Looking);
+}
