@@ -108,6 +108,10 @@ class Injector:
                 begun = time.monotonic() - now
             else:
                 self.calm(stop)
+        # Slow faults can use up the time before all actions have had their turn.
+        for _, _, what, subject in sorted(queue):
+            if what == "action" and self.world.workers and not stop():
+                self.operate(subject, stop)
         self.heal()
         self.free_disks()
         self.purge()
