@@ -1,5 +1,6 @@
 //! Checks one recorded history, and finds the first response that is impossible.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -80,9 +81,29 @@ fn values_by_version(events: &[Event]) -> ValuesByVersion {
     Arc::new(values.collect())
 }
 
+/// Of the reads with the same result, keeps the one that ended first and the one that began last. A version never returns,
+/// so the others fit if these two do. The search would try every subset of those that overlap.
+fn without_implied_reads(events: &[Event]) -> Vec<Event> {
+    let mut kept = Vec::new();
+    let mut reads: BTreeMap<_, Vec<Event>> = BTreeMap::new();
+    for event in events {
+        match event.action {
+            Action::Read { version, value } => reads.entry((version, value)).or_default().push(*event),
+            Action::Set { .. } => kept.push(*event),
+        }
+    }
+
+    for same in reads.values_mut() {
+        same.sort_by_key(|read| read.answer);
+        kept.extend(same.first());
+        kept.extend(same.iter().skip(1).max_by_key(|read| read.call));
+    }
+    kept
+}
+
 fn check(events: &[Event], limit: Duration) -> CheckResult {
     let values = values_by_version(events);
-    let operations: Vec<Operation<Register>> = events
+    let operations: Vec<Operation<Register>> = without_implied_reads(events)
         .iter()
         .map(|event| Operation {
             client_id: None,
@@ -145,6 +166,15 @@ mod tests {
         // A write takes effect twice; a write takes effect before it was sent.
         assert_eq!(verdict(&[set(1, 2, -1, 7, DONE(1)), read(3, 4, 2, 7)]), bad(1));
         assert_eq!(verdict(&[read(1, 2, 1, 9), set(3, 0, -1, 9, Outcome::Unknown)]), bad(0));
+    }
+
+    #[test]
+    fn the_search_ends_despite_many_overlapping_reads() {
+        let mut events: Vec<_> = (0..60).map(|n| read(n, 100 + n, 0, 0)).collect();
+        events.push(set(70, 80, -1, 7, DONE(1)));
+        assert_eq!(verdict(&events), FINE);
+        events.push(read(90, 200, 0, 0));
+        assert_eq!(verdict(&events), ("violation", Some(61)));
     }
 
     #[test]
