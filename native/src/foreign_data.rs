@@ -7,6 +7,9 @@ use zebu_core::protocol_event::PhaseName;
 use zebu_core::time::Instant;
 use zebu_core::zab::Peer;
 
+/// How long the next election may take before a server says that it stays out.
+const ERROR_DELAY: Duration = Duration::from_secs(2);
+
 /// How often a server that stays out repeats its error.
 const ERROR_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -22,8 +25,12 @@ impl ForeignDataLog {
     pub fn check(&mut self, peer: &Peer, now: Instant) {
         self.reported.retain(|reported| peer.foreign_servers().any(|(server, _)| server == *reported));
 
+        // Empty servers that have a leader need a moment to give way to the only copy of the data.
+        let first_error_at = now + peer.state().config.tick + ERROR_DELAY;
+        self.error_at = peer.has_foreign_data().then(|| self.error_at.unwrap_or(first_error_at));
+
         for (server, conflict) in peer.foreign_servers() {
-            if peer.has_foreign_data() && self.error_at.is_none_or(|at| at <= now) {
+            if self.error_at.is_some_and(|at| at <= now) {
                 self.error_at = Some(now + ERROR_INTERVAL);
                 error!(
                     "this server's data belongs to another ensemble than that of server {server}: {conflict}. This \

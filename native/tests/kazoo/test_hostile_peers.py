@@ -563,7 +563,7 @@ class HostileLeaders(HostileTest):
         connection, epoch, last = self.agree()
         self.assertGreater(last & 0xFFFFFFFF, 0)
         connection.send(packet(TRUNC, last - 5))
-        self.follower.wait_for_log("belongs to another ensemble")
+        self.follower.wait_for_log("expected one with transaction")
         again, accepted = self.candidate.followed()
         again.send(leader_info(accepted))
         self.assertEqual(again.until(ACKEPOCH)[0], last)
