@@ -60,6 +60,7 @@ def restart_rows(options: argparse.Namespace) -> Iterator[Row]:
     yield "3 to 5, new servers first", three_to_five, [(4, 5, *order) for order in every(THREE)]
     yield "3 to 5, leader last", procedures.grow_without_outage, every((4, 5))
     yield "5 to 3", procedures.shrink_to_three, seeded(options, FIVE, 3)
+    yield "5 to 3, removed servers stop last", procedures.shrink_beside_removed, [(1, 2, 3), *seeded(options, FIVE, 3)]
     yield "replace all disks", procedures.replace_disks, every(THREE)
     yield "replace a machine", procedures.replace_machine, every(THREE)
     yield "observer to voter 3", partial(procedures.change, old=TWO_AND_OBSERVER, new=THREE), every(THREE)

@@ -118,12 +118,21 @@ def start_empty(machines: Machines, server_ids: Order) -> None:
 
 
 def shrink_to_three(machines: Machines, order: Order) -> Members:
-    """The two servers that are not in `order` stop first. Otherwise both lists could have a quorum at once."""
+    """The two servers that are not in `order` stop first."""
     machines.begin(FIVE)
     for server_id in FIVE.keys() - order:
         machines[server_id].stop()
         machines.writer.expect_write(f"without server {server_id}")
     roll(machines, order, voters(order))
+    return voters(order)
+
+
+def shrink_beside_removed(machines: Machines, order: Order) -> Members:
+    """The two servers that are not in `order` stop last. Meanwhile each list has enough servers for a quorum."""
+    machines.begin(FIVE)
+    roll(machines, order, voters(order))
+    for server_id in FIVE.keys() - order:
+        machines[server_id].stop()
     return voters(order)
 
 
