@@ -46,7 +46,7 @@ impl Peer {
             self.unreachable = Unreachable::default();
             self.state.peers.values_mut().for_each(|info| info.disproved_by = None);
             // The next leader must have what was committed until now, also if this server is killed.
-            self.state.lineage_version += 1;
+            self.state.lineage_version += u64::from(self.state.knows_peers());
         }
         if let (StandDown::LeaderUnreachable, Role::Learning(l)) = (why, &self.role) {
             self.unreachable.add(l.leader(), cx.now.mono, self.state.config.sync_time());
