@@ -81,6 +81,10 @@ impl Operator {
                 self.steps.push_front(step);
                 self.next = now + POLL;
             }
+            // The next step starts a server or changes a list. The write must succeed after it.
+            Ok(false) if matches!(step, Step::Write) && is_longest_log_unlisted(world) => {
+                (self.began, self.next, self.has_asked) = (now, now, false);
+            }
             Ok(false) => {
                 let (within, goal, state) = (limit.as_millis(), goal(&step), world.summary());
                 world.violate(Rule::Progress, format!("the operator has waited {within} ms for {goal}: {state}"));
@@ -174,6 +178,20 @@ fn reconfigure(world: &mut World, list: &MemberList) -> Result<bool, CommandErro
         world.command(&Command::Operate { server, what: Operation::Reconfig(list.clone()) })?;
     }
     Ok(false)
+}
+
+/// Whether a voter is stopped, and only new voters have the longest log. A server with the old list can't follow them,
+/// and they don't vote for a shorter log.
+fn is_longest_log_unlisted(world: &World) -> bool {
+    let running = || world.processes.iter().filter_map(|process| Some(process.server.as_ref()?.peer().state()));
+    let is_listed = |id| running().all(|state| state.members.is_voter(id));
+    let longest = |listed| {
+        let voters = running().filter(|state| state.members.is_voter(state.config.id));
+        voters.filter(|state| is_listed(state.config.id) == listed).map(|state| state.history.last()).max()
+    };
+
+    let is_one_stopped = world.processes.iter().any(|process| !process.is_running() && is_listed(process.id));
+    !world.spec().reconfig && is_one_stopped && longest(false) > longest(true)
 }
 
 /// The files that may be deleted. Digests cover only znodes, so a log counts only if it has changed them for good.
