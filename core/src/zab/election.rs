@@ -285,8 +285,9 @@ impl Peer {
     /// counted vote invalid.
     pub(super) fn restart_outdated_election(&mut self, cx: &mut StepContext<'_>) {
         let Role::Looking(Election::Voting(voting)) = &self.role else { return };
-        let mut counted = voting.ballots.iter().chain(&voting.established_votes);
-        let is_invalid = counted.any(|(from, b)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader));
+        let is_foreign =
+            |(from, b): (&_, &Ballot)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader);
+        let is_invalid = voting.ballots.iter().chain(&voting.established_votes).any(is_foreign);
         if is_invalid || (self.state.knows_peers() && voting.own != self.state.own_vote()) {
             self.role = Role::Looking(Election::waiting(None));
             self.begin_election(cx);
