@@ -13,6 +13,10 @@ const ERROR_DELAY: Duration = Duration::from_secs(2);
 /// How often a server that stays out repeats its error.
 const ERROR_INTERVAL: Duration = Duration::from_secs(60);
 
+/// How an operator makes the data of one server that of the ensemble.
+pub const RESTORE_STEPS: &str = "stop all servers and save that data with `zebu backup FILE --from ZOO_CFG`. Then move \
+    version-2 away on each server and run `zebu restore FILE ZOO_CFG` there";
+
 /// What has been logged.
 #[derive(Debug, Default)]
 pub struct ForeignDataLog {
@@ -41,8 +45,9 @@ impl ForeignDataLog {
             } else if peer.phase() == PhaseName::Broadcast && !self.reported.contains(&server) {
                 self.reported.push(server);
                 warn!(
-                    "ignoring server {server}, whose data is from another ensemble: {conflict}. To let it join, stop \
-                     server {server}, move its version-2 away and start it"
+                    "ignoring server {server}, whose data is from another ensemble: {conflict}. Check which data is the \
+                     right one. If it is this ensemble's, stop server {server}, move its version-2 away and start it. \
+                     Otherwise follow the log of server {server}"
                 );
             }
         }
@@ -53,6 +58,6 @@ fn way_to_keep_data(peer: &Peer) -> &'static str {
     if peer.can_lead_empty_servers() {
         "stop all other servers instead, move their version-2 away and start them"
     } else {
-        "stop all servers, save it with `zebu backup FILE --from DATADIR`, and run `zebu restore` on each server"
+        RESTORE_STEPS
     }
 }

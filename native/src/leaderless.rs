@@ -1,5 +1,6 @@
 //! Warns in the log when a server has not found a leader for a while, and says what is missing.
 
+use crate::foreign_data::RESTORE_STEPS;
 use std::time::Duration;
 use tracing::warn;
 use zebu_core::config::Ensemble;
@@ -34,7 +35,7 @@ impl Leaderless {
         self.warn_at = Some(now + WARNING_INTERVAL);
         let state = peer.state();
         let missing = if state.integrity.is_lost() {
-            without_vote().to_owned()
+            without_vote()
         } else if let Some(difference) = difference(peer) {
             difference
         } else {
@@ -42,7 +43,8 @@ impl Leaderless {
                 Role::Looking(election) => {
                     let voters = election.ballots().into_iter().map(|(voter, _)| voter);
                     let others: Vec<_> = voters.filter(|voter| *voter != state.config.id).collect();
-                    too_few(&others, &state.members.committed)
+                    let too_few = too_few(&others, &state.members.committed);
+                    format!("{too_few}. If servers have lost their data, their logs say what to do")
                 }
                 Role::Leading(_) => {
                     "this server was elected, but too few voters have connected to its quorum port".to_owned()
@@ -56,11 +58,12 @@ impl Leaderless {
     }
 }
 
-fn without_vote() -> &'static str {
-    "this server's disk is empty or has lost data, but other servers have data. This server has no vote until it has \
-     copied the data from a leader. Start all other servers. If they are running and too few of them have data, \
-     stop all servers, save the newest data with `zebu backup FILE --from DATADIR`, and run `zebu restore` on each \
-     server. If that data is not wanted, move its version-2 away instead"
+fn without_vote() -> String {
+    format!(
+        "this server's disk is empty or has lost data, but other servers have data. This server has no vote until it \
+         has copied the data from a leader. Start the other servers. If too few of them have data, choose the newest, \
+         {RESTORE_STEPS}"
+    )
 }
 
 /// What another server has that keeps this one from electing a leader.

@@ -181,6 +181,8 @@ class Backups(BackupTest):
         file, logs = server.folder / "backup", ("--log-dir", server.folder / "log")
         time = (datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=stat.mtime)).isoformat()
         self.assertIn("--log-dir", self.zebu("backup", file, "--from", server.folder, code=1))
+        self.assertIn("--log-dir", self.zebu("data", "verify", server.folder, code=2))
+        self.zebu("data", "verify", server.folder, *logs)
         self.zebu("backup", file, "--until-time", time, code=2)
         self.zebu("backup", file, "--until-time", time, "-s", f"127.0.0.1:{server.admin_port}", code=2)
         said = self.zebu("backup", file, "--from", server.folder, *logs, "--until-zxid", stat.czxid)

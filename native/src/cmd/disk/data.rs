@@ -2,6 +2,7 @@
 
 use super::{CheckStatus, Failed, end, line, log, progress, show, snapshot};
 use crate::files;
+use crate::store::dir_marker;
 use crate::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -40,6 +41,11 @@ pub fn run(args: Args) -> ExitCode {
 pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Failed> {
     let Action::Verify { dir, log_dir, json } = args.action;
     let folders = Folders::find(&dir, log_dir.as_deref()).map_err(|e| e.to_string())?;
+    if dir_marker::has_logs_elsewhere(&folders.snapshots, &folders.logs).map_err(|e| e.to_string())? {
+        let logs = folders.logs.display();
+        return Err(format!("{logs} doesn't have this server's logs; give its dataLogDir with --log-dir"));
+    }
+
     verify(out, &folders, json)
 }
 
