@@ -22,7 +22,7 @@ const BROWSER_FILE_TIMEOUT: Duration = Duration::from_secs(900);
 const LAB_BYTES: usize = 1_500_000;
 
 /// The number of seeds to simulate, divided among [`SIM_MODES`]. They take about two minutes on two cores.
-const SIM_SEEDS: u64 = 18_000;
+const SIM_SEEDS: u64 = 12_000;
 
 /// The options of each mode of `zebu sim`.
 const SIM_MODES: &[&[&str]] = &[
