@@ -36,7 +36,7 @@ impl LogIndex {
         LogIndex { epochs: epochs::both_if_valid(snapshot_dir), zxids: BTreeSet::new() }
     }
 
-    /// Reads the index. It is empty if there is none, or if another program may have truncated the log.
+    /// Reads the index. It is empty if the file is missing, or if another program may have truncated the log.
     pub fn read(snapshot_dir: &Path, log_dir: &Path) -> Result<LogIndex, FileError> {
         let empty = LogIndex::new(snapshot_dir);
         Ok(load(log_dir)?.filter(|index| index.epochs == empty.epochs).unwrap_or(empty))
