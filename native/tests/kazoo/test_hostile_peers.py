@@ -405,8 +405,11 @@ class HostileLeaders(HostileTest):
         """The honest ones come back."""
         self.candidate.close()
         self.candidate = None
-        for server in self.voters()[1:]:
-            server.start()
+        # Server 3 doesn't know the epochs that were agreed in its name. With server 2 alone it would use one of them
+        # again, and server 1 would then rightly stay out of that history.
+        self.ensemble[2].start()
+        self.ensemble.leader()
+        self.ensemble[3].start()
         self.write()
         self.check_all()
 
