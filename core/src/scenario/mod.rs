@@ -84,7 +84,7 @@ impl Scenario {
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "StepInFile")]
 pub struct Step {
     /// Begins a passage. The lab shows this text after the passage, to say what has happened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -98,6 +98,26 @@ pub struct Step {
     /// What the step does.
     #[serde(rename = "do")]
     pub what: StepAction,
+}
+
+/// A step as a file has it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a step")]
+struct StepInFile {
+    note: Option<Text>,
+    predict: Option<Question>,
+    textbook: Option<Textbook>,
+    /// The picture of a passage doesn't change the run. Only the lab reads it.
+    #[serde(rename = "show")]
+    _picture: Option<de::IgnoredAny>,
+    #[serde(rename = "do")]
+    what: StepAction,
+}
+
+impl From<StepInFile> for Step {
+    fn from(StepInFile { note, predict, textbook, what, .. }: StepInFile) -> Step {
+        Step { note, predict, textbook, what }
+    }
 }
 
 /// The action of a step.

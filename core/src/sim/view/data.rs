@@ -53,21 +53,27 @@ const TYPES: [WatchType; 4] =
 impl World {
     /// The znodes of a server in path order, at most [`LISTED_MAX`]; none while it is down.
     pub fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
-        let Some(process) = self.processes.iter().find(|p| p.id == server) else { return Vec::new() };
+        self.tree(server).map(|tree| details(tree, &|path| self.watches(server, path))).unwrap_or_default()
+    }
+
+    /// The whole tree of a server, while it runs.
+    pub fn tree(&self, server: ServerId) -> Option<&Tree> {
+        let process = self.processes.iter().find(|process| process.id == server)?;
+        Some(&process.server.as_ref()?.store().0.tree)
+    }
+
+    /// The watches that the clients of a server have on a path. The znode need not exist.
+    pub fn watches(&self, server: ServerId, path: &str) -> Vec<WatchDetails> {
+        let Some(process) = self.processes.iter().find(|process| process.id == server) else { return Vec::new() };
         let Some(running) = &process.server else { return Vec::new() };
-        let state = &running.store().0;
+        let watches = &running.store().0.watches;
+
         let sessions = process.client_conns.iter().filter_map(|(conn, client)| Some((*conn, client.session()?)));
-        let sessions: Vec<_> = sessions.collect();
-        let watches = |path: &str| {
-            let each = sessions.iter().flat_map(|(conn, session)| {
-                TYPES
-                    .into_iter()
-                    .filter(|kind| state.watches.has(*conn, path, *kind))
-                    .map(|kind| WatchDetails { session: *session, kind })
-            });
-            each.collect()
-        };
-        details(&state.tree, &watches)
+        let each = sessions.flat_map(|(conn, session)| {
+            let kinds = TYPES.into_iter().filter(move |kind| watches.has(conn, path, *kind));
+            kinds.map(move |kind| WatchDetails { session, kind })
+        });
+        each.collect()
     }
 }
 
