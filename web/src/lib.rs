@@ -4,9 +4,11 @@
 pub mod app;
 pub mod browser;
 pub mod components;
+pub mod drawing;
 pub mod handout;
 pub mod history;
 pub mod live;
+pub mod pictures;
 pub mod protocol_comparison;
 pub mod root;
 pub mod scenarios;

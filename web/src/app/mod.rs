@@ -3,6 +3,7 @@
 mod filming;
 mod live;
 mod panes;
+mod picture;
 mod render_schedule;
 
 use crate::app::render_schedule::{Part, RenderSchedule};
@@ -14,16 +15,14 @@ use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch};
 use crate::browser::{embed, keyboard};
 use crate::components::caption::scenario;
+use crate::components::context::Lab;
 use crate::components::dialogs::Help;
 use crate::components::dialogs::branch_diff::BranchDiff;
 use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::dialogs::share::{FileKind, Share};
 use crate::components::panels::events::SHOWN;
-use crate::components::stage::Stage;
-use crate::components::stage::lasso::Lasso;
 use crate::components::stage::legend::Legend;
-use crate::components::stage::menu::Menu;
 use crate::components::stage::views;
 use crate::components::timeline::time_travel::{self, TimeMenu};
 use crate::components::{Button, Dispatch, header, icons, stage_text};
@@ -37,9 +36,9 @@ use crate::scene::tree::TreeModel;
 use crate::scene::view_options::ViewAction;
 use crate::sharing::{export, links};
 use crate::state::TimeAction;
-use crate::state::{Action, Dialog, State, Target, Theme};
+use crate::state::{Action, Dialog, State, Theme};
+use crate::texts::Caption as Words;
 use crate::texts::protocols;
-use crate::texts::{Caption as Words, captions};
 use crate::texts::{Lang, Texts};
 use gloo_events::EventListener;
 use std::cell::RefCell;
@@ -47,7 +46,7 @@ use std::rc::Rc;
 use web_sys::{Element, KeyboardEvent};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{DisplayState, WorldView};
+use zebu_core::sim::view::WorldView;
 
 /// The znodes of a server in a picture, and the picture.
 type KnownTree = (Rc<WorldView>, ServerId, Option<Rc<TreeModel>>);
@@ -65,9 +64,6 @@ pub enum Msg {
     /// The response to a request for the steps of real servers from this position.
     Polled(u64, Result<Vec<u8>, String>),
 }
-
-/// From this speed on, as a power of two, the text on messages can't be read.
-const TOO_FAST: i8 = 3;
 
 /// Moves between two pictures of a film: all that are due, at any speed.
 const FILM_MOVES: usize = 2000;
@@ -133,7 +129,7 @@ impl Component for App {
         browser::remove_loading();
         let mut layout_cache = LayoutCache::default();
         let app = App {
-            stage: Rc::new(stage(&state, &mut layout_cache)),
+            stage: Rc::new(picture::stage(&state, &mut layout_cache)),
             layout_cache,
             parts: RenderSchedule::default(),
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
@@ -308,8 +304,8 @@ impl Component for App {
             Some(_) if !s.tools => "lesson",
             _ => "all",
         };
-        let centre = s.view_options.centre.name();
-        html! {
+        let centre = s.view_options.view.name();
+        Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class="app" data-tab={s.tab.name()} data-mode={mode} data-centre={centre} data-embed={self.embed.to_string()}
                 data-live={self.live_kind()}>
                 { header::view(&header::Props {
@@ -327,9 +323,7 @@ impl Component for App {
                 <main class="centre">
                     if has_live() { { self.live_bar() } }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
-                        <Stage texts={t.clone()} stage={self.stage.clone()} selected={s.selected} send={self.send.clone()}
-                            packets={self.painter.root()}/>
-                        { self.spacetime() }
+                        { self.shown_picture() }
                         { views::view(t, &s.view_options, s.stage_mode, s.searching(), &self.send) }
                         if s.view_options.legend { <Legend texts={t.clone()} legend={self.legend()} send={self.send.clone()}/> }
                         { self.menu() }
@@ -361,7 +355,7 @@ impl Component for App {
                     <button type="button" class="black" aria-label={t.t("see.black.back")} onclick={self.send.reform(|_: MouseEvent| Action::Black)}></button>
                 }
             </div>
-        }
+        })
     }
 }
 
@@ -395,44 +389,11 @@ impl Needs {
     }
 }
 
-/// The still part of the stage, as the viewer wants it to stand.
-fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
-    let view = &state.view;
-    let ids: Vec<ServerId> = view.servers.iter().map(|s| s.id).collect();
-    let leader = view.servers.iter().filter(|s| s.state == DisplayState::Leading).max_by_key(|s| s.epoch).map(|s| s.id);
-    // Of a lesson, too, the picture is most of the page, and the table of logs may be hidden.
-    let lesson = state.scenario().is_some() && !state.tools && state.size.0 >= 680.0 && state.size.1 >= 400.0;
-    let layout = layout_cache.placed(
-        &ids,
-        state.size,
-        state.stage_mode || lesson,
-        state.view_options.geometry,
-        leader,
-        &state.view_options.moved,
-    );
-    let said = state.caption_entry().and_then(|e| captions::subject(&e.what));
-    let stage = StageModel::with_unsteady_links(view, layout, &state.time.active_faults.links);
-    // The selected server is only marked where the tools that show it are.
-    let selected = (!state.stage_mode && !lesson).then_some(state.selected);
-    let stage = stage.spoken(said).with_halos(said.into_iter().chain(selected));
-    let stage = match state.mirror() {
-        Some(mirror) => stage.with_traffic(mirror),
-        None => stage,
-    };
-    match state.view_options.pick {
-        Some(pick) => {
-            let flow = state.timeline().history().flow();
-            stage.lit(&flow.light(pick.place, pick.moment), flow.upto(state.timeline().moment()))
-        }
-        None => stage,
-    }
-}
-
 impl App {
     /// Makes the picture of the moment and tells the painter.
     fn picture(&mut self) {
         self.state.look();
-        let stage = stage(&self.state, &mut self.layout_cache);
+        let stage = picture::stage(&self.state, &mut self.layout_cache);
         self.update_live_region();
         if let Some(notes) = self.notes.take() {
             self.notes = notes.show(&self.presenter_texts()).then_some(notes);
@@ -477,14 +438,6 @@ impl App {
         ]
     }
 
-    /// Tells the painter what is under way.
-    fn update_messages(&mut self, jumped: bool) {
-        let player = self.state.player();
-        self.painter.set_too_fast(player.is_playing() && player.speed() >= TOO_FAST);
-        let now = self.state.timeline().world().now();
-        self.painter.update(self.state.in_flight(), now, &self.stage, jumped);
-    }
-
     /// Sets the language, title and theme of the page.
     fn apply_page_settings(&self) {
         browser::set_root("lang", Some(self.state.texts.lang.tag()));
@@ -516,24 +469,6 @@ impl App {
             text = format!("{text} · {} {}", t.t("setup.observers"), spec.observers);
         }
         text
-    }
-
-    fn menu(&self) -> Html {
-        let Some(target) = self.state.menu else { return html! {} };
-        let layout = &self.stage.layout;
-        let at = match target {
-            Target::Server(id) => layout.server(id),
-            Target::Link(a, b) => layout.server(a).zip(layout.server(b)).map(|(a, b)| a.towards(b, 0.5)),
-            Target::Message(id) => {
-                let flight = self.state.view.flights.iter().find(|f| f.id == id);
-                flight.and_then(|f| self.stage.ends(f)).map(|(a, b)| a.towards(b, 0.5))
-            }
-        };
-        let Some(at) = at else { return html! {} };
-        html! {
-            <Menu texts={self.state.texts.clone()} {target} {at} size={self.state.size} view={self.state.view.clone()}
-                active_faults={self.state.time.active_faults.clone()} send={self.send.clone()}/>
-        }
     }
 
     fn notice(&self) -> Html {
@@ -590,28 +525,6 @@ impl App {
         }
     }
 
-    /// Where a click on a message leads: right clicks always to its menu, plain ones too.
-    fn on_message(&self, menu: bool) -> Callback<MouseEvent> {
-        if self.state.live.is_some() {
-            return Callback::noop();
-        }
-        let send = self.send.clone();
-        Callback::from(move |e: MouseEvent| {
-            let id = e
-                .target_dyn_into::<Element>()
-                .and_then(|el| el.closest("[data-message]").ok().flatten())
-                .and_then(|el| el.get_attribute("data-message")?.parse().ok());
-            if let Some(id) = id {
-                e.stop_propagation();
-                if menu {
-                    e.prevent_default();
-                }
-                send.emit(Action::Pause);
-                send.emit(Action::Menu(Some(Target::Message(id))));
-            }
-        })
-    }
-
     /// The notice while the run goes to a goal.
     fn travel(&self) -> Html {
         let (s, t) = (&self.state, &self.state.texts);
@@ -624,11 +537,6 @@ impl App {
                 <Button label={t.t("tt.travel.stop")} action={Action::Time(TimeAction::Stop)} send={self.send.clone()}/>
             </div>
         }
-    }
-
-    fn lasso(&self) -> Html {
-        let servers = self.stage.servers.iter().map(|server| (server.id, server.at)).collect::<Vec<_>>();
-        html! { <Lasso texts={self.state.texts.clone()} {servers} size={self.state.size} send={self.send.clone()}/> }
     }
 
     /// Messages that are listed: none during playback, since nobody could press one.

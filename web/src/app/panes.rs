@@ -6,7 +6,6 @@ use crate::components::caption;
 use crate::components::faults::Faults;
 use crate::components::faults::links::Links;
 use crate::components::panels::clients::Clients;
-use crate::components::panels::data::DataView;
 use crate::components::panels::events::EventList;
 use crate::components::panels::figures::{self, Figures};
 use crate::components::panels::inspector::Inspector;
@@ -15,16 +14,11 @@ use crate::components::panels::members::Members;
 use crate::components::panels::protocols::model;
 use crate::components::panels::tree::TreePanel;
 use crate::components::panels::{checks, votes};
-use crate::components::stage::spacetime::SpaceTime;
 use crate::components::timeline::controls;
 use crate::components::timeline::time_travel;
 use crate::components::timeline::{TimelineBar, model};
-use crate::scene::data::DataView as DataModel;
 use crate::scene::ledger::Ledger as LedgerModel;
-use crate::scene::legend::Legend as LegendModel;
-use crate::scene::spacetime::{Diagram, TEXT};
 use crate::scene::tree::{Difference, TreeModel};
-use crate::scene::view_options::Centre;
 use crate::scene::votes::Board;
 use crate::state::{Action, Tab};
 use crate::texts::captions;
@@ -237,7 +231,7 @@ impl App {
     }
 
     /// The znodes of the selected server, made once for a picture.
-    fn tree_model(&self) -> Option<Rc<TreeModel>> {
+    pub(super) fn tree_model(&self) -> Option<Rc<TreeModel>> {
         let s = &self.state;
         let mut known = self.tree.borrow_mut();
         match &*known {
@@ -254,38 +248,8 @@ impl App {
         }
     }
 
-    fn ledger(&self) -> LedgerModel {
+    pub(super) fn ledger(&self) -> LedgerModel {
         LedgerModel::new(&self.state.view, self.state.view_options.columns, self.state.view_options.fold)
-    }
-
-    pub(super) fn legend(&self) -> LegendModel {
-        let view = &self.state.view;
-        LegendModel::new(&self.stage, &view.flights, &self.ledger(), self.tree_model().as_deref())
-    }
-
-    pub(super) fn spacetime(&self) -> Html {
-        let s = &self.state;
-        match s.view_options.centre {
-            Centre::Stage => return html! {},
-            Centre::Data => {
-                let world = Some(s.timeline().world()).filter(|_| s.spec().protocol.is_zookeeper());
-                let data = world.and_then(|world| DataModel::new(world, &s.view, s.selected)).map(Rc::new);
-                return html! { <DataView texts={s.texts.clone()} {data} selected={s.selected}/> };
-            }
-            Centre::SpaceTime => {}
-        }
-        let (history, now) = (s.timeline().history(), s.timeline().moment());
-        let light = s.view_options.pick.map(|p| history.flow().light(p.place, p.moment));
-        let text = match s.size.0 {
-            _ if s.stage_mode => 24.0,
-            width if width > 1000.0 => TEXT * 1.25,
-            _ => TEXT,
-        };
-        let window = (s.size.1 - 92.0, text);
-        let diagram = Diagram::new(&s.view, history.flow(), history.entries(), now, window, light.as_ref());
-        html! {
-            <SpaceTime texts={s.texts.clone()} diagram={Rc::new(diagram)} pick={s.view_options.pick} need={self.need()} send={self.send.clone()}/>
-        }
     }
 
     /// How many znodes of the selected server differ from the leader's, and the leader.

@@ -1,7 +1,8 @@
 //! Translates keys into actions. Keys typed in a field belong to the field.
 
 use crate::history::run_until::Goal;
-use crate::scene::view_options::{Centre, ViewAction};
+use crate::pictures::View;
+use crate::scene::view_options::ViewAction;
 use crate::state::TimeAction;
 use crate::state::{Action, Dialog};
 use zebu_core::id::ServerId;
@@ -41,8 +42,8 @@ pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> O
         "l" => Action::View(ViewAction::Legend),
         "b" => Action::Black,
         "x" => Action::View(ViewAction::Laser),
-        "t" => Action::View(ViewAction::Centre(Centre::SpaceTime)),
-        "r" => Action::View(ViewAction::Centre(Centre::Stage)),
+        "t" => Action::View(ViewAction::Show(View::SpaceTime)),
+        "r" => Action::View(ViewAction::Show(View::Servers)),
         "k" => Action::KillSelected,
         "f" => Action::FreezeSelected,
         "h" => Action::Command(Command::HealAll),

@@ -1,12 +1,14 @@
 //! The components of the page. They show the state and never change it.
 
 pub mod caption;
+pub mod context;
 pub mod dialogs;
 mod exercise;
 pub mod faults;
 pub mod header;
 pub mod icons;
 pub mod panels;
+pub mod picture;
 pub mod question;
 pub mod stage;
 pub mod stage_text;

@@ -16,6 +16,11 @@ pub struct Point {
 }
 
 impl Point {
+    /// The point that is so much further right and down.
+    pub fn moved(self, x: f64, y: f64) -> Point {
+        Point { x: self.x + x, y: self.y + y }
+    }
+
     /// The point `share` of the way from `self` to `to`.
     pub fn towards(self, to: Point, share: f64) -> Point {
         Point { x: self.x + (to.x - self.x) * share, y: self.y + (to.y - self.y) * share }
@@ -43,6 +48,19 @@ pub struct Area {
 }
 
 impl Area {
+    /// A box with this upper left corner and this size.
+    pub fn new(left: f64, top: f64, width: f64, height: f64) -> Area {
+        Area { left, top, right: left + width, bottom: top + height }
+    }
+
+    pub fn width(&self) -> f64 {
+        self.right - self.left
+    }
+
+    pub fn height(&self) -> f64 {
+        self.bottom - self.top
+    }
+
     /// A box around a point.
     pub fn around(at: Point, width: f64, height: f64) -> Area {
         let (w, h) = (width / 2.0, height / 2.0);

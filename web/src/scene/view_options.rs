@@ -1,32 +1,10 @@
 //! The view options: which view, what is selected, which answers were given. None of them changes the run.
 
+use crate::pictures::{Highlight, View};
 use crate::scene::layout::Geometry;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::Place;
-
-/// What the middle of the page shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum Centre {
-    /// The servers and their messages.
-    #[default]
-    Stage,
-    /// The same run as lanes over time.
-    SpaceTime,
-    /// The znodes, and what clients make of them.
-    Data,
-}
-
-impl Centre {
-    /// Its name in style rules and texts.
-    pub fn name(self) -> &'static str {
-        match self {
-            Centre::Stage => "stage",
-            Centre::SpaceTime => "spacetime",
-            Centre::Data => "data",
-        }
-    }
-}
 
 /// The layout of the servers: its geometry, and dragged servers, in thousandths of width and height.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -50,7 +28,7 @@ pub struct Pick {
 #[derive(Clone, Debug, PartialEq)]
 pub enum ViewAction {
     /// What the middle shows.
-    Centre(Centre),
+    Show(View),
     /// Pick an event, or none.
     Pick(Option<Pick>),
     /// Columns of sessions in the logs: shown or folded.
@@ -79,7 +57,9 @@ pub enum ViewAction {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ViewOptions {
     /// What the middle shows.
-    pub centre: Centre,
+    pub view: View,
+    /// What the lesson points at.
+    pub highlight: Highlight,
     /// The picked event.
     pub pick: Option<Pick>,
     /// Sessions are folded in the logs.
@@ -112,7 +92,8 @@ const COLUMNS: usize = crate::scene::ledger::COLUMNS;
 impl Default for ViewOptions {
     fn default() -> ViewOptions {
         ViewOptions {
-            centre: Centre::Stage,
+            view: View::Servers,
+            highlight: Highlight::default(),
             pick: None,
             fold: false,
             columns: COLUMNS,
@@ -133,7 +114,7 @@ impl ViewOptions {
     /// Changes it.
     pub fn choose(&mut self, choice: ViewAction) {
         match choice {
-            ViewAction::Centre(centre) => self.centre = centre,
+            ViewAction::Show(view) => self.view = view,
             ViewAction::Pick(pick) => self.pick = pick,
             ViewAction::Fold => self.fold = !self.fold,
             ViewAction::Older => self.columns = self.columns.saturating_add(COLUMNS * 2),
@@ -199,7 +180,7 @@ impl ViewOptions {
         if !again {
             self.given_up = false;
             self.moved.clear();
-            self.centre = Centre::Stage;
+            self.view = View::Servers;
         }
     }
 }

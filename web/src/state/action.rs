@@ -88,6 +88,8 @@ pub enum Target {
     Link(ServerId, ServerId),
     /// A message in transit.
     Message(u64),
+    /// A client.
+    Client(ClientId),
 }
 
 /// An action of the viewer, or of the page itself.

@@ -10,6 +10,7 @@ pub mod live;
 mod memory_limit;
 mod notice;
 mod runs;
+mod scene;
 #[cfg(test)]
 mod tests;
 mod time_travel;
@@ -251,7 +252,7 @@ impl State {
             Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
             Action::View(choice) => {
                 let answers = matches!(choice, ViewAction::Answer(..));
-                if matches!(choice, ViewAction::Centre(_)) {
+                if matches!(choice, ViewAction::Show(_)) {
                     self.menu = None;
                 }
                 self.view_options.choose(choice);

@@ -52,6 +52,7 @@ pub fn Menu(props: &Props) -> Html {
             Some(server) => server_menu(t, server, send),
             None => return html! {},
         },
+        Target::Client(_) => html! {},
         Target::Link(a, b) => html! {
             <>
                 { link_menu(t, view, *a, *b, send) }
@@ -69,7 +70,7 @@ pub fn Menu(props: &Props) -> Html {
     let height = match target {
         // A server that is down offers ways to damage its disk.
         Target::Server(id) if view.servers.iter().any(|s| s.id == *id && s.state == DisplayState::Down) => 250.0,
-        Target::Server(_) => 0.0,
+        Target::Server(_) | Target::Client(_) => 0.0,
         Target::Link(..) => 400.0,
         Target::Message(_) => 320.0,
     };
@@ -92,6 +93,7 @@ pub fn Menu(props: &Props) -> Html {
 fn title(t: &Texts, view: &WorldView, target: Target) -> String {
     match target {
         Target::Server(id) => t.fill("tab.inspect", &[("id", &id)]),
+        Target::Client(id) => id.to_string(),
         Target::Link(a, b) => format!("{a}–{b}"),
         Target::Message(id) => view.flights.iter().find(|f| f.id == id).map(message_name).unwrap_or_default(),
     }

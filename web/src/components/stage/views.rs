@@ -1,8 +1,9 @@
 //! How the middle of the page is looked at: stage or space-time, how the servers stand, the legend.
 
 use crate::components::{Button, Dispatch};
+use crate::pictures::View;
 use crate::scene::layout::Geometry;
-use crate::scene::view_options::{Centre, ViewAction, ViewOptions};
+use crate::scene::view_options::{ViewAction, ViewOptions};
 use crate::state::Action;
 use crate::texts::Texts;
 use web_sys::HtmlSelectElement;
@@ -19,17 +20,15 @@ pub fn view(t: &Texts, view_options: &ViewOptions, stage_mode: bool, searching: 
             }
         })
     };
-    let centre = |centre: Centre, name: String| {
+    let centre = |centre: View, name: String| {
         html! {
-            <Button class="tiny" label={name} action={Action::View(ViewAction::Centre(centre))} send={send.clone()} pressed={view_options.centre == centre}/>
+            <Button class="tiny" label={name} action={Action::View(ViewAction::Show(centre))} send={send.clone()} pressed={view_options.view == centre}/>
         }
     };
     html! {
         <div class="views" role="group" aria-label={t.t("see.views")}>
-            { centre(Centre::Stage, t.t("see.stage")) }
-            { centre(Centre::SpaceTime, t.t("see.spacetime")) }
-            { centre(Centre::Data, t.t("data.title")) }
-            if view_options.centre == Centre::Stage {
+            { for View::ALL.map(|view| centre(view, view.title(t))) }
+            if view_options.view == View::Servers {
                 <select class="tiny" onchange={geometry} aria-label={t.t("see.geometry")}>
                     { for Geometry::ALL.iter().map(|g| html! {
                         <option value={g.name()} selected={*g == view_options.geometry}>{ t.t(geometry_key(*g)) }</option>
