@@ -82,8 +82,8 @@ impl App {
             <div class="notice filming" role="status" data-testid="filming">
                 <progress value={there.to_string()} max={wanted.to_string()} aria-label={t.t("film.title")}></progress>
                 <p>{ words }</p>
-                <Button label={t.t("film.enough")} action={Action::Film(Filming::Enough)} send={self.send.clone()}/>
-                <Button label={t.t("film.drop")} action={Action::Film(Filming::Drop)} send={self.send.clone()}/>
+                <Button label={t.t("film.enough")} action={Action::Film(Filming::Enough)}/>
+                <Button label={t.t("film.drop")} action={Action::Film(Filming::Drop)}/>
             </div>
         }
     }

@@ -66,7 +66,7 @@ impl App {
 
     fn live_button(&self, class: &'static str, key: &str, action: LiveAction) -> Html {
         let t = &self.state.texts;
-        html! { <Button {class} label={t.t(key)} title={t.t(&format!("{key}.title"))} action={Action::Live(action)} send={self.send.clone()}/> }
+        html! { <Button {class} label={t.t(key)} title={t.t(&format!("{key}.title"))} action={Action::Live(action)}/> }
     }
 
     /// The bar above the stage. Without steps, it explains how to get some.

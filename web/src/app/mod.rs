@@ -478,24 +478,23 @@ impl App {
             <div class="notice" role="alert" data-testid="notice">
                 <p>{ notice.text(t) }</p>
                 if notice.offers_lessons() {
-                    <Button class="small" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))} send={self.send.clone()}/>
+                    <Button class="small" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))}/>
                 }
-                <Button class="icon-only" label={t.t("do.close")} action={Action::Dismiss} send={self.send.clone()}>{ icons::close() }</Button>
+                <Button class="icon-only" label={t.t("do.close")} action={Action::Dismiss}>{ icons::close() }</Button>
             </div>
         }
     }
 
     fn dialog(&self) -> Html {
         let s = &self.state;
-        let (texts, send) = (s.texts.clone(), self.send.clone());
         match s.dialog {
             None => html! {},
-            Some(Dialog::Help) => html! { <Help {texts} {send}/> },
+            Some(Dialog::Help) => html! { <Help/> },
             Some(Dialog::Share) => self.share(),
             Some(Dialog::Branches) => self.compared(),
-            Some(Dialog::Setup) => html! { <Setup {texts} spec={s.spec().clone()} {send}/> },
+            Some(Dialog::Setup) => html! { <Setup spec={s.spec().clone()}/> },
             Some(Dialog::Scenarios) => {
-                html! { <Scenarios {texts} complete={scenarios::are_complete()} current={s.scenario().map(|l| l.name.clone())} {send}/> }
+                html! { <Scenarios complete={scenarios::are_complete()} current={s.scenario().map(|l| l.name.clone())}/> }
             }
         }
     }
@@ -506,7 +505,7 @@ impl App {
         let lines = s.timeline().branches();
         let named = |id: u32| lines.iter().find(|l| l.id == id).map(|l| time_travel::branch_name(&s.texts, l));
         let names = [0, 1].map(|i| named(found.sides[i].branch).unwrap_or_default());
-        html! { <BranchDiff texts={s.texts.clone()} found={found.clone()} {names} need={self.need()} send={self.send.clone()}/> }
+        html! { <BranchDiff found={found.clone()} {names} need={self.need()}/> }
     }
 
     fn share(&self) -> Html {
@@ -521,7 +520,7 @@ impl App {
             })
         };
         html! {
-            <Share texts={s.texts.clone()} link={run.to_link()} short={links::short(&run)} scenario={s.scenario().map(|l| l.name.clone())} {file} send={self.send.clone()}/>
+            <Share link={run.to_link()} short={links::short(&run)} scenario={s.scenario().map(|l| l.name.clone())} {file}/>
         }
     }
 
@@ -534,7 +533,7 @@ impl App {
         html! {
             <div class="notice travel" role="status" data-testid="travel">
                 <p>{ t.fill("tt.travel", &[("n", &s.timeline().moment())]) }</p>
-                <Button label={t.t("tt.travel.stop")} action={Action::Time(TimeAction::Stop)} send={self.send.clone()}/>
+                <Button label={t.t("tt.travel.stop")} action={Action::Time(TimeAction::Stop)}/>
             </div>
         }
     }
@@ -557,14 +556,14 @@ impl App {
     fn lines(&self) -> Html {
         let s = &self.state;
         let history = s.timeline().history();
-        time_travel::branches(&s.texts, &s.timeline().branches(), |moment| history.place(moment), &self.send)
+        time_travel::branches(&s.texts, &s.timeline().branches(), |moment| history.place(moment))
     }
 
     fn time_menu(&self) -> Html {
         let s = &self.state;
         let epoch = s.view.servers.iter().filter(|v| v.serving).map(|v| v.epoch).max().unwrap_or_default();
         html! {
-            <TimeMenu texts={s.texts.clone()} servers={s.servers()} {epoch} bookmarks={s.time.bookmarks.clone()} send={self.send.clone()}/>
+            <TimeMenu servers={s.servers()} {epoch} bookmarks={s.time.bookmarks.clone()}/>
         }
     }
 

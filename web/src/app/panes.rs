@@ -63,7 +63,7 @@ impl App {
             s.view.servers.iter().filter(|v| v.state == DisplayState::Leading && v.serving).max_by_key(|v| v.epoch);
         let known = leads.into_iter().chain(&s.view.servers).find_map(|v| v.details.members.clone());
         let members = known?;
-        Some(html! { <Members texts={s.texts.clone()} servers={s.servers()} {members} send={self.send.clone()}/> })
+        Some(html! { <Members servers={s.servers()} {members}/> })
     }
 
     pub(super) fn left(&self) -> Html {
@@ -73,15 +73,15 @@ impl App {
         html! {
             <aside class="left">
                 { tools(s.texts.t("tools.requests"), true, html! {
-                    <Clients texts={s.texts.clone()} clients={s.view.clients.clone()} servers={s.servers()} free={s.free_client()}
-                        left={self.left_of_sessions()} recipes={s.spec().protocol.is_zookeeper() && s.live.is_none()} send={self.send.clone()}/>
+                    <Clients clients={s.view.clients.clone()} servers={s.servers()} free={s.free_client()}
+                        left={self.left_of_sessions()} recipes={s.spec().protocol.is_zookeeper() && s.live.is_none()}/>
                 }) }
                 { tools(s.texts.t("tools.break"), s.live.is_some(), html! {
                     <>
-                    <Links texts={s.texts.clone()} servers={s.servers()} voters={voters} links={s.view.links.clone()} lasso={s.lasso} send={self.send.clone()}/>
+                    <Links servers={s.servers()} voters={voters} links={s.view.links.clone()} lasso={s.lasso}/>
                     if s.live.is_none() {
-                        <Faults texts={s.texts.clone()} servers={s.servers()} selected={s.selected} active_faults={s.time.active_faults.clone()}
-                            messages={self.messages()} send={self.send.clone()}/>
+                        <Faults servers={s.servers()} selected={s.selected} active_faults={s.time.active_faults.clone()}
+                            messages={self.messages()}/>
                     }
                     </>
                 }) }
@@ -110,12 +110,12 @@ impl App {
                 </div>
                 <div class="pane" role="tabpanel">
                     if events {
-                        <EventList texts={t.clone()} entries={self.entries()} now={s.timeline().moment()} need={self.need()} send={self.send.clone()}/>
+                        <EventList entries={self.entries()} now={s.timeline().moment()} need={self.need()}/>
                     } else if figures {
-                        <Figures texts={t.clone()} counts={s.timeline().history().flow().counts(s.timeline().moment())}
+                        <Figures counts={s.timeline().history().flow().counts(s.timeline().moment())}
                             writes={figures::listed(s.timeline().history().flow().writes(s.timeline().moment()))}/>
                     } else if let Some(server) = s.view.servers.iter().find(|v| v.id == s.selected) {
-                        <Inspector texts={t.clone()} server={server.clone()} differs={self.differs()} owners={self.owners()} now={s.view.at} send={self.send.clone()}/>
+                        <Inspector server={server.clone()} differs={self.differs()} owners={self.owners()} now={s.view.at}/>
                     }
                 </div>
                 </>
@@ -167,8 +167,8 @@ impl App {
                     past: now > 0,
                     send: self.send.clone(),
                 }) }
-                <TimelineBar texts={t.clone()} model={model(s.timeline().history(), &s.servers(), s.spec().protocol.is_zookeeper(), (now, frontier), &self.bookmarks())} {now} {frontier}
-                    time={time.clone()} {highlights} under={self.lines()} beside={self.time_menu()} preview={self.preview()} send={self.send.clone()}/>
+                <TimelineBar model={model(s.timeline().history(), &s.servers(), s.spec().protocol.is_zookeeper(), (now, frontier), &self.bookmarks())} {now} {frontier}
+                    time={time.clone()} {highlights} under={self.lines()} beside={self.time_menu()} preview={self.preview()}/>
                 <div class="status">
                     <p class="mono">{ time }{ " · " }{ t.fill("play.event", &[("n", &now), ("all", &frontier)]) }</p>
                     <p class="next-event"><span>{ t.t("play.next") }{ ": " }</span>{ next }
@@ -180,7 +180,7 @@ impl App {
                         <p class="quiet small">{ t.t("play.undone") }</p>
                     }
                 </div>
-                { time_travel::future(t, &s.time.upcoming, &s.view.flights, s.view.at.0, &self.send) }
+                { time_travel::future(t, &s.time.upcoming, &s.view.flights, s.view.at.0) }
             </footer>
         }
     }
@@ -224,7 +224,7 @@ impl App {
         let s = &self.state;
         html! {
             <div class="lower">
-                <Ledger texts={s.texts.clone()} ledger={Rc::new(self.ledger())} selected={s.selected} fold={s.view_options.fold} send={self.send.clone()}/>
+                <Ledger ledger={Rc::new(self.ledger())} selected={s.selected} fold={s.view_options.fold}/>
                 { self.tree() }
             </div>
         }

@@ -107,36 +107,36 @@ pub fn view(props: &Props) -> Html {
             if let Some(scenario) = scenario {
                 <div class="lesson">
                     <div class="next-row">
-                        <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep} send={send.clone()}
+                        <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep}
                             disabled={!scenario.more} title={format!("{} (PgDn)", t.t("scenario.next"))}/>
-                        <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} send={send.clone()}
+                        <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep}
                             title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
                         if let Some(name) = scenario.next_lesson {
-                            <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())} send={send.clone()}/>
+                            <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())}/>
                         } else {
-                            <Button label={t.t("scenario.end")} action={Action::RunToEnd} send={send.clone()} disabled={!scenario.more}/>
+                            <Button label={t.t("scenario.end")} action={Action::RunToEnd} disabled={!scenario.more}/>
                         }
                         <span class="of" data-testid="chapter">{ of(t, scenario) }</span>
                     </div>
                     if scenario.begins { <p class="lesson-title">{ &scenario.title }</p> }
                     if !scenario.note.is_empty() {
-                        <p class="say" data-testid="note"><TextWithTerms texts={t.clone()} text={scenario.note.clone()}/></p>
+                        <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
                     }
                     if let Some((text, well)) = &scenario.outcome {
                         <p class={classes!("outcome", if *well { "well" } else { "ill" })}>{ text }</p>
                     }
                     if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
-                    if let Some(question) = &scenario.question { { question_card(t, question, send) } }
+                    if let Some(question) = &scenario.question { { question_card(t, question) } }
                     if let Some(hint) = &scenario.hint { <p class="hint" data-testid="hint">{ hint }</p> }
                     if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
-                    if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge, send) } }
+                    if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge) } }
                 </div>
             }
             // Between the passages of a lesson, its own words say enough.
             if scenario.as_ref().is_none_or(|s| s.note.is_empty()) {
                 <div class="happened">
-                    <p class="say" data-testid="caption"><TextWithTerms texts={t.clone()} text={words.text.clone()}/></p>
-                    <p class="why" data-testid="why"><TextWithTerms texts={t.clone()} text={words.why.clone()}/></p>
+                    <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
+                    <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
                 </div>
             }
         </section>

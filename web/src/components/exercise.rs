@@ -1,15 +1,12 @@
 //! What an exercise has besides a challenge: its allowed faults, and that it is remembered when it is solved.
 
 use crate::browser::progress;
-use crate::texts::Texts;
-use std::rc::Rc;
+use crate::components::context::use_lab;
 use yew::prelude::*;
 
 /// Properties of [`Exercise`].
 #[derive(Properties, Clone, Debug, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The scenario's name.
     pub name: String,
     /// The names of the allowed faults.
@@ -21,7 +18,8 @@ pub struct Props {
 /// The allowed faults of an exercise.
 #[component]
 pub fn Exercise(props: &Props) -> Html {
-    let Props { texts: t, name, allowed, reached } = props;
+    let Props { name, allowed, reached } = props;
+    let t = &use_lab().texts;
     use_effect_with((name.clone(), *reached), |(name, reached)| {
         if *reached {
             progress::solve(name);

@@ -45,34 +45,34 @@ pub fn view(props: &Props) -> Html {
             </p>
             <nav class="head-buttons">
                 if is_free {
-                    <Button class="ghost wide-only" label={t.t("see.record")} action={Action::Record} send={send.clone()} pressed={*recording}/>
+                    <Button class="ghost wide-only" label={t.t("see.record")} action={Action::Record} pressed={*recording}/>
                 }
                 if !is_free {
-                    <Button class="ghost" label={t.t("app.free")} action={Action::Leave} send={send.clone()} title={t.t("app.free.title")}/>
+                    <Button class="ghost" label={t.t("app.free")} action={Action::Leave} title={t.t("app.free.title")}/>
                 }
                 if !t.is_real {
-                    <Button class="ghost" label={t.t("live.title")} action={Action::Live(LiveAction::Open)} send={send.clone()} title={t.t("live.title.about")}/>
+                    <Button class="ghost" label={t.t("live.title")} action={Action::Live(LiveAction::Open)} title={t.t("live.title.about")}/>
                 }
-                <Button class="ghost lessons" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))} send={send.clone()}/>
+                <Button class="ghost lessons" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))}/>
                 if scenario.is_some() {
-                    <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} send={send.clone()} pressed={*tools}
+                    <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} pressed={*tools}
                         title={t.t("head.tools.title")}/>
                 }
                 if !has_real_data {
-                    <Button class="ghost tool" label={t.t("head.setup")} action={Action::Open(Some(Dialog::Setup))} send={send.clone()}/>
-                    <Button class="ghost" label={t.t("sh.share")} action={Action::Open(Some(Dialog::Share))} send={send.clone()}/>
+                    <Button class="ghost tool" label={t.t("head.setup")} action={Action::Open(Some(Dialog::Setup))}/>
+                    <Button class="ghost" label={t.t("sh.share")} action={Action::Open(Some(Dialog::Share))}/>
                 }
                 if !t.is_real {
-                    <Button class="ghost tool" label={t.t("setup.reset")} action={Action::Reset} send={send.clone()}/>
+                    <Button class="ghost tool" label={t.t("setup.reset")} action={Action::Reset}/>
                 }
-                <Button class="icon-only classroom" label={t.t("head.stage")} action={Action::StageMode} send={send.clone()}
+                <Button class="icon-only classroom" label={t.t("head.stage")} action={Action::StageMode}
                     pressed={*stage_mode} title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
                 <button type="button" class="btn" lang={t.lang.other().tag()} title={t.t("head.lang.label")}
                     onclick={send.reform({ let lang = t.lang.other(); move |_| Action::Language(lang) })}>{ t.t("head.lang") }</button>
-                <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(*system_is_dark)} send={send.clone()}>
+                <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(*system_is_dark)}>
                     { icons::theme() }
                 </Button>
-                <Button class="icon-only" label={t.t("head.help")} action={Action::Open(Some(Dialog::Help))} send={send.clone()}
+                <Button class="icon-only" label={t.t("head.help")} action={Action::Open(Some(Dialog::Help))}
                     title={format!("{} (?)", t.t("head.help"))}>{ "?" }</Button>
             </nav>
         </header>

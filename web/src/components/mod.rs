@@ -31,8 +31,6 @@ pub struct ButtonProps {
     pub label: AttrValue,
     /// What it does.
     pub action: Action,
-    /// Where it is sent.
-    pub send: Dispatch,
     /// Style class.
     #[prop_or_default]
     pub class: Classes,
@@ -53,8 +51,9 @@ pub struct ButtonProps {
 /// A button that sends an action.
 #[component]
 pub fn Button(props: &ButtonProps) -> Html {
+    let send = context::use_lab().send;
     let onclick = {
-        let (send, action) = (props.send.clone(), props.action.clone());
+        let action = props.action.clone();
         Callback::from(move |e: MouseEvent| {
             e.stop_propagation();
             send.emit(action.clone());
@@ -93,14 +92,7 @@ pub fn opens(target: Target, send: &Dispatch) -> (Callback<MouseEvent>, Callback
 }
 
 /// Kill or restart, pause or resume: the two buttons of a server, with words or with signs only.
-pub fn power(
-    t: &Texts,
-    server: zebu_core::id::ServerId,
-    state: DisplayState,
-    paused: bool,
-    words: bool,
-    send: &Dispatch,
-) -> Html {
+pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, paused: bool, words: bool) -> Html {
     let down = state == DisplayState::Down;
     let face = |icon: Html, text: String| {
         if words {
@@ -111,14 +103,14 @@ pub fn power(
     };
     let kill = if down {
         html! {
-            <Button class="power" label={t.fill("do.restart", &[("id", &server)])} send={send.clone()}
+            <Button class="power" label={t.fill("do.restart", &[("id", &server)])}
                 action={Action::Command(Command::Restart { server })}>
                 { face(icons::restart(), t.t("do.restart.short")) }
             </Button>
         }
     } else {
         html! {
-            <Button class="power" label={t.fill("do.kill", &[("id", &server)])} send={send.clone()}
+            <Button class="power" label={t.fill("do.kill", &[("id", &server)])}
                 action={Action::Command(Command::Kill { server })}>
                 { face(icons::kill(), t.t("do.kill.short")) }
             </Button>
@@ -126,14 +118,14 @@ pub fn power(
     };
     let freeze = if paused {
         html! {
-            <Button class="power" label={t.fill("do.resume", &[("id", &server)])} send={send.clone()}
+            <Button class="power" label={t.fill("do.resume", &[("id", &server)])}
                 action={Action::Command(Command::Resume { server })}>
                 { face(icons::play(), t.t("do.resume.short")) }
             </Button>
         }
     } else {
         html! {
-            <Button class="power" label={t.fill("do.pause", &[("id", &server)])} send={send.clone()} disabled={down}
+            <Button class="power" label={t.fill("do.pause", &[("id", &server)])} disabled={down}
                 action={Action::Command(Command::Pause { server })}>
                 { face(icons::pause(), t.t("do.pause.short")) }
             </Button>

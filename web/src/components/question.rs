@@ -1,8 +1,8 @@
 //! Questions, challenges and textbook comparisons of a scenario.
 
+use crate::components::Button;
 use crate::components::exercise::{self, Exercise};
 use crate::components::term::TextWithTerms;
-use crate::components::{Button, Dispatch};
 use crate::scene::view_options::ViewAction;
 use crate::state::exercise::names;
 use crate::state::{Action, State};
@@ -89,7 +89,7 @@ pub fn current_answer(state: &State) -> Option<Answer> {
 }
 
 /// The question as a card. An answer starts the passage.
-pub fn question_card(t: &Rc<Texts>, question: &Question, send: &Dispatch) -> Html {
+pub fn question_card(t: &Rc<Texts>, question: &Question) -> Html {
     html! {
         <section class="predict" data-testid="predict" aria-label={t.t("see.predict")}>
             <p class="question">{ &question.question }</p>
@@ -97,7 +97,7 @@ pub fn question_card(t: &Rc<Texts>, question: &Question, send: &Dispatch) -> Htm
                 { for question.choices.iter().enumerate().map(|(i, choice)| {
                     let action = Action::View(ViewAction::Answer(question.scenario.clone(), question.step, i));
                     html! {
-                        <Button class="choice" label={choice.clone()} {action} send={send.clone()} pressed={question.chosen == Some(i)}/>
+                        <Button class="choice" label={choice.clone()} {action} pressed={question.chosen == Some(i)}/>
                     }
                 }) }
             </div>
@@ -115,7 +115,7 @@ pub fn answer_card(t: &Rc<Texts>, answer: &Answer) -> Html {
     html! {
         <section class="predict told" data-testid="predict" aria-label={t.t("lesson.answer")}>
             <p class="question">{ text }{ " " }{ t.fill("lesson.answer.is", &[("answer", &answer.answer)]) }</p>
-            <p class="verdict" data-verdict={verdict}><TextWithTerms texts={t.clone()} text={answer.because.clone()}/></p>
+            <p class="verdict" data-verdict={verdict}><TextWithTerms text={answer.because.clone()}/></p>
         </section>
     }
 }
@@ -127,7 +127,7 @@ pub fn textbook_card(t: &Rc<Texts>, says: &str, does: &str) -> Html {
             <summary>{ t.t("see.textbook") }</summary>
             <dl>
                 <dt>{ t.t("see.textbook.says") }</dt><dd>{ says }</dd>
-                <dt>{ t.t("see.textbook.does") }</dt><dd><TextWithTerms texts={t.clone()} text={does.to_string()}/></dd>
+                <dt>{ t.t("see.textbook.does") }</dt><dd><TextWithTerms text={does.to_string()}/></dd>
             </dl>
         </details>
     }
@@ -149,7 +149,6 @@ pub fn current_challenge(state: &State) -> Option<Challenge> {
     let challenge = state.scenario()?.challenge.as_ref()?;
     let reached = state.is_goal_reached();
     let exercise = (!challenge.allowed.is_empty()).then(|| exercise::Props {
-        texts: state.texts.clone(),
         name: state.scenario().map(|s| s.name.clone()).unwrap_or_default(),
         allowed: names(&state.texts, &challenge.allowed),
         reached,
@@ -166,7 +165,7 @@ pub fn current_challenge(state: &State) -> Option<Challenge> {
 }
 
 /// The challenge as a card.
-pub fn challenge_card(t: &Rc<Texts>, challenge: &Challenge, send: &Dispatch) -> Html {
+pub fn challenge_card(t: &Rc<Texts>, challenge: &Challenge) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
     let switch = if challenge.broken { t.t("see.challenge.mend") } else { t.t("see.challenge.break") };
     let status = match (&challenge.exercise, challenge.reached) {
@@ -184,15 +183,15 @@ pub fn challenge_card(t: &Rc<Texts>, challenge: &Challenge, send: &Dispatch) -> 
                 { t.fill("see.challenge.attempt", &[("n", &challenge.attempts)]) }{ " · " }
                 { status }
             </p>
-            if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms texts={t.clone()} text={proof.clone()}/></p> }
+            if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms text={proof.clone()}/></p> }
             <div class="choices">
-                <Button label={t.t("see.challenge.again")} action={Action::Reset} send={send.clone()}/>
+                <Button label={t.t("see.challenge.again")} action={Action::Reset}/>
                 if challenge.exercise.is_none() {
-                    <Button label={t.t("see.search")} action={Action::Search} send={send.clone()}/>
-                    <Button label={switch} action={Action::Command(Command::Break { rule })} send={send.clone()}/>
+                    <Button label={t.t("see.search")} action={Action::Search}/>
+                    <Button label={switch} action={Action::Command(Command::Break { rule })}/>
                 }
                 if challenge.proof.is_none() {
-                    <Button label={t.t("see.challenge.giveup")} action={Action::View(ViewAction::GiveUp)} send={send.clone()}/>
+                    <Button label={t.t("see.challenge.giveup")} action={Action::View(ViewAction::GiveUp)}/>
                 }
             </div>
         </section>

@@ -1,15 +1,12 @@
 //! A text in which every term of the field can be asked for its meaning, by pointer or by focus.
 
-use crate::texts::Texts;
+use crate::components::context::use_lab;
 use crate::texts::glossary::{explanation, parts};
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// Properties of [`TextWithTerms`].
 #[derive(Properties, PartialEq)]
 pub struct TextWithTermsProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What is said.
     pub text: String,
 }
@@ -17,10 +14,11 @@ pub struct TextWithTermsProps {
 /// A text.
 #[component]
 pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
-    let TextWithTermsProps { texts: t, text } = props;
+    let TextWithTermsProps { text } = props;
+    let t = &use_lab().texts;
     html! {
         { for parts(t.lang, text).into_iter().map(|part| match part.term {
-            Some(term) => html! { <Term texts={t.clone()} word={part.text} {term}/> },
+            Some(term) => html! { <Term word={part.text} {term}/> },
             None => html! { { part.text } },
         }) }
     }
@@ -28,7 +26,6 @@ pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
 
 #[derive(Properties, PartialEq)]
 struct TermProps {
-    texts: Rc<Texts>,
     word: String,
     term: &'static str,
 }
@@ -36,7 +33,8 @@ struct TermProps {
 /// The explanation is in the page only while it is asked for, so that nothing reads it out unasked.
 #[component]
 fn Term(props: &TermProps) -> Html {
-    let TermProps { texts: t, word, term } = props;
+    let TermProps { word, term } = props;
+    let t = &use_lab().texts;
     let open = use_state(|| false);
     let set = |to: bool| {
         let open = open.clone();

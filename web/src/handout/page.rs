@@ -2,6 +2,7 @@
 
 use crate::browser;
 use crate::browser::message_painter::Painter;
+use crate::components::context::Lab;
 use crate::components::question::own;
 use crate::components::stage::Stage;
 use crate::handout::{self, Moment};
@@ -109,7 +110,7 @@ impl Component for Handout {
             };
         };
         let questions: Vec<&Question> = lesson.steps.iter().filter_map(|step| step.predict.as_ref()).collect();
-        html! {
+        Lab { texts: t.clone(), send: Callback::noop() }.around(html! {
             <main class="handout">
                 { self.tools(ctx) }
                 <h1>{ own(t, &lesson.title) }</h1>
@@ -137,7 +138,7 @@ impl Component for Handout {
                     </section>
                 }
             </main>
-        }
+        })
     }
 }
 

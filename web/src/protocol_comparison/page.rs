@@ -3,6 +3,7 @@
 use crate::browser;
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
+use crate::components::context::Lab;
 use crate::components::stage::Stage;
 use crate::components::{Button, Dispatch, icons};
 use crate::protocol_comparison::{Comparison, Pane, RunStatus};
@@ -166,7 +167,7 @@ impl Component for ComparePage {
 
     fn view(&self, ctx: &Context<ComparePage>) -> Html {
         let t = &self.texts;
-        html! {
+        Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class="side" data-mode={if self.stage_mode { "stage" } else { "all" }}>
                 { self.head() }
                 <main class="side-main">
@@ -178,7 +179,7 @@ impl Component for ComparePage {
                 </main>
                 { self.foot(ctx) }
             </div>
-        }
+        })
     }
 }
 
@@ -212,12 +213,12 @@ impl ComparePage {
                 <h1 class="crumb"><b>{ t.t("side.title") }</b></h1>
                 <div class="head-buttons">
                     <a class="btn ghost" href="#/">{ t.t("side.back") }</a>
-                    <Button class="icon-only" label={t.t("head.stage")} action={Action::StageMode} send={self.send.clone()}
+                    <Button class="icon-only" label={t.t("head.stage")} action={Action::StageMode}
                         pressed={self.stage_mode}>{ icons::frame() }</Button>
-                    <Button label={t.t("head.lang.label")} action={Action::Language(other)} send={self.send.clone()}>
+                    <Button label={t.t("head.lang.label")} action={Action::Language(other)}>
                         { t.t("head.lang") }
                     </Button>
-                    <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(false)} send={self.send.clone()}>
+                    <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(false)}>
                         { icons::theme() }
                     </Button>
                 </div>
@@ -314,7 +315,6 @@ impl ComparePage {
 
     fn foot(&self, ctx: &Context<ComparePage>) -> Html {
         let t = &self.texts;
-        let send = &self.send;
         let playing = self.side.is_playing();
         let speed = crate::history::playback::player::speed_text(self.side.speed());
         let time = t.fill("time.s", &[("n", &format!("{:.3}", self.side.now() / 1e6))]);
@@ -327,15 +327,15 @@ impl ComparePage {
         html! {
             <footer class="side-foot">
                 <div class="transport" role="group">
-                    <Button class="round" label={t.t("play.back")} action={Action::StepBack} send={send.clone()}>{ icons::back() }</Button>
-                    <Button class="round primary" label={t.t(if playing { "play.pause" } else { "play.play" })} action={Action::Toggle} send={send.clone()}>
+                    <Button class="round" label={t.t("play.back")} action={Action::StepBack}>{ icons::back() }</Button>
+                    <Button class="round primary" label={t.t(if playing { "play.pause" } else { "play.play" })} action={Action::Toggle}>
                         { if playing { icons::pause() } else { icons::play() } }
                     </Button>
-                    <Button class="round" label={t.t("play.step")} action={Action::Step} send={send.clone()}>{ icons::step() }</Button>
+                    <Button class="round" label={t.t("play.step")} action={Action::Step}>{ icons::step() }</Button>
                     <span class="speed">
-                        <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)} send={send.clone()}>{ "−" }</Button>
+                        <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)}>{ "−" }</Button>
                         <output aria-label={t.fill("play.speed", &[("speed", &speed)])}>{ &speed }</output>
-                        <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)} send={send.clone()}>{ "+" }</Button>
+                        <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)}>{ "+" }</Button>
                     </span>
                 </div>
                 <input type="range" min="0" max={PLACES.to_string()} value={value.to_string()} {oninput}

@@ -1,7 +1,8 @@
 //! The dialog that compares two branches: the first event that differs, and how each branch ends.
 
+use crate::components::Button;
+use crate::components::context::use_lab;
 use crate::components::dialogs::Frame;
-use crate::components::{Button, Dispatch};
 use crate::history::branch_diff::{Comparison, Side, committed, leader, values};
 use crate::history::messages::short_kind;
 use crate::state::Action;
@@ -21,16 +22,12 @@ const VALUES: usize = 24;
 /// Properties of [`BranchDiff`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What was found.
     pub found: Rc<Comparison>,
     /// What the branches are called.
     pub names: [String; 2],
     /// Acknowledgements that commit.
     pub need: usize,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// An event in words; captions tell all but messages.
@@ -69,14 +66,15 @@ fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
 /// The dialog that compares two branches.
 #[component]
 pub fn BranchDiff(props: &Props) -> Html {
-    let Props { texts: t, found, names, need, send } = props;
+    let Props { found, names, need } = props;
+    let t = &use_lab().texts;
     let [a, b] = &found.sides;
     let differs = !(a.first.is_empty() && b.first.is_empty());
     let sides = [a, b];
     let first = |side: &Side| side.first.iter().find_map(|e| words(t, e, *need)).unwrap_or_else(|| t.t("tl.ends"));
     let go = |side: &Side, moment: u64, key: &str| {
         let label = t.fill(key, &[("n", &moment), ("line", &side.branch)]);
-        html! { <Button class="small" label={label} action={Action::Time(TimeAction::Go(side.branch, moment))} send={send.clone()}>
+        html! { <Button class="small" label={label} action={Action::Time(TimeAction::Go(side.branch, moment))}>
             { t.fill("tt.mark.go", &[("n", &moment)]) }
         </Button> }
     };
@@ -92,7 +90,7 @@ pub fn BranchDiff(props: &Props) -> Html {
     let values = values(&a.view, &b.view);
     let missing = || t.t("tl.none");
     html! {
-        <Frame texts={t.clone()} title={t.fill("tl.title", &[("a", &a.branch), ("b", &b.branch)])} send={send.clone()}>
+        <Frame title={t.fill("tl.title", &[("a", &a.branch), ("b", &b.branch)])}>
             <p>{ t.fill(if differs { "tl.parts" } else { "tl.same" }, &[("n", &found.same)]) }</p>
             <table class="line-compare" data-testid="compared">
                 <thead><tr><td></td>{ for names.iter().map(|name| html! { <th scope="col">{ name }</th> }) }</tr></thead>

@@ -1,16 +1,13 @@
 //! A text to be copied.
 
 use crate::browser;
-use crate::texts::Texts;
-use std::rc::Rc;
+use crate::components::context::use_lab;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 /// Properties of [`CopyField`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What it is.
     pub label: String,
     /// The text.
@@ -26,7 +23,8 @@ pub struct Props {
 /// A text to be copied.
 #[component]
 pub fn CopyField(props: &Props) -> Html {
-    let Props { texts: t, label, value, primary, testid } = props;
+    let Props { label, value, primary, testid } = props;
+    let t = &use_lab().texts;
     let (field, copied) = (use_node_ref(), use_state(|| false));
     let copy = {
         let (field, copied) = (field.clone(), copied.clone());

@@ -1,16 +1,13 @@
 //! The lines that embed the lab in another page, for the dialog that shares a run.
 
+use crate::components::context::use_lab;
 use crate::components::dialogs::copy_field::CopyField;
 use crate::sharing::links::{self, Reach, reach};
-use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// Properties of [`Embedding`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The address of the page.
     pub page: String,
     /// What opens this moment: the text after `#`.
@@ -22,7 +19,8 @@ pub struct Props {
 /// What to paste into a page.
 #[component]
 pub fn Embedding(props: &Props) -> Html {
-    let Props { texts: t, page, moment, scenario } = props;
+    let Props { page, moment, scenario } = props;
+    let t = &use_lab().texts;
     let reach = reach(page);
     // The address of a file means nothing elsewhere, but its name does, if the file is beside the page.
     let name = page.rsplit('/').next().unwrap_or_default();
@@ -36,8 +34,8 @@ pub fn Embedding(props: &Props) -> Html {
             <p data-testid="embed-file">{ t.fill("embed.file", &[("name", &links::readable(name))]) }</p>
         }
         if reach == Reach::ThisComputer { <p class="small" data-testid="embed-local">{ t.t("embed.local") }</p> }
-        <CopyField texts={t.clone()} label={t.t("embed.moment")} value={links::embedded(source, lang, scenario, moment)}/>
-        if let Some(lesson) = lesson { <CopyField texts={t.clone()} label={t.t("embed.lesson")} value={lesson}/> }
+        <CopyField label={t.t("embed.moment")} value={links::embedded(source, lang, scenario, moment)}/>
+        if let Some(lesson) = lesson { <CopyField label={t.t("embed.lesson")} value={lesson}/> }
         <p class="quiet small">{ t.t("sh.embed.about") }</p>
         </>
     }

@@ -9,22 +9,17 @@ pub mod scenarios;
 pub mod setup;
 pub mod share;
 
-use crate::components::{Button, Dispatch, icons};
+use crate::components::context::{Lab, use_lab};
+use crate::components::{Button, icons};
 use crate::state::Action;
-use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::HtmlElement;
 use yew::prelude::*;
 
 /// Properties of [`Frame`].
 #[derive(Properties, PartialEq)]
 pub struct FrameProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Its title.
     pub title: String,
-    /// Where actions go.
-    pub send: Dispatch,
     /// What is in it.
     pub children: Html,
 }
@@ -32,7 +27,8 @@ pub struct FrameProps {
 /// A dialog's frame. Takes the focus when it opens; Escape, the button and the paper around it close it.
 #[component]
 pub fn Frame(props: &FrameProps) -> Html {
-    let FrameProps { texts: t, title, send, children } = props;
+    let FrameProps { title, children } = props;
+    let Lab { texts: t, send } = &use_lab();
     let node = use_node_ref();
     {
         let node = node.clone();
@@ -50,21 +46,12 @@ pub fn Frame(props: &FrameProps) -> Html {
             <div class="dialog" role="dialog" aria-modal="true" aria-label={title.clone()} tabindex="-1" ref={node} onclick={stay}>
                 <div class="dialog-head">
                     <h2>{ title }</h2>
-                    <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)} send={send.clone()}>{ icons::close() }</Button>
+                    <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)}>{ icons::close() }</Button>
                 </div>
                 { children.clone() }
             </div>
         </div>
     }
-}
-
-/// Properties of [`Help`].
-#[derive(Properties, PartialEq)]
-pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 const KEYS: [(&str, &str); 23] = [
@@ -105,10 +92,10 @@ const SIGNS: [&str; 7] = [
 
 /// The help dialog with keys and signs.
 #[component]
-pub fn Help(props: &Props) -> Html {
-    let Props { texts: t, send } = props;
+pub fn Help() -> Html {
+    let t = &use_lab().texts;
     html! {
-        <Frame texts={t.clone()} title={t.t("help.title")} send={send.clone()}>
+        <Frame title={t.t("help.title")}>
             <p>{ t.t("help.real") }</p>
             <h3>{ t.t("help.keys") }</h3>
             <dl class="keys">
@@ -125,7 +112,7 @@ pub fn Help(props: &Props) -> Html {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::texts::Lang;
+    use crate::texts::{Lang, Texts};
 
     #[test]
     fn every_key_and_sign_has_its_words() {

@@ -1,17 +1,14 @@
 //! A QR code in the dialog that shares a run, and as large as the screen for a class.
 
+use crate::components::context::use_lab;
 use crate::components::icons;
 use crate::sharing::links::{Reach, reach};
 use crate::sharing::qr_code::{self, Code};
-use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// Properties of [`QrCode`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The address of the page.
     pub page: String,
     /// What opens this moment: the text after `#`.
@@ -23,7 +20,8 @@ pub struct Props {
 /// The QR code. If the link is too long for one, it explains that and offers the link of the lesson.
 #[component]
 pub fn QrCode(props: &Props) -> Html {
-    let Props { texts: t, page, moment, lesson } = props;
+    let Props { page, moment, lesson } = props;
+    let t = &use_lab().texts;
     let large = use_state(|| false);
     let reach = reach(page);
     if reach == Reach::File {

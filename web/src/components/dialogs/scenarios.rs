@@ -2,6 +2,7 @@
 
 use crate::browser::{self, progress};
 use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Frame;
 use crate::components::dialogs::lesson_search::{Entry, Found};
 use crate::components::question::own;
@@ -9,27 +10,23 @@ use crate::scenarios;
 use crate::sharing::handout;
 use crate::state::{Action, Dialog};
 use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 /// Properties of [`Scenarios`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All scenarios are loaded. They may still be on their way.
     pub complete: bool,
     /// The one on the stage.
     pub current: Option<String>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The list of scenarios.
 #[component]
 pub fn Scenarios(props: &Props) -> Html {
-    let Props { texts: t, complete, current, send } = props;
+    let Props { complete, current } = props;
+    let Lab { texts: t, send } = &use_lab();
     let (wanted, solved) = (use_state(String::new), use_state(progress::solved));
     let lessons = use_memo(*complete, |_| {
         let read =
@@ -77,7 +74,7 @@ pub fn Scenarios(props: &Props) -> Html {
         })
     };
     html! {
-        <Frame texts={t.clone()} title={t.t("scenario.list")} send={send.clone()}>
+        <Frame title={t.t("scenario.list")}>
             <div class="lesson-search">
                 <input type="search" value={(*wanted).clone()} oninput={search} placeholder={t.t("lessons.search")}
                     aria-label={t.t("lessons.search")} autocomplete="off" spellcheck="false"/>

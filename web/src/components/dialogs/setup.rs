@@ -1,14 +1,12 @@
 //! The settings of the ensemble: servers, seed, broken rule.
 
-use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Frame;
 use crate::components::seed_of;
 use crate::sharing::address::{OBSERVERS, SERVERS};
 use crate::state::Action;
-use crate::texts::Texts;
 use crate::texts::captions::rule_key;
 use crate::texts::protocols::{self, PROTOCOLS};
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;
@@ -24,18 +22,15 @@ const RULES: [(&str, BrokenRule); 4] = [
 /// Properties of [`Setup`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What the world is made of now.
     pub spec: WorldSpec,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The settings of the ensemble.
 #[component]
 pub fn Setup(props: &Props) -> Html {
-    let Props { texts: t, spec, send } = props;
+    let Props { spec } = props;
+    let Lab { texts: t, send } = &use_lab();
     let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
     let (protocol, reconfig) = (use_node_ref(), use_node_ref());
     let onsubmit = {
@@ -68,7 +63,7 @@ pub fn Setup(props: &Props) -> Html {
         })
     };
     html! {
-        <Frame texts={t.clone()} title={t.t("head.setup")} send={send.clone()}>
+        <Frame title={t.t("head.setup")}>
             <form class="setup" {onsubmit}>
                 <label>{ t.t("cmp.protocol") }
                     <select ref={protocol} data-testid="protocol">

@@ -3,7 +3,7 @@
 use crate::browser;
 use crate::browser::film::SECONDS;
 use crate::browser::picture;
-use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Frame;
 use crate::components::dialogs::copy_field::CopyField;
 use crate::components::dialogs::embedding::Embedding;
@@ -13,8 +13,6 @@ use crate::sharing::handout;
 use crate::state::Action;
 use crate::state::Filming;
 use crate::state::TimeAction;
-use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlTextAreaElement};
 use yew::prelude::*;
 
@@ -32,8 +30,6 @@ pub enum FileKind {
 /// Properties of [`Share`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The run as a part of an address.
     pub link: String,
     /// A shorter address of the same moment: the text after `#`.
@@ -42,14 +38,13 @@ pub struct Props {
     pub scenario: Option<String>,
     /// Asked for a file: its name and its text.
     pub file: Callback<FileKind, (String, String)>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The dialog that shares a run.
 #[component]
 pub fn Share(props: &Props) -> Html {
-    let Props { texts: t, link, short, scenario, file, send } = props;
+    let Props { link, short, scenario, file } = props;
+    let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();
     let address = format!("{page}#/r/{link}");
@@ -101,14 +96,14 @@ pub fn Share(props: &Props) -> Html {
         })
     };
     html! {
-        <Frame texts={t.clone()} title={t.t("sh.title")} send={send.clone()}>
+        <Frame title={t.t("sh.title")}>
             <h3>{ t.t("sh.link") }</h3>
-            <CopyField texts={t.clone()} label={t.t("sh.link")} value={address} primary=true testid="share-link"/>
+            <CopyField label={t.t("sh.link")} value={address} primary=true testid="share-link"/>
             <p class="quiet small">{ t.t(if browser::is_local_file() { "sh.link.local" } else { "sh.link.about" }) }</p>
             <h3>{ t.t("qr.title") }</h3>
-            <QrCode texts={t.clone()} page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| format!("#/s/{name}"))}/>
+            <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| format!("#/s/{name}"))}/>
             <h3>{ t.t("sh.embed") }</h3>
-            <Embedding texts={t.clone()} {page} {moment} scenario={lesson}/>
+            <Embedding {page} {moment} scenario={lesson}/>
             <h3>{ t.t("sh.files") }</h3>
             <div class="fault-buttons">
                 { save("sh.json", FileKind::Json) }

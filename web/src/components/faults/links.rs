@@ -1,10 +1,10 @@
 //! The table of links, and partitions by groups.
 
-use crate::components::{Button, Dispatch};
+use crate::components::Button;
+use crate::components::context::{Lab, use_lab};
 use crate::state::Action;
 use crate::state::command_input::groups;
 use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
@@ -14,8 +14,6 @@ use zebu_core::sim::view::LinkView;
 /// Properties of [`Links`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All servers.
     pub servers: Vec<ServerId>,
     /// Those that vote, for the suggested partition.
@@ -24,8 +22,6 @@ pub struct Props {
     pub links: Vec<LinkView>,
     /// The lasso is active.
     pub lasso: bool,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 impl Props {
@@ -37,7 +33,8 @@ impl Props {
 /// The table of links.
 #[component]
 pub fn Links(props: &Props) -> Html {
-    let Props { texts: t, servers, voters, send, lasso, .. } = props;
+    let Props { servers, voters, lasso, .. } = props;
+    let Lab { texts: t, send } = &use_lab();
     let groups = use_state(|| None::<String>);
     let text = groups.as_ref().map_or_else(|| groups::suggestion(voters), String::clone);
     let typed = {
@@ -62,8 +59,8 @@ pub fn Links(props: &Props) -> Html {
                 <input type="text"  aria-label={t.t("do.partition.label")} title={t.t("do.partition.label")}
                     value={text} oninput={typed} spellcheck="false" autocomplete="off" maxlength="80"/>
                 <button type="submit" class="btn">{ t.t("do.partition") }</button>
-                <Button label={t.t("fl.lasso")} title={t.t("fl.lasso.hint")} action={Action::Lasso} pressed={Some(*lasso)} send={send.clone()}/>
-                <Button label={t.t("do.healall")} action={Action::Command(Command::HealAll)} send={send.clone()}/>
+                <Button label={t.t("fl.lasso")} title={t.t("fl.lasso.hint")} action={Action::Lasso} pressed={Some(*lasso)}/>
+                <Button label={t.t("do.healall")} action={Action::Command(Command::HealAll)}/>
             </form>
             <details class="single"><summary>{ t.t("lk.links.single") }</summary>
             <div class="matrices">
@@ -74,7 +71,7 @@ pub fn Links(props: &Props) -> Html {
                         <tbody>
                             { for servers.iter().map(|a| html! {
                                 <tr key={a.0}><th scope="row">{ a.to_string() }</th>
-                                    { for servers.iter().map(|b| html! { <td key={b.0}>{ if a < b { both(props, *a, *b) } else { html! {} } }</td> }) }
+                                    { for servers.iter().map(|b| html! { <td key={b.0}>{ if a < b { both(t, props, *a, *b) } else { html! {} } }</td> }) }
                                 </tr>
                             }) }
                         </tbody>
@@ -87,7 +84,7 @@ pub fn Links(props: &Props) -> Html {
                         <tbody>
                             { for servers.iter().map(|a| html! {
                                 <tr key={a.0}><th scope="row">{ a.to_string() }</th>
-                                    { for servers.iter().map(|b| html! { <td key={b.0}>{ if a == b { html! {} } else { one_way(props, *a, *b) } }</td> }) }
+                                    { for servers.iter().map(|b| html! { <td key={b.0}>{ if a == b { html! {} } else { one_way(t, props, *a, *b) } }</td> }) }
                                 </tr>
                             }) }
                         </tbody>
@@ -99,32 +96,32 @@ pub fn Links(props: &Props) -> Html {
     }
 }
 
-fn square(props: &Props, cut: bool, label: String, command: Command) -> Html {
+fn square(cut: bool, label: String, command: Command) -> Html {
     html! {
-        <Button class={classes!("square", cut.then_some("cut"))} {label} action={Action::Command(command)} send={props.send.clone()}>
+        <Button class={classes!("square", cut.then_some("cut"))} {label} action={Action::Command(command)}>
             <span aria-hidden="true">{ if cut { "✕" } else { "" } }</span>
         </Button>
     }
 }
 
 /// The button that cuts or heals both directions.
-pub fn both(props: &Props, a: ServerId, b: ServerId) -> Html {
+fn both(t: &Texts, props: &Props, a: ServerId, b: ServerId) -> Html {
     let cut = props.is_cut(a, b) && props.is_cut(b, a);
     let (key, command) = if cut {
         ("do.heal", Command::Heal { from: a, to: b, both: true })
     } else {
         ("do.cut", Command::Cut { from: a, to: b, both: true })
     };
-    square(props, cut, props.texts.fill(key, &[("a", &a), ("b", &b)]), command)
+    square(cut, t.fill(key, &[("a", &a), ("b", &b)]), command)
 }
 
 /// The button that cuts or heals one direction.
-pub fn one_way(props: &Props, from: ServerId, to: ServerId) -> Html {
+fn one_way(t: &Texts, props: &Props, from: ServerId, to: ServerId) -> Html {
     let cut = props.is_cut(from, to);
     let (key, command) = if cut {
         ("do.heal.one", Command::Heal { from, to, both: false })
     } else {
         ("do.cut.one", Command::Cut { from, to, both: false })
     };
-    square(props, cut, props.texts.fill(key, &[("a", &from), ("b", &to)]), command)
+    square(cut, t.fill(key, &[("a", &from), ("b", &to)]), command)
 }

@@ -3,7 +3,8 @@
 
 pub mod links;
 
-use crate::components::{Button, Dispatch, seed_of};
+use crate::components::context::{Lab, use_lab};
+use crate::components::{Button, seed_of};
 use crate::history::messages::short_kind;
 use crate::state::{Action, Target};
 use crate::texts::Texts;
@@ -40,8 +41,6 @@ const MESSAGES: usize = 14;
 /// Properties of [`Faults`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All servers.
     pub servers: Vec<ServerId>,
     /// The one whose disk, clock and timer are meant.
@@ -50,34 +49,33 @@ pub struct Props {
     pub active_faults: Rc<ActiveFaults>,
     /// Messages in transit, while paused.
     pub messages: Vec<Flight>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// A button that does one of the faults.
-fn button(label: String, fault: Fault, send: &Dispatch) -> Html {
-    html! { <Button class="small" {label} action={Action::Command(Command::Fault(fault))} send={send.clone()}/> }
+fn button(label: String, fault: Fault) -> Html {
+    html! { <Button class="small" {label} action={Action::Command(Command::Fault(fault))}/> }
 }
 
 /// The pane of faults.
 #[component]
 pub fn Faults(props: &Props) -> Html {
-    let Props { texts: t, selected, send, .. } = props;
+    let Props { selected, .. } = props;
+    let t = &use_lab().texts;
     html! {
         <section class="faults-pane" aria-labelledby="faults-title" data-testid="faults">
             <h2 id="faults-title">{ t.t("fl.title") }</h2>
-            { state(props) }
-            <details><summary>{ t.fill("fl.server", &[("id", selected)]) }</summary>{ server(props) }</details>
-            <details><summary>{ t.t("fl.messages") }</summary>{ messages(props) }</details>
-            <details><summary>{ t.t("fl.next") }</summary><RuleForm texts={t.clone()} servers={props.servers.clone()} send={send.clone()}/></details>
-            <details><summary>{ t.t("fl.chaos") }</summary><ChaosForm texts={t.clone()} running={props.active_faults.random_seed} send={send.clone()}/></details>
+            { state(t, props) }
+            <details><summary>{ t.fill("fl.server", &[("id", selected)]) }</summary>{ server(t, props) }</details>
+            <details><summary>{ t.t("fl.messages") }</summary>{ messages(t, props) }</details>
+            <details><summary>{ t.t("fl.next") }</summary><RuleForm servers={props.servers.clone()}/></details>
+            <details><summary>{ t.t("fl.chaos") }</summary><ChaosForm running={props.active_faults.random_seed}/></details>
         </section>
     }
 }
 
 /// What was done already, as text.
-fn state(props: &Props) -> Html {
-    let Props { texts: t, active_faults, send, .. } = props;
+fn state(t: &Texts, props: &Props) -> Html {
+    let Props { active_faults, .. } = props;
     let mut lines: Vec<String> = Vec::new();
     for l in &active_faults.links {
         lines.push(t.fill(
@@ -126,14 +124,14 @@ fn state(props: &Props) -> Html {
                 <ul class="fault-state small" data-testid="fault-state">{ for lines.iter().map(|line| html! { <li>{ line }</li> }) }</ul>
             }
             if !active_faults.rules.is_empty() {
-                { button(t.t("fl.forget"), Fault::ForgetRules, send) }
+                { button(t.t("fl.forget"), Fault::ForgetRules) }
             }
         </>
     }
 }
 
-fn server(props: &Props) -> Html {
-    let Props { texts: t, servers, selected, active_faults, send, .. } = props;
+fn server(t: &Texts, props: &Props) -> Html {
+    let Props { servers, selected, active_faults, .. } = props;
     let server = *selected;
     let state = active_faults.servers.iter().find(|s| s.server == server);
     let (slow, full) = (state.is_some_and(|s| s.disk_ms > 0), state.is_some_and(|s| s.full));
@@ -144,19 +142,19 @@ fn server(props: &Props) -> Html {
     let timer = |act| Fault::Timer { server, act };
     html! {
         <div class="fault-buttons">
-            <Button class="small" label={slow_label} action={slow_action} send={send.clone()}/>
-            { button(label("fl.disk.tail"), Fault::LoseTail { server }, send) }
-            { button(full_label, Fault::DiskFull { server, full: !full }, send) }
-            <Button class="small" label={label("fl.disk.fail")} action={Action::Command(Command::DiskFail { server })} send={send.clone()}/>
-            { button(label("fl.clock.ahead"), Fault::ClockJump { server, millis: 2000 }, send) }
-            { button(label("fl.clock.back"), Fault::ClockJump { server, millis: -2000 }, send) }
-            { button(label("fl.clock.fast"), Fault::ClockRate { server, percent: 200 }, send) }
-            { button(label("fl.clock.slow"), Fault::ClockRate { server, percent: 50 }, send) }
-            { button(label("fl.clock.right"), Fault::ClockRate { server, percent: 100 }, send) }
-            { button(label("fl.timer.now"), timer(TimerAct::Fire), send) }
-            { button(label("fl.timer.late"), timer(TimerAct::Stretch { millis: 500 }), send) }
+            <Button class="small" label={slow_label} action={slow_action}/>
+            { button(label("fl.disk.tail"), Fault::LoseTail { server }) }
+            { button(full_label, Fault::DiskFull { server, full: !full }) }
+            <Button class="small" label={label("fl.disk.fail")} action={Action::Command(Command::DiskFail { server })}/>
+            { button(label("fl.clock.ahead"), Fault::ClockJump { server, millis: 2000 }) }
+            { button(label("fl.clock.back"), Fault::ClockJump { server, millis: -2000 }) }
+            { button(label("fl.clock.fast"), Fault::ClockRate { server, percent: 200 }) }
+            { button(label("fl.clock.slow"), Fault::ClockRate { server, percent: 50 }) }
+            { button(label("fl.clock.right"), Fault::ClockRate { server, percent: 100 }) }
+            { button(label("fl.timer.now"), timer(TimerAct::Fire)) }
+            { button(label("fl.timer.late"), timer(TimerAct::Stretch { millis: 500 })) }
             { for servers.iter().filter(|s| **s != server).map(|with| {
-                button(t.fill("fl.timer.with", &[("id", with)]), timer(TimerAct::Align { with: *with }), send)
+                button(t.fill("fl.timer.with", &[("id", with)]), timer(TimerAct::Align { with: *with }))
             }) }
         </div>
     }
@@ -171,8 +169,8 @@ pub fn message_name(f: &Flight) -> String {
     format!("{} {} · {} → {}", short_kind(&f.kind), f.label, end(f.from), end(f.to)).replace("  ", " ")
 }
 
-fn messages(props: &Props) -> Html {
-    let Props { texts: t, active_faults, messages, send, .. } = props;
+fn messages(t: &Texts, props: &Props) -> Html {
+    let Props { active_faults, messages, .. } = props;
     if messages.is_empty() {
         return html! { <p class="quiet small">{ t.t("fl.messages.none") }</p> };
     }
@@ -183,7 +181,7 @@ fn messages(props: &Props) -> Html {
                 let open = Action::Menu(Some(Target::Message(f.id)));
                 let label = t.fill("fl.message", &[("what", &message_name(f))]);
                 html! {
-                    <li key={f.id}><Button class={classes!("small", held.then_some("held"))} {label} action={open} send={send.clone()}>
+                    <li key={f.id}><Button class={classes!("small", held.then_some("held"))} {label} action={open}>
                         <span class="mono">{ message_name(f) }</span>
                         if held { <span class="quiet">{ t.t("fl.message.held") }</span> }
                     </Button></li>
@@ -194,12 +192,12 @@ fn messages(props: &Props) -> Html {
 }
 
 /// The menu of a message.
-pub fn message_menu(t: &Texts, f: &Flight, held: bool, send: &Dispatch) -> Html {
+pub fn message_menu(t: &Texts, f: &Flight, held: bool) -> Html {
     let one = |act: MessageAct| {
         let label = faults::act(t, act);
         let fault = Fault::Message { id: f.id, act };
         html! {
-            <Button {label} action={Action::Command(Command::Fault(fault))} send={send.clone()}
+            <Button {label} action={Action::Command(Command::Fault(fault))}
                 title={faults::act_why(t, act)}/>
         }
     };
@@ -218,18 +216,15 @@ pub fn message_menu(t: &Texts, f: &Flight, held: bool, send: &Dispatch) -> Html 
 /// Properties of [`RuleForm`].
 #[derive(Properties, PartialEq)]
 pub struct RuleProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All servers.
     pub servers: Vec<ServerId>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The form of a rule for the next message.
 #[component]
 pub fn RuleForm(props: &RuleProps) -> Html {
-    let RuleProps { texts: t, servers, send } = props;
+    let RuleProps { servers } = props;
+    let Lab { texts: t, send } = &use_lab();
     let (act, kind, from, to) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
     let onsubmit = {
         let (send, act, kind, from, to) = (send.clone(), act.clone(), kind.clone(), from.clone(), to.clone());
@@ -281,18 +276,15 @@ pub fn RuleForm(props: &RuleProps) -> Html {
 /// Properties of [`ChaosForm`].
 #[derive(Properties, PartialEq)]
 pub struct ChaosProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Its seed, while it goes on.
     pub running: Option<u64>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The form that starts random faults.
 #[component]
 pub fn ChaosForm(props: &ChaosProps) -> Html {
-    let ChaosProps { texts: t, running, send } = props;
+    let ChaosProps { running } = props;
+    let Lab { texts: t, send } = &use_lab();
     let seed = use_node_ref();
     let onsubmit = {
         let (send, seed) = (send.clone(), seed.clone());
@@ -309,7 +301,7 @@ pub fn ChaosForm(props: &ChaosProps) -> Html {
                 value={running.unwrap_or(1).to_string()}/></label>
             <button type="submit" class="btn small">{ t.t("fl.chaos.start") }</button>
             if running.is_some() {
-                { button(t.t("fl.chaos.stop"), Fault::StopRandom, send) }
+                { button(t.t("fl.chaos.stop"), Fault::StopRandom) }
             }
         </form>
     }
@@ -318,20 +310,17 @@ pub fn ChaosForm(props: &ChaosProps) -> Html {
 /// Properties of [`LinkForm`].
 #[derive(Properties, PartialEq)]
 pub struct LinkProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Its ends.
     pub ends: (ServerId, ServerId),
     /// What it has now: extra latency, jitter, loss, copies.
     pub now: [u32; 4],
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The numbers of a link, to be changed.
 #[component]
 pub fn LinkForm(props: &LinkProps) -> Html {
-    let LinkProps { texts: t, ends: (a, b), now, send } = props;
+    let LinkProps { ends: (a, b), now } = props;
+    let Lab { texts: t, send } = &use_lab();
     let (a, b) = (*a, *b);
     let fields = [use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref()];
     let way = use_node_ref();

@@ -63,7 +63,7 @@ pub fn view(props: &Props) -> Html {
                     <div class="broken-rule" role="alert" data-broken={c.name.clone()}>
                         <p><b>{ t.t(&format!("check.{}", c.name)) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
                         if let Some(moment) = moment {
-                            <Button label={t.fill("events.go", &[("n", &moment)])} action={Action::Seek(moment)} send={send.clone()}/>
+                            <Button label={t.fill("events.go", &[("n", &moment)])} action={Action::Seek(moment)}/>
                         }
                     </div>
                 }

@@ -1,7 +1,8 @@
 //! Clients: who is there, what each waits for, and a line to type.
 
+use crate::components::context::{Lab, use_lab};
 use crate::components::panels::recipes::{RecipeForm, RecipeRow, fault_buttons};
-use crate::components::{Button, Dispatch, icons};
+use crate::components::{Button, icons};
 use crate::state::Action;
 use crate::texts::Texts;
 use crate::texts::members;
@@ -15,8 +16,6 @@ use zebu_core::sim::view::ClientView;
 /// Properties of [`Clients`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All of them.
     pub clients: Vec<ClientView>,
     /// The servers to choose from.
@@ -27,8 +26,6 @@ pub struct Props {
     pub left: Vec<(SessionId, u64, u64)>,
     /// Whether they can run recipes, be frozen and be cut off.
     pub recipes: bool,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 const LINES: usize = 3;
@@ -36,7 +33,8 @@ const LINES: usize = 3;
 /// The clients.
 #[component]
 pub fn Clients(props: &Props) -> Html {
-    let Props { texts: t, clients, servers, free, left, recipes, send } = props;
+    let Props { clients, servers, free, left, recipes } = props;
+    let Lab { texts: t, send } = &use_lab();
     let who = use_state(|| None::<u32>);
     let via = use_state(|| None::<i64>);
     let line = use_state(|| String::from("create /a 1"));
@@ -121,14 +119,14 @@ pub fn Clients(props: &Props) -> Html {
                 <button type="submit" class="btn primary">{ t.t("client.send") }</button>
             </form>
             if *recipes {
-                <RecipeForm texts={t.clone()} clients={usable.iter().map(|c| c.id).collect::<Vec<_>>()} free={*free} send={send.clone()}/>
+                <RecipeForm clients={usable.iter().map(|c| c.id).collect::<Vec<_>>()} free={*free}/>
             }
             if clients.is_empty() {
                 <p class="quiet">{ t.t("client.none") }</p>
                 <p class="quiet mono small">{ t.t("client.examples") }</p>
             }
             <ul class="client-list">
-                { for clients.iter().rev().map(|c| client(t, c, left, *recipes, send)) }
+                { for clients.iter().rev().map(|c| client(t, c, left, *recipes)) }
             </ul>
         </section>
     }
@@ -144,7 +142,7 @@ fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
     }
 }
 
-fn client(t: &Rc<Texts>, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool, send: &Dispatch) -> Html {
+fn client(t: &Rc<Texts>, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool) -> Html {
     let ends = left.iter().find(|(id, ..)| Some(*id) == c.session);
     let state = if c.ended {
         t.t("client.ended")
@@ -169,10 +167,10 @@ fn client(t: &Rc<Texts>, c: &ClientView, left: &[(SessionId, u64, u64)], recipes
                 <span>{ place }</span>
                 <span class={classes!("client-state", (c.connected && !c.paused).then_some("well"))}>{ state }</span>
                 if !c.ended {
-                    if recipes { { fault_buttons(t, c, send) } }
-                    <Button class="tiny" label={t.fill("client.close", &[("id", &c.id)])} send={send.clone()}
+                    if recipes { { fault_buttons(t, c) } }
+                    <Button class="tiny" label={t.fill("client.close", &[("id", &c.id)])}
                         action={Action::Command(Command::CloseSession { client: c.id })}>{ icons::close() }</Button>
-                    <Button class="tiny" label={t.fill("client.kill", &[("id", &c.id)])} send={send.clone()}
+                    <Button class="tiny" label={t.fill("client.kill", &[("id", &c.id)])}
                         action={Action::Command(Command::KillClient { client: c.id })}>{ icons::kill() }</Button>
                 }
             </div>
@@ -185,7 +183,7 @@ fn client(t: &Rc<Texts>, c: &ClientView, left: &[(SessionId, u64, u64)], recipes
                     }
                 </p>
             }
-            <RecipeRow texts={t.clone()} client={c.clone()} send={send.clone()}/>
+            <RecipeRow client={c.clone()}/>
             <ol class="talk">
                 { for c.transcript.iter().skip(skip).map(|entry| html! {
                     <li class={classes!(entry.event.then_some("event"), entry.failed.then_some("failed"))}>

@@ -1,12 +1,10 @@
 //! What happened, in words, newest first.
 
-use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
 use crate::state::Action;
-use crate::texts::Texts;
 use crate::texts::captions::caption;
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// The newest entries that are drawn.
@@ -15,22 +13,19 @@ pub const SHOWN: usize = 60;
 /// Properties of [`EventList`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Oldest first.
     pub entries: Vec<Entry>,
     /// The moment that is shown.
     pub now: u64,
     /// Acknowledgements that commit.
     pub need: usize,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The list of events.
 #[component]
 pub fn EventList(props: &Props) -> Html {
-    let Props { texts: t, entries, now, need, send } = props;
+    let Props { entries, now, need } = props;
+    let Lab { texts: t, send } = &use_lab();
     html! {
         <section class="events-pane" aria-label={t.t("events.title")}>
             if entries.is_empty() {

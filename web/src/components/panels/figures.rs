@@ -1,8 +1,7 @@
 //! What can be counted: messages, syncs, how long writes take.
 
+use crate::components::context::use_lab;
 use crate::history::messages::{Counts, Write};
-use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// The newest writes that are listed.
@@ -11,8 +10,6 @@ const LISTED: usize = 12;
 /// Properties of [`Figures`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Up to this moment.
     pub counts: Counts,
     /// Answered writes, oldest first.
@@ -27,7 +24,8 @@ pub fn listed(writes: &[Write]) -> Vec<Write> {
 /// The figures.
 #[component]
 pub fn Figures(props: &Props) -> Html {
-    let Props { texts: t, counts: c, writes } = props;
+    let Props { counts: c, writes } = props;
+    let t = &use_lab().texts;
     let mean = c.waited.checked_div(c.writes.into()).map(|mean| t.duration(mean));
     let rows = [
         ("see.count.sent", c.sent.to_string(), "sent"),

@@ -1,13 +1,13 @@
 //! One server in full: everything the core knows about it. What changed with the last event is underlined.
 
+use crate::components::context::use_lab;
 use crate::components::panels::{members, votes};
-use crate::components::{Dispatch, power, state_key};
+use crate::components::{power, state_key};
 use crate::scene::votes::Board;
 use crate::texts::Texts;
 use crate::texts::captions::phase_key;
 use crate::texts::next_event::deadline_key;
 use crate::texts::protocols;
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::view::{DisplayState, ServerView};
@@ -18,8 +18,6 @@ use zebu_core::wire::notification::Vote;
 /// Properties of [`Inspector`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The server.
     pub server: ServerView,
     /// Znodes that differ from the leader's, and the leader; `None` if there is nobody to compare with.
@@ -28,8 +26,6 @@ pub struct Props {
     pub owners: Vec<(SessionId, String)>,
     /// Simulated time.
     pub now: Instant,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// A fact: the part it belongs to, its key, its value. Rows that only tick down are not marked as changed.
@@ -47,8 +43,9 @@ const LISTED: usize = 8;
 /// The inspector of one server.
 #[component]
 pub fn Inspector(props: &Props) -> Html {
-    let Props { texts: t, server: s, now, send, .. } = props;
-    let facts = facts(props);
+    let Props { server: s, now, .. } = props;
+    let t = &use_lab().texts;
+    let facts = facts(t, props);
     let before = use_mut_ref(|| (ServerId::NONE, Vec::<Fact>::new(), Vec::<bool>::new()));
     let changed: Vec<bool> = {
         let mut before = before.borrow_mut();
@@ -65,7 +62,7 @@ pub fn Inspector(props: &Props) -> Html {
     html! {
         <section class="inspect-pane" aria-label={t.fill("tab.inspect", &[("id", &s.id)])} data-testid="inspector">
             <div class="power-row">
-                { power(t, s.id, s.state, s.paused, true, send) }
+                { power(t, s.id, s.state, s.paused, true) }
             </div>
             { for parts.into_iter().map(|part| html! {
                 <>
@@ -75,7 +72,7 @@ pub fn Inspector(props: &Props) -> Html {
                         <><dt>{ t.t(f.key) }</dt><dd class={classes!(new.then_some("new"))} data-fact={f.key}>{ &f.value }</dd></>
                     }) }
                 </dl>
-                if part == "see.part.sessions" { { sessions(props, *now) } }
+                if part == "see.part.sessions" { { sessions(t, props, *now) } }
                 if part == "see.part.proposals" { { meters(t, s) } }
                 </>
             }) }
@@ -89,8 +86,8 @@ fn news(before: &[Fact], now: &[Fact]) -> Vec<bool> {
     now.iter().map(|f| !f.ticks && !before.iter().any(|b| b.key == f.key && b.value == f.value)).collect()
 }
 
-fn facts(props: &Props) -> Vec<Fact> {
-    let Props { texts: t, server: s, differs, now, .. } = props;
+fn facts(t: &Texts, props: &Props) -> Vec<Fact> {
+    let Props { server: s, differs, now, .. } = props;
     let mut facts: Vec<Fact> = Vec::new();
     let mut say = |part, key, value: String| facts.push(Fact { part, key, value, ticks: false });
     let yes_no = |b: bool| t.t(if b { "inspect.yes" } else { "inspect.no" });
@@ -247,8 +244,8 @@ fn show(vote: &Vote) -> String {
 }
 
 /// Sessions with what is left of them: only a leader counts that down.
-fn sessions(props: &Props, now: Instant) -> Html {
-    let Props { texts: t, server: s, owners, .. } = props;
+fn sessions(t: &Texts, props: &Props, now: Instant) -> Html {
+    let Props { server: s, owners, .. } = props;
     html! {
         <ul class="session-bars">
             { for s.sessions.iter().take(LISTED).map(|session| {
@@ -307,13 +304,13 @@ mod tests {
 
     fn props(index: usize) -> Props {
         let server = five().servers.swap_remove(index);
-        let texts = Texts::load(Lang::En);
-        Props { texts, server, differs: None, owners: Vec::new(), now: Instant(0), send: Callback::noop() }
+        Props { server, differs: None, owners: Vec::new(), now: Instant(0) }
     }
 
     #[test]
     fn what_only_a_leader_knows_is_not_shown_on_others() {
-        let has = |index: usize| facts(&props(index)).iter().any(|f| f.part == "see.part.proposals");
+        let has =
+            |index: usize| facts(&Texts::load(Lang::En), &props(index)).iter().any(|f| f.part == "see.part.proposals");
         assert!(has(2) && !has(0));
     }
 
@@ -323,7 +320,7 @@ mod tests {
         let mut after = props(0);
         after.server.committed = crate::scene::sample::zxid(2, 1);
         after.server.deadline = Some((Instant(7), zebu_core::status::Deadline::Tick));
-        let (old, new) = (facts(&before), facts(&after));
+        let (old, new) = (facts(&Texts::load(Lang::En), &before), facts(&Texts::load(Lang::En), &after));
         let marks = news(&old, &new);
         let keys: Vec<&str> = new.iter().zip(marks).filter(|(_, m)| *m).map(|(f, _)| f.key).collect();
         assert_eq!(keys, ["inspect.committed"]);
@@ -333,7 +330,7 @@ mod tests {
     fn every_part_and_key_has_words() {
         let t = Texts::load(Lang::Zh);
         for index in 0..5 {
-            for fact in facts(&props(index)) {
+            for fact in facts(&Texts::load(Lang::En), &props(index)) {
                 assert!(t.has(fact.part) && t.has(fact.key), "{fact:?}");
             }
         }

@@ -1,6 +1,7 @@
 //! The logs of all servers, aligned by zxid.
 
-use crate::components::{Button, Dispatch, power, state_key};
+use crate::components::context::{Lab, use_lab};
+use crate::components::{Button, power, state_key};
 use crate::scene::ledger::{Cell, Column, Ledger as Model, Row};
 use crate::scene::view_options::ViewAction;
 use crate::state::Action;
@@ -14,22 +15,19 @@ use zebu_core::sim::view::DisplayState;
 /// Properties of [`Ledger`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What to draw.
     pub ledger: Rc<Model>,
     /// The selected server.
     pub selected: ServerId,
     /// Sessions are folded.
     pub fold: bool,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The ledger.
 #[component]
 pub fn Ledger(props: &Props) -> Html {
-    let Props { texts: t, ledger, selected, fold, send } = props;
+    let Props { ledger, selected, fold } = props;
+    let t = &use_lab().texts;
     let scroller = use_node_ref();
     {
         let scroller = scroller.clone();
@@ -47,7 +45,7 @@ pub fn Ledger(props: &Props) -> Html {
             <div class="pane-head">
                 <h2>{ t.t(ledger.title) }</h2>
                 if ledger.sessions {
-                    <Button class="tiny ghost" label={t.t("see.fold")} action={Action::View(ViewAction::Fold)} send={send.clone()} pressed={*fold}/>
+                    <Button class="tiny ghost" label={t.t("see.fold")} action={Action::View(ViewAction::Fold)} pressed={*fold}/>
                 }
                 <ul class="legend" aria-hidden="true">
                     { for ledger.stamps.iter().map(|s| html! {
@@ -60,14 +58,14 @@ pub fn Ledger(props: &Props) -> Html {
                     // All children of a row have keys: then those that stay are found, however many come or go.
                     <thead><tr>
                         <th key="who" class="who">
-                            if ledger.older > 0 { <Button class="tiny ghost" label={t.fill("ledger.older", &[("n", &ledger.older)])} action={Action::View(ViewAction::Older)} send={send.clone()}/> }
+                            if ledger.older > 0 { <Button class="tiny ghost" label={t.fill("ledger.older", &[("n", &ledger.older)])} action={Action::View(ViewAction::Older)}/> }
                         </th>
                         { for ledger.columns.iter().enumerate().map(|(place, c)| head(t, place, c)) }
                     </tr></thead>
                     <tbody>
                         { for ledger.rows.iter().map(|r| html! {
-                            <LedgerRow key={r.server.0} texts={t.clone()} row={r.clone()} columns={columns.clone()}
-                                selected={r.server == *selected} send={send.clone()}/>
+                            <LedgerRow key={r.server.0} row={r.clone()} columns={columns.clone()}
+                                selected={r.server == *selected}/>
                         }) }
                     </tbody>
                 </table>
@@ -103,17 +101,16 @@ fn head(t: &Texts, place: usize, c: &Column) -> Html {
 
 #[derive(Properties, PartialEq)]
 struct RowProps {
-    texts: Rc<Texts>,
     row: Row,
     columns: Rc<[Column]>,
     selected: bool,
-    send: Dispatch,
 }
 
 /// A component of its own: most events change one row only.
 #[component]
 fn LedgerRow(props: &RowProps) -> Html {
-    let RowProps { texts: t, row, columns, selected, send } = props;
+    let RowProps { row, columns, selected } = props;
+    let Lab { texts: t, send } = &use_lab();
     let id = row.server;
     let choose = send.reform(move |_: MouseEvent| Action::Select(id));
     // What arrived as a snapshot has no log: it is one cell.
@@ -126,7 +123,7 @@ fn LedgerRow(props: &RowProps) -> Html {
         <tr class={classes!(selected.then_some("selected"), (row.state == DisplayState::Down).then_some("down"))}>
             <th key="who" scope="row" class="who">
                 <div class="who-row">
-                    { power(t, id, row.state, row.paused, false, send) }
+                    { power(t, id, row.state, row.paused, false) }
                     <button type="button" class="who-name" onclick={choose} title={t.fill("do.select", &[("id", &id)])}>
                         <span class="crown-sign" aria-hidden="true">{ if row.crown { "♛" } else { "" } }</span>
                         <b>{ id.to_string() }</b>

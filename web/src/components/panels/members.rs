@@ -1,9 +1,9 @@
 //! The current members, and a form to change them.
 
-use crate::components::{Button, Dispatch};
+use crate::components::Button;
+use crate::components::context::{Lab, use_lab};
 use crate::state::Action;
 use crate::texts::Texts;
-use std::rc::Rc;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
@@ -15,14 +15,10 @@ use zebu_core::sim::view::{ConfigView, MembersView};
 /// Properties of [`Members`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All servers, members or not.
     pub servers: Vec<ServerId>,
     /// The configurations as the leader knows them, or else the first server.
     pub members: MembersView,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// A configuration in words.
@@ -61,7 +57,8 @@ const CHOICES: [(&str, &str, Option<MemberKind>); 3] = [
 /// The pane of members.
 #[component]
 pub fn Members(props: &Props) -> Html {
-    let Props { texts: t, servers, members, send } = props;
+    let Props { servers, members } = props;
+    let Lab { texts: t, send } = &use_lab();
     let form = use_node_ref();
     let onsubmit = {
         let (send, form, servers, now) = (send.clone(), form.clone(), servers.clone(), members.committed.clone());
@@ -85,7 +82,7 @@ pub fn Members(props: &Props) -> Html {
             if let Some(proposed) = &members.proposed {
                 <p class="proposed" data-testid="members-proposed">{ t.fill("mc.proposed", &[("what", &config(t, proposed))]) }</p>
             }
-            <Button label={t.t("mc.new")} action={Action::Command(Command::NewServer)} send={send.clone()}/>
+            <Button label={t.t("mc.new")} action={Action::Command(Command::NewServer)}/>
             <details>
                 <summary>{ t.t("mc.change") }</summary>
                 <form ref={form} {onsubmit}>

@@ -1,10 +1,10 @@
 //! Recipes: which one a client starts, where it stands, what it can be told; and what can be done to a client.
 
-use crate::components::{Button, Dispatch, icons};
+use crate::components::context::{Lab, use_lab};
+use crate::components::{Button, icons};
 use crate::state::Action;
 use crate::texts::Texts;
 use crate::texts::recipes;
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::recipe::{Kind, State};
@@ -14,14 +14,10 @@ use zebu_core::sim::view::ClientView;
 /// Properties of [`RecipeForm`].
 #[derive(Properties, PartialEq)]
 pub struct FormProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The clients that can start one.
     pub clients: Vec<ClientId>,
     /// The name of the next new one.
     pub free: ClientId,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The arguments of a recipe in its example.
@@ -32,7 +28,8 @@ fn example(kind: Kind) -> &'static str {
 /// The form that starts a recipe.
 #[component]
 pub fn RecipeForm(props: &FormProps) -> Html {
-    let FormProps { texts: t, clients, free, send } = props;
+    let FormProps { clients, free } = props;
+    let Lab { texts: t, send } = &use_lab();
     let who = use_state(|| None::<u32>);
     let kind = use_state(|| Kind::QueueLock);
     let line = use_state(|| String::from(example(Kind::QueueLock)));
@@ -107,12 +104,8 @@ pub fn RecipeForm(props: &FormProps) -> Html {
 /// Properties of [`RecipeRow`].
 #[derive(Properties, PartialEq)]
 pub struct RowProps {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The client.
     pub client: ClientView,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// What can be told to a recipe of this kind beyond stopping it, to begin with.
@@ -128,7 +121,8 @@ fn order(kind: Kind) -> Option<&'static str> {
 /// A client's recipe.
 #[component]
 pub fn RecipeRow(props: &RowProps) -> Html {
-    let RowProps { texts: t, client: c, send } = props;
+    let RowProps { client: c } = props;
+    let Lab { texts: t, send } = &use_lab();
     let typed = use_state(|| None::<String>);
     let Some(recipe) = &c.recipe else { return html! {} };
     let id = c.id;
@@ -172,11 +166,11 @@ pub fn RecipeRow(props: &RowProps) -> Html {
             if runs {
                 <div class="recipe-do">
                     if recipe.kind == Kind::Consumer && recipe.state == State::Holding {
-                        <Button class="tiny" label={t.fill("rc.ui.done.for", &[("id", &id)])} send={send.clone()} action={notify("done")}>
+                        <Button class="tiny" label={t.fill("rc.ui.done.for", &[("id", &id)])} action={notify("done")}>
                             { t.t("rc.ui.done") }
                         </Button>
                     }
-                    <Button class="tiny" label={t.fill("rc.ui.stop.for", &[("id", &id), ("recipe", &name)])} send={send.clone()}
+                    <Button class="tiny" label={t.fill("rc.ui.stop.for", &[("id", &id), ("recipe", &name)])}
                         action={notify("stop")}>{ t.t("rc.ui.stop") }</Button>
                     if let Some(line) = order(recipe.kind) {
                         <form {onsubmit}>
@@ -191,7 +185,7 @@ pub fn RecipeRow(props: &RowProps) -> Html {
 }
 
 /// The buttons of a client's faults: freeze and cut off, or undo them.
-pub fn fault_buttons(t: &Texts, c: &ClientView, send: &Dispatch) -> Html {
+pub fn fault_buttons(t: &Texts, c: &ClientView) -> Html {
     let client = c.id;
     let (freeze, freeze_icon, freeze_do) = if c.paused {
         ("rc.ui.thaw", icons::play(), Command::ResumeClient { client })
@@ -205,9 +199,9 @@ pub fn fault_buttons(t: &Texts, c: &ClientView, send: &Dispatch) -> Html {
     };
     html! {
         <>
-            <Button class="tiny" label={t.fill(freeze, &[("id", &client)])} send={send.clone()} pressed={c.paused}
+            <Button class="tiny" label={t.fill(freeze, &[("id", &client)])} pressed={c.paused}
                 action={Action::Command(freeze_do)}>{ freeze_icon }</Button>
-            <Button class="tiny" label={t.fill(cut, &[("id", &client)])} send={send.clone()} pressed={c.cut}
+            <Button class="tiny" label={t.fill(cut, &[("id", &client)])} pressed={c.cut}
                 action={Action::Command(cut_do)}>{ cut_icon }</Button>
         </>
     }

@@ -27,7 +27,7 @@ pub fn Legend(props: &Props) -> Html {
         <section class="legend-box" data-testid="legend" aria-label={t.t("see.legend")}>
             <div class="legend-head">
                 <h2>{ t.t("see.legend") }</h2>
-                <Button class="icon-only tiny" label={t.t("see.legend.close")} action={Action::View(ViewAction::Legend)} send={send.clone()}>{ icons::close() }</Button>
+                <Button class="icon-only tiny" label={t.t("see.legend.close")} action={Action::View(ViewAction::Legend)}>{ icons::close() }</Button>
             </div>
             <ul>
                 { for legend.glyphs.iter().map(|g| html! {

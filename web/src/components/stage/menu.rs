@@ -49,18 +49,18 @@ pub fn Menu(props: &Props) -> Html {
     }
     let inside = match target {
         Target::Server(id) => match view.servers.iter().find(|s| s.id == *id) {
-            Some(server) => server_menu(t, server, send),
+            Some(server) => server_menu(t, server),
             None => return html! {},
         },
         Target::Client(_) => html! {},
         Target::Link(a, b) => html! {
             <>
-                { link_menu(t, view, *a, *b, send) }
-                if !t.is_real { { link_numbers(t.clone(), view, active_faults, *a, *b, send) } }
+                { link_menu(t, view, *a, *b) }
+                if !t.is_real { { link_numbers(view, active_faults, *a, *b) } }
             </>
         },
         Target::Message(id) => match view.flights.iter().find(|f| f.id == *id) {
-            Some(flight) => message_menu(t, flight, active_faults.held.contains(id), send),
+            Some(flight) => message_menu(t, flight, active_faults.held.contains(id)),
             None => return html! {},
         },
     };
@@ -99,41 +99,34 @@ fn title(t: &Texts, view: &WorldView, target: Target) -> String {
     }
 }
 
-fn server_menu(t: &Texts, s: &ServerView, send: &Dispatch) -> Html {
+fn server_menu(t: &Texts, s: &ServerView) -> Html {
     html! {
         <>
-            { power(t, s.id, s.state, s.paused, true, send) }
+            { power(t, s.id, s.state, s.paused, true) }
             if s.state != DisplayState::Down {
-                <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Select(s.id)} send={send.clone()}/>
+                <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Select(s.id)}/>
             } else if !t.is_real {
-                { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot, send) }
-                { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog, send) }
-                { damage(t, s.id, "do.damage.all", DiskDamage::Everything, send) }
+                { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot) }
+                { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog) }
+                { damage(t, s.id, "do.damage.all", DiskDamage::Everything) }
             }
         </>
     }
 }
 
-fn damage(t: &Texts, server: ServerId, key: &str, what: DiskDamage, send: &Dispatch) -> Html {
+fn damage(t: &Texts, server: ServerId, key: &str, what: DiskDamage) -> Html {
     let action = Action::Command(Command::Damage { server, what });
-    html! { <Button label={t.fill(key, &[("id", &server)])} {action} send={send.clone()}/> }
+    html! { <Button label={t.fill(key, &[("id", &server)])} {action}/> }
 }
 
-fn link_numbers(
-    texts: Rc<Texts>,
-    view: &WorldView,
-    active_faults: &ActiveFaults,
-    a: ServerId,
-    b: ServerId,
-    send: &Dispatch,
-) -> Html {
+fn link_numbers(view: &WorldView, active_faults: &ActiveFaults, a: ServerId, b: ServerId) -> Html {
     let delay = view.links.iter().find(|l| l.from == a && l.to == b).map_or(0, |l| l.delay_ms);
     let noise = active_faults.links.iter().find(|l| l.from == a && l.to == b);
     let now = noise.map_or([delay, 0, 0, 0], |l| [delay, l.jitter_ms, l.loss_percent, l.copy_percent]);
-    html! { <LinkForm {texts} ends={(a, b)} {now} send={send.clone()}/> }
+    html! { <LinkForm ends={(a, b)} {now}/> }
 }
 
-fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId, send: &Dispatch) -> Html {
+fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId) -> Html {
     let cut = |from: ServerId, to: ServerId| view.links.iter().any(|l| l.from == from && l.to == to && l.cut);
     let one = |from: ServerId, to: ServerId| {
         let (key, command) = if cut(from, to) {
@@ -141,7 +134,7 @@ fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId, send: &Dispa
         } else {
             ("do.cut.one", Command::Cut { from, to, both: false })
         };
-        html! { <Button label={t.fill(key, &[("a", &from), ("b", &to)])} action={Action::Command(command)} send={send.clone()}/> }
+        html! { <Button label={t.fill(key, &[("a", &from), ("b", &to)])} action={Action::Command(command)}/> }
     };
     let (key, command) = if cut(a, b) && cut(b, a) {
         ("do.heal", Command::Heal { from: a, to: b, both: true })
@@ -150,11 +143,11 @@ fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId, send: &Dispa
     };
     html! {
         <>
-            <Button label={t.fill(key, &[("a", &a), ("b", &b)])} action={Action::Command(command)} send={send.clone()}/>
+            <Button label={t.fill(key, &[("a", &a), ("b", &b)])} action={Action::Command(command)}/>
             { one(a, b) }
             { one(b, a) }
             if !t.is_real {
-                <Button label={t.fill("do.reset", &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })} send={send.clone()}/>
+                <Button label={t.fill("do.reset", &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })}/>
             }
         </>
     }

@@ -65,8 +65,8 @@ pub fn SpaceTime(props: &Props) -> Html {
                 <div class="picked" role="status">
                     <p data-testid="picked">{ picked(t, d, *pick, *need) }{ " · " }
                         { t.fill("see.lit", &[("causes", &d.counted.0), ("effects", &d.counted.1)]) }</p>
-                    <Button label={t.t("see.goto")} action={Action::Seek(pick.moment)} send={send.clone()}/>
-                    <Button label={t.t("see.unpick")} action={Action::View(ViewAction::Pick(None))} send={send.clone()}/>
+                    <Button label={t.t("see.goto")} action={Action::Seek(pick.moment)}/>
+                    <Button label={t.t("see.unpick")} action={Action::View(ViewAction::Pick(None))}/>
                 </div>
             } else {
                 <p class="picked quiet">{ t.t("see.pick.hint") }</p>

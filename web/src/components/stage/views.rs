@@ -22,7 +22,7 @@ pub fn view(t: &Texts, view_options: &ViewOptions, stage_mode: bool, searching: 
     };
     let centre = |centre: View, name: String| {
         html! {
-            <Button class="tiny" label={name} action={Action::View(ViewAction::Show(centre))} send={send.clone()} pressed={view_options.view == centre}/>
+            <Button class="tiny" label={name} action={Action::View(ViewAction::Show(centre))} pressed={view_options.view == centre}/>
         }
     };
     html! {
@@ -36,13 +36,13 @@ pub fn view(t: &Texts, view_options: &ViewOptions, stage_mode: bool, searching: 
                 </select>
             }
             if !view_options.moved.is_empty() {
-                <Button class="tiny" label={t.t("see.tidy")} action={Action::View(ViewAction::Tidy)} send={send.clone()}/>
+                <Button class="tiny" label={t.t("see.tidy")} action={Action::View(ViewAction::Tidy)}/>
             }
-            <Button class="tiny legend-button" label={t.t("see.legend")} action={Action::View(ViewAction::Legend)} send={send.clone()} pressed={view_options.legend}
+            <Button class="tiny legend-button" label={t.t("see.legend")} action={Action::View(ViewAction::Legend)} pressed={view_options.legend}
                 title={format!("{} (l)", t.t("see.legend"))}/>
-            <Button class="tiny wide-only notes" label={t.t("see.notes")} action={Action::Notes} send={send.clone()}/>
+            <Button class="tiny wide-only notes" label={t.t("see.notes")} action={Action::Notes}/>
             if stage_mode {
-                <Button class="tiny exit" label={t.t("see.stage.leave")} action={Action::StageMode} send={send.clone()} title={format!("{} (s)", t.t("see.stage.leave"))}/>
+                <Button class="tiny exit" label={t.t("see.stage.leave")} action={Action::StageMode} title={format!("{} (s)", t.t("see.stage.leave"))}/>
             }
             if let Some(n) = searching { <p class="searching" role="status">{ t.fill("see.search.running", &[("n", &n)]) }</p> }
         </div>

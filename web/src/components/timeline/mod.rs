@@ -3,14 +3,12 @@
 pub mod controls;
 pub mod time_travel;
 
-use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::history::event_index::{Activity, Band, History};
 use crate::scene::epoch_class;
 use crate::state::Action;
 use crate::state::TimeAction;
-use crate::texts::Texts;
 use crate::texts::protocols;
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
@@ -107,8 +105,6 @@ fn dress(band: &Band, zookeeper: bool) -> (&'static str, Option<&'static str>) {
 /// Properties of [`TimelineBar`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What is drawn.
     pub model: Model,
     /// This moment.
@@ -125,14 +121,13 @@ pub struct Props {
     pub beside: Html,
     /// The picture of the moment under the pointer.
     pub preview: Html,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The timeline.
 #[component]
 pub fn TimelineBar(props: &Props) -> Html {
-    let Props { texts: t, model, now, frontier, time, highlights, under, beside, preview, send } = props;
+    let Props { model, now, frontier, time, highlights, under, beside, preview } = props;
+    let Lab { texts: t, send } = &use_lab();
     let hover = {
         let send = send.clone();
         Callback::from(move |e: PointerEvent| {

@@ -1,5 +1,6 @@
 //! What belongs to time beside the slider: branches, bookmarks, run until, what comes next, a look at another moment.
 
+use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch, icons};
 use crate::history::branches::BranchView;
 use crate::history::milestones::Milestone;
@@ -12,7 +13,6 @@ use crate::state::TimeAction;
 use crate::texts::Texts;
 use crate::texts::captions;
 use crate::texts::next_event;
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::{Epoch, ServerId, Zxid};
@@ -36,7 +36,7 @@ pub fn branch_name(t: &Texts, line: &BranchView) -> String {
 }
 
 /// The branches of the run, where there is more than one: each a button, as long as it is.
-pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32, send: &Dispatch) -> Html {
+pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32) -> Html {
     if branches.len() < 2 {
         return html! {};
     }
@@ -50,11 +50,11 @@ pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32, 
                 let label = t.fill("tt.line.label", &[("n", &line.id), ("from", &line.from), ("end", &line.end), ("what", &words)]);
                 html! {
                     <li key={line.id}><Button class={classes!("line", line.current.then_some("current"))} {label} pressed={Some(line.current)}
-                        action={Action::Time(TimeAction::Branch(line.id))} send={send.clone()}>
+                        action={Action::Time(TimeAction::Branch(line.id))}>
                         <span class="line-bar" {style}></span><span class="line-name">{ branch_name(t, line) }</span>
                     </Button>
                     if !line.current {
-                        <Button class="tiny compare" label={t.fill("tl.open", &[("n", &line.id)])} action={Action::Time(TimeAction::Compare(line.id))} send={send.clone()}>
+                        <Button class="tiny compare" label={t.fill("tl.open", &[("n", &line.id)])} action={Action::Time(TimeAction::Compare(line.id))}>
                             { t.t("tl.open.short") }
                         </Button>
                     }
@@ -66,7 +66,7 @@ pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32, 
 }
 
 /// What comes next: each a button that runs until it.
-pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64, send: &Dispatch) -> Html {
+pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) -> Html {
     html! {
         <div class="future" role="group" aria-label={t.t("tt.future.title")} data-testid="future">
             <span class="future-name">{ t.t("tt.future") }</span>
@@ -80,7 +80,7 @@ pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64, se
                         None => Goal::Passed(coming.event.at),
                     };
                     html! {
-                        <li key={i}><Button class={classes!("coming", coming.event.quiet.then_some("quiet"))} {label} send={send.clone()}
+                        <li key={i}><Button class={classes!("coming", coming.event.quiet.then_some("quiet"))} {label}
                             action={Action::Time(TimeAction::Until(goal))}><b>{ words }</b>{ " " }<span>{ wait }</span></Button></li>
                     }
                 }) }
@@ -92,25 +92,22 @@ pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64, se
 /// Properties of [`TimeMenu`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// All servers.
     pub servers: Vec<ServerId>,
     /// The epoch that a new leader has to pass.
     pub epoch: Epoch,
     /// Named moments.
     pub bookmarks: Vec<Bookmark>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The menu with “run until”, bookmarks and undo.
 #[component]
 pub fn TimeMenu(props: &Props) -> Html {
-    let Props { texts: t, servers, epoch, bookmarks, send } = props;
+    let Props { servers, epoch, bookmarks } = props;
+    let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());
     let until = |key: &str, goal: Goal| {
-        html! { <Button class="small" label={t.t(key)} action={Action::Time(TimeAction::Until(goal))} send={send.clone()}/> }
+        html! { <Button class="small" label={t.t(key)} action={Action::Time(TimeAction::Until(goal))}/> }
     };
     let onsubmit = {
         let (send, zxid, server) = (send.clone(), zxid.clone(), server.clone());
@@ -148,8 +145,8 @@ pub fn TimeMenu(props: &Props) -> Html {
                     { for bookmarks.iter().enumerate().map(|(i, mark)| bookmark(t, i, mark, send)) }
                 </ol>
                 <div class="fault-buttons">
-                    <Button class="small" label={t.t("tt.mark")} title={t.t("tt.mark.title")} action={Action::Time(TimeAction::Mark)} send={send.clone()}/>
-                    <Button class="small" label={t.t("tt.undo")} title={t.t("tt.undo.title")} action={Action::Time(TimeAction::Undo)} send={send.clone()}/>
+                    <Button class="small" label={t.t("tt.mark")} title={t.t("tt.mark.title")} action={Action::Time(TimeAction::Mark)}/>
+                    <Button class="small" label={t.t("tt.undo")} title={t.t("tt.undo.title")} action={Action::Time(TimeAction::Undo)}/>
                 </div>
             </div>
         </details>
@@ -163,11 +160,11 @@ fn bookmark(t: &Texts, index: usize, mark: &Bookmark, send: &Dispatch) -> Html {
     });
     html! {
         <li key={index}>
-            <Button class="tiny" label={t.fill("tt.mark.go", &[("n", &mark.moment)])} action={Action::Time(TimeAction::GoMark(index))} send={send.clone()}>
+            <Button class="tiny" label={t.fill("tt.mark.go", &[("n", &mark.moment)])} action={Action::Time(TimeAction::GoMark(index))}>
                 { mark.moment.to_string() }
             </Button>
             <input type="text" value={mark.name.clone()} maxlength="80" aria-label={t.fill("tt.mark.name", &[("n", &mark.moment)])} {onchange}/>
-            <Button class="tiny" label={t.fill("tt.mark.drop", &[("n", &mark.moment)])} action={Action::Time(TimeAction::Unmark(index))} send={send.clone()}>
+            <Button class="tiny" label={t.fill("tt.mark.drop", &[("n", &mark.moment)])} action={Action::Time(TimeAction::Unmark(index))}>
                 { icons::close() }
             </Button>
         </li>

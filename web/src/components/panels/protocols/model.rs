@@ -28,7 +28,7 @@ pub fn view(t: &Rc<Texts>, view: &WorldView) -> Html {
         <section class="tree-pane model-pane" aria-label={t.t("md.servers")}>
             <div class="pane-head"><h2>{ t.t("md.servers") }</h2></div>
             if let Some(options) = raft {
-                <RaftTimeouts texts={t.clone()} {options} servers={view.servers.len()}/>
+                <RaftTimeouts {options} servers={view.servers.len()}/>
             }
             <table data-testid="models"><tbody>{ for view.servers.iter().filter_map(row) }</tbody></table>
         </section>

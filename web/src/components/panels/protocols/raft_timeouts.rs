@@ -1,9 +1,8 @@
 //! Sliders for the election timeouts of Raft. Every change starts a new run, which has an address of its own.
 
 use crate::browser;
+use crate::components::context::use_lab;
 use crate::sharing::address::TIMEOUT;
-use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::spec::ElectionTimeout;
@@ -12,8 +11,6 @@ use zebu_core::sim::view::RaftOptions;
 /// Properties of [`RaftTimeouts`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// The options of this run.
     pub options: RaftOptions,
     /// The number of servers.
@@ -23,7 +20,8 @@ pub struct Props {
 /// Two sliders, and what to expect of their values.
 #[component]
 pub fn RaftTimeouts(props: &Props) -> Html {
-    let Props { texts: t, options, servers } = props;
+    let Props { options, servers } = props;
+    let t = &use_lab().texts;
     // While a slider moves, its run has not begun yet.
     let moving = use_state(|| None::<ElectionTimeout>);
     let shown = moving.unwrap_or(options.timeout_ms);
