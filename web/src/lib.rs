@@ -15,5 +15,6 @@ pub mod scenarios;
 pub mod scene;
 pub mod sharing;
 pub mod state;
+pub mod storyboard;
 pub mod texts;
 pub mod world;

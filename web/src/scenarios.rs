@@ -1,6 +1,8 @@
 //! The scenarios of `static/scenarios`. The program contains all of them, or only the first lesson. Then the page loads
 //! the others as soon as it has shown something.
 
+use crate::sharing::scenario_file;
+use crate::storyboard::Lesson;
 use std::sync::OnceLock;
 use zebu_core::scenario::Scenario;
 
@@ -39,6 +41,12 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub fn find(name: &str) -> Option<Scenario> {
     let (_, text) = files().find(|(n, _)| *n == name)?;
     serde_json::from_str(text).ok()
+}
+
+/// The scenario `name` with its pictures; `None` if it doesn't exist.
+pub fn lesson(name: &str) -> Option<Lesson> {
+    let (_, text) = files().find(|(other, _)| *other == name)?;
+    scenario_file::read(text).ok()
 }
 
 /// All scenarios that can be read.
@@ -178,8 +186,8 @@ mod tests {
 
     #[test]
     fn every_file_can_be_read_and_has_words_in_both_languages() {
-        for name in names() {
-            let scenario = find(name).unwrap_or_else(|| panic!("static/scenarios/{name}.json can't be read"));
+        for (name, text) in files() {
+            let Lesson { scenario, .. } = scenario_file::read(text).unwrap_or_else(|error| panic!("{name}: {error:?}"));
             assert_eq!(scenario.name, name);
             assert!(!scenario.title.en.is_empty() && !scenario.title.zh.is_empty(), "{name}");
             for note in scenario.steps.iter().filter_map(|s| s.note.as_ref()) {

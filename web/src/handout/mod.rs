@@ -2,65 +2,59 @@
 
 pub mod page;
 
-use crate::history::driver::{Driver, Outcome};
-use std::rc::Rc;
-use zebu_core::scenario::{Scenario, Text};
-use zebu_core::sim::view::WorldView;
+use crate::drawing::Drawing;
+use crate::history::driver::Outcome;
+use crate::pictures::Scene;
+use crate::state::State;
+use crate::texts::Lang;
+use zebu_core::scenario::Text;
+use zebu_core::time::Instant;
 
-/// The most events of a lesson: a file may have steps that never end.
-const MOST_EVENTS: u32 = 200_000;
+/// The size of a picture in its own units. On paper it is 13 cm wide.
+pub(crate) const SIZE: (f64, f64) = (760.0, 430.0);
+
+/// About 7 points on paper.
+pub(crate) const SMALLEST_TYPE: f64 = 14.0;
 
 /// A key moment: the end of a passage, when everything that its explanation says has happened.
-#[derive(Clone, Debug)]
-pub struct Moment {
-    /// The explanation.
-    pub note: Text,
-    /// The world.
-    pub view: Rc<WorldView>,
+struct Moment {
+    note: Text,
+    at: Instant,
+    drawing: Drawing,
 }
 
 /// Plays a lesson to its end and returns its key moments, and how it ended.
-pub fn moments(scenario: &Scenario) -> (Vec<Moment>, Option<Outcome>) {
-    let mut driver = Driver::for_scenario(scenario.clone());
-    let note = |driver: &Driver| driver.current_step().and_then(|(_, step)| step.note.clone());
-    let mut current = note(&driver);
+fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<Outcome>) {
+    let mut state = State::at_start_of(name, lang);
     let mut moments = Vec::new();
-    for _ in 0..MOST_EVENTS {
-        let moved = driver.advance();
-        // Nobody reads it.
-        driver.trace();
-        let is_over = moved.is_none() || driver.outcome().is_some();
-        if is_over || moved.is_some_and(|moved| moved.starts_step) {
-            let view = || Rc::new(driver.world().view());
-            moments.extend(current.take().map(|note| Moment { note, view: view() }));
-            current = note(&driver);
-        }
-        if is_over {
-            break;
-        }
+    while state.finish_passage() {
+        let Some(note) = state.passage().and_then(|passage| passage.note()) else { break };
+        let scene = Scene { size: SIZE, smallest_type: SMALLEST_TYPE, ..state.scene() };
+        moments.push(Moment { note: note.clone(), at: state.view.at, drawing: scene.draw(state.view_options.view) });
     }
-    (moments, driver.outcome().cloned())
+    (moments, state.timeline().driver().outcome().cloned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::scenarios;
-    use zebu_core::id::ServerId;
-    use zebu_core::sim::view::DisplayState;
 
     #[test]
-    fn every_explanation_has_a_picture_of_what_it_says() {
-        let lesson = scenarios::find("leader-crash").unwrap();
+    fn every_explanation_has_the_picture_of_its_passage() {
+        let lesson = scenarios::find("zab-and-paxos").unwrap();
         let notes: Vec<&Text> = lesson.steps.iter().filter_map(|step| step.note.as_ref()).collect();
-        let (moments, outcome) = moments(&lesson);
-        assert_eq!(moments.iter().map(|m| &m.note).collect::<Vec<_>>(), notes);
+        let (moments, outcome) = moments(&lesson.name, Lang::En);
+        assert_eq!(moments.iter().map(|moment| &moment.note).collect::<Vec<_>>(), notes);
         assert!(matches!(outcome, Some(Outcome::Met { .. })));
-        let leader = |moment: &Moment| {
-            let leads = |s: &&zebu_core::sim::view::ServerView| s.state == DisplayState::Leading;
-            moment.view.servers.iter().find(leads).map(|s| s.id)
-        };
-        assert_eq!(moments[0].view.servers[4].state, DisplayState::Down);
-        assert_eq!(moments.last().and_then(leader), Some(ServerId(4)));
+
+        // The first passage asks for the space-time diagram, which doesn't fit on paper.
+        let views: Vec<&str> = moments.iter().map(|moment| moment.drawing.root.key.as_str()).collect();
+        assert_eq!(views, ["servers", "logs", "logs"]);
+    }
+
+    #[test]
+    fn an_unknown_lesson_has_no_moments() {
+        assert!(moments("no-such-lesson", Lang::En).0.is_empty());
     }
 }

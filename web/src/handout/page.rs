@@ -1,29 +1,17 @@
 //! The page with a lesson's handout. `static/print.css` makes it fit on paper, also in black and white.
 
 use crate::browser;
-use crate::browser::message_painter::Painter;
 use crate::components::context::Lab;
+use crate::components::picture::Picture;
 use crate::components::question::own;
-use crate::components::stage::Stage;
 use crate::handout::{self, Moment};
 use crate::history::driver::Outcome;
 use crate::scenarios;
-use crate::scene::layout::Layout;
-use crate::scene::packets::Motion;
-use crate::scene::stage::Stage as StageModel;
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::id::ServerId;
 use zebu_core::scenario::{Question, Scenario};
-use zebu_core::sim::view::Flight;
-
-/// The size of a picture in its own units, as on the page that compares protocols. On paper it is 11 cm wide.
-const SIZE: (f64, f64) = (590.0, 340.0);
-
-/// The most messages in a picture: in a still picture, more of them would only cover the servers.
-const MOST_MESSAGES: usize = 5;
 
 /// Properties of [`Handout`].
 #[derive(Properties, PartialEq)]
@@ -40,17 +28,11 @@ pub enum Msg {
     Language(Lang),
 }
 
-struct Picture {
-    moment: Moment,
-    stage: Rc<StageModel>,
-    painter: Painter,
-}
-
 /// The page.
 pub struct Handout {
     texts: Rc<Texts>,
     lesson: Option<Scenario>,
-    pictures: Vec<Picture>,
+    moments: Vec<Moment>,
     outcome: Option<Outcome>,
     answers: bool,
 }
@@ -61,42 +43,26 @@ impl Component for Handout {
 
     fn create(ctx: &Context<Handout>) -> Handout {
         let lesson = scenarios::find(&ctx.props().name);
-        let (moments, outcome) = lesson.as_ref().map(handout::moments).unwrap_or_default();
-        let picture = |moment: Moment| {
-            let ids: Vec<ServerId> = moment.view.servers.iter().map(|s| s.id).collect();
-            let stage = Rc::new(StageModel::on(&moment.view, Rc::new(Layout::small(&ids, SIZE.0, SIZE.1))));
-            Picture { moment, stage, painter: Painter::new(NodeRef::default()) }
-        };
-        let pictures = moments.into_iter().map(picture).collect();
-        browser::remove_loading();
         let texts = Texts::load(Lang::from_tag(&browser::language()));
-        let page = Handout { texts, lesson, pictures, outcome, answers: false };
+        let (moments, outcome) = handout::moments(&ctx.props().name, texts.lang);
+
+        browser::remove_loading();
+        let page = Handout { texts, lesson, moments, outcome, answers: false };
         page.apply_language();
         page
     }
 
-    fn update(&mut self, _: &Context<Handout>, msg: Msg) -> bool {
+    fn update(&mut self, ctx: &Context<Handout>, msg: Msg) -> bool {
         match msg {
             Msg::Answers(answers) => self.answers = answers,
             Msg::Language(lang) => {
                 self.texts = Texts::load(lang);
+                (self.moments, self.outcome) = handout::moments(&ctx.props().name, lang);
                 browser::store("zebu-language", lang.tag());
                 self.apply_language();
             }
         }
         true
-    }
-
-    fn rendered(&mut self, _: &Context<Handout>, first: bool) {
-        if first {
-            for Picture { moment, stage, painter } in &mut self.pictures {
-                let view = &moment.view;
-                let messages: Vec<Flight> = view.flights.iter().filter(|f| !f.heartbeat).cloned().collect();
-                let shown = if messages.len() <= MOST_MESSAGES { messages.as_slice() } else { &[] };
-                painter.update(shown, view.at, stage, true);
-                painter.frame(view.at.0 as f64, 0.0, Motion::Full);
-            }
-        }
     }
 
     fn view(&self, ctx: &Context<Handout>) -> Html {
@@ -128,7 +94,7 @@ impl Component for Handout {
                     if let Some(Outcome::Failed { why }) = &self.outcome {
                         <p role="alert">{ t.fill("scenario.failed", &[("why", why)]) }</p>
                     }
-                    <ol>{ for self.pictures.iter().map(|picture| self.picture(picture)) }</ol>
+                    <ol>{ for self.moments.iter().map(|moment| self.picture(moment)) }</ol>
                 </section>
                 if self.answers {
                     <section class="answers">
@@ -167,14 +133,12 @@ impl Handout {
         }
     }
 
-    fn picture(&self, picture: &Picture) -> Html {
-        let Picture { moment, stage, painter } = picture;
-        let time = format!("{:.2}", moment.view.at.0 as f64 / 1e6);
+    fn picture(&self, moment: &Moment) -> Html {
+        let time = format!("{:.2}", moment.at.0 as f64 / 1e6);
         html! {
             <li>
                 <div class="picture" inert=true>
-                    <Stage texts={self.texts.clone()} stage={stage.clone()} selected={ServerId(0)} send={Callback::noop()}
-                        packets={painter.root()}/>
+                    <Picture drawing={moment.drawing.clone()}/>
                 </div>
                 <p>{ own(&self.texts, &moment.note) }{ " " }<small>{ self.texts.fill("time.s", &[("n", &time)]) }</small></p>
             </li>

@@ -40,6 +40,7 @@ pub struct Driver {
     player: Mover,
     outcome: Option<Outcome>,
     begins: bool,
+    is_past_end: bool,
 }
 
 #[derive(Clone)]
@@ -52,17 +53,22 @@ enum Mover {
 impl Driver {
     /// A world that only events and commands move.
     pub fn free(spec: WorldSpec) -> Driver {
-        Driver { player: Mover::Free(Box::new(AnyWorld::new(spec))), outcome: None, begins: false }
+        Driver { player: Mover::Free(Box::new(AnyWorld::new(spec))), outcome: None, begins: false, is_past_end: false }
     }
 
     /// Like [`Driver::free`], for a world that exists already.
     pub fn simulating(world: sim::World) -> Driver {
-        Driver { player: Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))), outcome: None, begins: false }
+        Driver {
+            player: Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))),
+            outcome: None,
+            begins: false,
+            is_past_end: false,
+        }
     }
 
     /// Real servers.
     pub fn real(world: Box<dyn RealWorld>) -> Driver {
-        Driver { player: Mover::Real(world), outcome: None, begins: false }
+        Driver { player: Mover::Real(world), outcome: None, begins: false, is_past_end: false }
     }
 
     /// What the servers have reported, if they are real.
@@ -73,7 +79,7 @@ impl Driver {
     /// A scenario.
     pub fn for_scenario(scenario: Scenario) -> Driver {
         let begins = scenario.steps.first().is_some_and(|step| step.note.is_some());
-        Driver { player: Mover::Scenario(Box::new(Player::new(scenario))), outcome: None, begins }
+        Driver { player: Mover::Scenario(Box::new(Player::new(scenario))), outcome: None, begins, is_past_end: false }
     }
 
     /// The world.
@@ -96,6 +102,11 @@ impl Driver {
     /// How the scenario ended; `None` while it runs.
     pub fn outcome(&self) -> Option<&Outcome> {
         self.outcome.as_ref()
+    }
+
+    /// Whether the world has moved on after the end of the scenario.
+    pub fn is_past_end(&self) -> bool {
+        self.is_past_end
     }
 
     /// Whether a passage of the scenario stands at its beginning: nothing of it has happened yet. A passage is a step with
@@ -138,7 +149,9 @@ impl Driver {
                 return Some(Moved { quiet: true, starts_step: false });
             }
         };
-        world.step().map(|stepped| Moved { quiet: stepped.quiet, starts_step: false })
+        let stepped = world.step()?;
+        self.is_past_end = self.outcome.is_some();
+        Some(Moved { quiet: stepped.quiet, starts_step: false })
     }
 
     /// Gives a command.

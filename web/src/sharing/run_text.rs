@@ -4,7 +4,8 @@ use crate::history::branches::BranchLog;
 use crate::history::run_until::FARTHEST;
 use crate::scene::layout::Geometry;
 use crate::scene::view_options::Places;
-use crate::sharing::address::{OBSERVERS, SERVERS};
+use crate::sharing::address::SERVERS;
+use crate::storyboard::{Lesson, ShowError, Storyboard};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use zebu_core::id::ServerId;
@@ -27,6 +28,9 @@ const MOST_BOOKMARKS: usize = 50;
 const LONGEST_NAME: usize = 80;
 const LONGEST_LINE: usize = 400;
 
+/// One more than free mode offers, because a lesson has so many.
+pub(super) const MOST_OBSERVERS: u32 = 3;
+
 /// A named moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bookmark {
@@ -44,7 +48,7 @@ pub struct Run {
     /// The scenario; free mode without.
     pub scenario: Option<String>,
     /// The scenario itself, if it came from a file: other people's lab doesn't know it.
-    pub file: Option<Scenario>,
+    pub file: Option<Lesson>,
     /// The world's settings.
     pub spec: WorldSpec,
     /// All branches.
@@ -92,6 +96,8 @@ impl Excess {
 pub enum RunError {
     /// Not what it should be; near what.
     Broken(String),
+    /// The picture of a passage is wrong.
+    Show(ShowError),
     /// Too much of something.
     TooMuch(Excess),
     /// Written by another version; with what can still be used.
@@ -178,7 +184,7 @@ impl Run {
         let written = Written {
             v: FORMAT,
             s: self.scenario.clone(),
-            f: self.file.clone(),
+            f: self.file.as_ref().map(|file| file.scenario.clone()),
             w: unusual(&self.spec),
             l: self.branches.iter().map(line).collect(),
             b: self.current,
@@ -188,7 +194,12 @@ impl Run {
             g: Some(self.places.geometry).filter(|g| *g != Geometry::default()).map(|g| g.name().to_string()),
             p: self.places.moved.iter().map(|(id, x, y)| (id.0, u64::from(*x), u64::from(*y))).collect(),
         };
-        to_value(&written).unwrap_or_default()
+
+        let mut json = to_value(&written).unwrap_or_default();
+        if let Some((file, scenario)) = self.file.as_ref().zip(json.get_mut("f")) {
+            file.storyboard.write(scenario);
+        }
+        json
     }
 
     /// From JSON.
@@ -203,6 +214,7 @@ impl Run {
             return Err(RunError::Version { theirs: version.unwrap_or(0).to_string(), scenario, seed });
         }
         let broken = |e: serde_json::Error| RunError::Broken(e.to_string().chars().take(120).collect());
+        let file_json = value.get("f").cloned().unwrap_or_default();
         let written: Written = from_value(value).map_err(broken)?;
         let mut spec = sweep::draw(from_value(written.w.into()).map_err(broken)?);
         spec.trace = true;
@@ -249,9 +261,11 @@ impl Run {
         }
         let places = places(written.g.as_deref(), &written.p, spec.servers.saturating_add(spec.observers))?;
         let line = |l: WrittenLine| BranchLog { from: l.f, commands: l.c, end: l.e };
+        let lesson =
+            |scenario| Storyboard::read(&scenario, &file_json).map(|storyboard| Lesson { scenario, storyboard });
         Ok(Run {
             scenario: written.s,
-            file: written.f,
+            file: written.f.map(lesson).transpose().map_err(RunError::Show)?,
             spec,
             branches: written.l.into_iter().map(line).collect(),
             current: written.b,
@@ -307,7 +321,7 @@ pub fn check_spec(spec: &WorldSpec) -> Result<(), RunError> {
     let within = |n: u64, low: u64, high: u64| (low..=high).contains(&n);
     let span = |s: Span| s.min_us <= s.max_us && s.max_us <= 60_000_000;
     let fine = within(spec.servers.into(), 1, SERVERS.1.into())
-        && spec.observers <= OBSERVERS
+        && spec.observers <= MOST_OBSERVERS
         && span(spec.latency)
         && span(spec.client_latency)
         && span(spec.disk_sync)

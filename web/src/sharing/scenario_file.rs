@@ -1,5 +1,6 @@
 //! Recorded runs as scenario files: the commands, each with the number of events before it.
 
+use crate::storyboard::{Lesson, ShowError, Storyboard};
 use zebu_core::scenario::{Condition, Scenario, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
@@ -48,11 +49,27 @@ pub fn scenario(
     Scenario { name: "my-run".into(), title, about, world: spec.clone(), challenge: None, steps }
 }
 
+/// Why a scenario file can't be opened.
+#[derive(Debug)]
+pub enum FileError {
+    /// It is no scenario that the lab can play.
+    Scenario(String),
+    /// The picture of a passage is wrong.
+    Show(ShowError),
+}
+
 /// Reads a scenario file.
 ///
 /// # Errors
 /// What is wrong with it.
-pub fn read(text: &str) -> Result<Scenario, String> {
+pub fn read(text: &str) -> Result<Lesson, FileError> {
+    let scenario = read_scenario(text).map_err(FileError::Scenario)?;
+    let json = serde_json::from_str(text).map_err(|error| FileError::Scenario(error.to_string()))?;
+    let storyboard = Storyboard::read(&scenario, &json).map_err(FileError::Show)?;
+    Ok(Lesson { scenario, storyboard })
+}
+
+fn read_scenario(text: &str) -> Result<Scenario, String> {
     if text.len() > LARGEST {
         return Err(format!("{} > {LARGEST}", text.len()));
     }
@@ -60,7 +77,7 @@ pub fn read(text: &str) -> Result<Scenario, String> {
     let world = &scenario.world;
     let (low, high) = crate::sharing::address::SERVERS;
     if !(low..=high).contains(&world.servers)
-        || world.observers > crate::sharing::address::OBSERVERS
+        || world.observers > crate::sharing::run_text::MOST_OBSERVERS
         || world.tick_ms < 10
     {
         return Err(format!("servers {}, observers {}, tick {} ms", world.servers, world.observers, world.tick_ms));
@@ -103,7 +120,7 @@ mod tests {
         for from in [0, 120, 300, 700] {
             let file = scenario(&spec, t.commands(), from, 700, text("mine"), text("from here on"));
             let json = serde_json::to_string_pretty(&file).unwrap();
-            let mut again = Driver::for_scenario(read(&json).unwrap());
+            let mut again = Driver::for_scenario(read(&json).unwrap().scenario);
             while again.outcome().is_none() {
                 again.advance().unwrap();
             }
@@ -124,7 +141,7 @@ mod tests {
             assert!(read(wrong).is_err(), "{wrong}");
         }
         let unknown = serde_json::to_string(&fine).unwrap().replace("\"events\":3", "\"explode\":3");
-        assert!(read(&unknown).unwrap_err().contains("explode"));
+        assert!(matches!(read(&unknown), Err(FileError::Scenario(why)) if why.contains("explode")));
         assert!(read(&" ".repeat(LARGEST + 1)).is_err());
     }
 }

@@ -6,7 +6,9 @@ use crate::history::playback::pace::reading;
 use crate::history::playback::player::Told;
 use crate::history::run_until::Goal;
 use crate::scenarios::{self, FIRST};
+use crate::sharing::scenario_file::{self, FileError};
 use crate::state::{Action, Filming, State, TimeAction};
+use crate::storyboard::Lesson;
 use crate::texts::{Caption, Lang, captions};
 use zebu_core::scenario::{Question, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
@@ -72,6 +74,42 @@ impl<'a> Passage<'a> {
 }
 
 impl State {
+    /// A lesson before its first passage, for those who go through it with [`State::finish_passage`].
+    pub(crate) fn at_start_of(name: &str, lang: Lang) -> State {
+        let mut state = State::new(lang);
+        state.reduce(Action::Scenario(name.into()));
+        state.arrive();
+        state
+    }
+
+    /// Goes to the end of the next passage at once. False if there is none.
+    pub(crate) fn finish_passage(&mut self) -> bool {
+        let start = self.timeline.moment();
+        if self.scenario.is_some() && self.timeline.driver().outcome().is_none() {
+            self.until(Goal::ScenarioStep);
+            self.arrive();
+        }
+        self.timeline.moment() > start
+    }
+
+    pub(super) fn lesson(&self) -> Option<Lesson> {
+        Some(Lesson { scenario: self.scenario.clone()?, storyboard: self.storyboard.clone() })
+    }
+
+    pub(super) fn open_file(&mut self, text: &str) {
+        match scenario_file::read(text) {
+            Ok(lesson) => {
+                self.dialog = None;
+                self.begin(lesson.scenario.world.clone(), Some(lesson));
+                self.lead_in();
+            }
+            Err(FileError::Scenario(what)) => {
+                self.notify("see.file.wrong", vec![("what", what.chars().take(160).collect())])
+            }
+            Err(FileError::Show(error)) => self.notify(error.key, error.values),
+        }
+    }
+
     /// The passage at which the lesson stands.
     pub fn passage(&self) -> Option<Passage<'_>> {
         let steps = &self.scenario.as_ref()?.steps;
@@ -166,8 +204,8 @@ impl State {
 
     /// Starts the lesson of the first visit.
     pub(super) fn open(&mut self) {
-        let Some(scenario) = scenarios::find(FIRST) else { return self.begin(WorldSpec::default(), None) };
-        self.begin(scenario.world.clone(), Some(scenario));
+        let Some(lesson) = scenarios::lesson(FIRST) else { return self.begin(WorldSpec::default(), None) };
+        self.begin(lesson.scenario.world.clone(), Some(lesson));
         self.lead_in();
         self.guide = Guide::All;
     }

@@ -32,7 +32,7 @@ use crate::scenarios;
 use crate::scene::view_options::{ViewAction, ViewOptions};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
 use crate::sharing::run_text::Bookmark;
-use crate::sharing::scenario_file;
+use crate::storyboard::{Lesson, Storyboard};
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
 use zebu_core::config::BrokenRule;
@@ -55,6 +55,7 @@ struct PendingRun {
 #[derive(Default)]
 pub struct TimeState {
     pending: Option<PendingRun>,
+    scene: scene::SceneMemory,
     /// The milestones at which the last run stopped, and the moment.
     stopped: Option<(u64, Vec<Milestone>)>,
     /// Named moments.
@@ -81,6 +82,7 @@ pub struct State {
     stale: bool,
     spec: WorldSpec,
     scenario: Option<Scenario>,
+    storyboard: Storyboard,
     /// All texts.
     pub texts: Rc<Texts>,
     /// Light or dark.
@@ -151,6 +153,7 @@ impl State {
             stale: false,
             spec,
             scenario: None,
+            storyboard: Storyboard::default(),
             texts: Texts::load(lang),
             theme: Theme::System,
             selected: ServerId(1),
@@ -264,14 +267,7 @@ impl State {
             Action::Notes => {}
             Action::Film(what) => self.film(what),
             Action::Record => self.record(),
-            Action::OpenFile(text) => match scenario_file::read(&text) {
-                Ok(scenario) => {
-                    self.dialog = None;
-                    self.begin(scenario.world.clone(), Some(scenario));
-                    self.lead_in();
-                }
-                Err(what) => self.notify("see.file.wrong", vec![("what", what.chars().take(160).collect())]),
-            },
+            Action::OpenFile(text) => self.open_file(&text),
             Action::Search => {
                 self.pause();
                 self.dialog = None;
@@ -338,7 +334,7 @@ impl State {
                 }
             }
             Action::Reset => {
-                self.begin(self.spec.clone(), self.scenario.clone());
+                self.begin(self.spec.clone(), self.lesson());
                 self.lead_in();
             }
             Action::Route(hash) => self.route(&hash),
@@ -469,6 +465,7 @@ impl State {
         let moving = self.player.is_playing() || self.dragging.is_some();
         self.digest = if moving { None } else { Some(self.timeline.digest()) };
         self.refresh_time();
+        self.refresh_scene();
         if self.shown(self.selected).is_none() {
             self.selected = self.view.servers.first().map_or(ServerId(1), |server| server.id);
         }
@@ -511,7 +508,9 @@ impl State {
         self.view.servers.iter().find(|s| s.id == id).map(|s| (s.state, s.paused))
     }
 
-    fn begin(&mut self, spec: WorldSpec, scenario: Option<Scenario>) {
+    fn begin(&mut self, spec: WorldSpec, lesson: Option<Lesson>) {
+        let (scenario, storyboard) = lesson.map(|lesson| (lesson.scenario, lesson.storyboard)).unzip();
+        self.storyboard = storyboard.unwrap_or_default();
         let name = |l: &Option<Scenario>| l.as_ref().map(|l| l.name.clone());
         self.view_options.begin(name(&scenario) == name(&self.scenario) && spec == self.spec);
         (self.guide, self.read) = (Guide::Off, None);
@@ -570,10 +569,10 @@ impl State {
                 };
                 self.begin(spec, None);
             }
-            Some(name) => match scenarios::find(&name) {
-                Some(scenario) => {
-                    let seed = settings.seed.unwrap_or(scenario.world.seed);
-                    self.begin(WorldSpec { seed, ..scenario.world.clone() }, Some(scenario));
+            Some(name) => match scenarios::lesson(&name) {
+                Some(lesson) => {
+                    let seed = settings.seed.unwrap_or(lesson.scenario.world.seed);
+                    self.begin(WorldSpec { seed, ..lesson.scenario.world.clone() }, Some(lesson));
                 }
                 None => {
                     self.begin(WorldSpec::default(), None);

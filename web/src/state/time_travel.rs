@@ -137,6 +137,13 @@ impl State {
         true
     }
 
+    /// Completes the run to a goal without waiting for frames.
+    pub(super) fn arrive(&mut self) {
+        while self.goal().is_some() {
+            self.travel(AT_ONCE);
+        }
+    }
+
     fn travel(&mut self, moves: u64) {
         if self.stops_at_memory_limit() {
             return;
@@ -223,7 +230,7 @@ impl State {
         let bookmarks = marks.filter_map(|b| Some(Bookmark { line: index(b.line)?, ..b.clone() })).collect();
         Run {
             scenario: self.scenario.as_ref().map(|l| l.name.clone()),
-            file: self.scenario.clone().filter(|own| scenarios::find(&own.name).as_ref() != Some(own)),
+            file: self.lesson().filter(|own| scenarios::lesson(&own.scenario.name).as_ref() != Some(own)),
             spec: self.spec.clone(),
             branches,
             current,
@@ -282,7 +289,7 @@ impl State {
     fn open_run(&mut self, run: Run) {
         let scenario = match &run.scenario {
             Some(_) if run.file.is_some() => run.file,
-            Some(name) => match scenarios::find(name) {
+            Some(name) => match scenarios::lesson(name) {
                 Some(scenario) => Some(scenario),
                 None => {
                     self.begin(WorldSpec { ..run.spec }, None);
@@ -309,13 +316,14 @@ impl State {
     fn refuse_run(&mut self, error: RunError) {
         match error {
             RunError::Version { theirs, scenario, seed } => {
-                let scenario = scenario.and_then(|name| scenarios::find(&name));
+                let scenario = scenario.and_then(|name| scenarios::lesson(&name));
                 let seed = seed.unwrap_or(WorldSpec::default().seed);
-                let spec = scenario.as_ref().map_or_else(WorldSpec::default, |l| l.world.clone());
+                let spec = scenario.as_ref().map_or_else(WorldSpec::default, |lesson| lesson.scenario.world.clone());
                 self.begin(WorldSpec { seed, ..spec }, scenario);
                 self.pause();
                 self.notify("sh.version", vec![("theirs", theirs)]);
             }
+            RunError::Show(error) => self.notify(error.key, error.values),
             RunError::TooMuch(what) => self.notify(what.key(), Vec::new()),
             RunError::Broken(what) => self.notify("sh.broken", vec![("what", what)]),
         }

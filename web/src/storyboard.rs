@@ -1,0 +1,144 @@
+//! The picture of each passage of a lesson: `"show"` in a scenario file. It doesn't change the run, so the core's
+//! [`Scenario`] leaves it out, and the lab reads it from the same JSON.
+
+use crate::pictures::{Highlight, View};
+use serde_json::Value;
+use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::scenario::Scenario;
+use zebu_core::sim::WorldSpec;
+use zebu_core::sim::command::ClientId;
+use zebu_core::tree::path;
+
+/// The most characters of a file that a message repeats.
+const LONGEST_QUOTE: usize = 40;
+
+/// A scenario with its pictures.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lesson {
+    pub scenario: Scenario,
+    pub storyboard: Storyboard,
+}
+
+/// The pictures of all passages.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Storyboard {
+    passages: Vec<Show>,
+    /// Each `"show"` as the file has it, with the index of its step.
+    written: Vec<(usize, Value)>,
+}
+
+/// The picture of one passage.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Show {
+    pub view: View,
+    pub highlight: Highlight,
+}
+
+/// What is wrong with a `"show"`, as a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShowError {
+    /// The key of the text.
+    pub key: &'static str,
+    /// What the text's placeholders stand for.
+    pub values: Vec<(&'static str, String)>,
+}
+
+impl Storyboard {
+    /// Reads the pictures from the JSON that `scenario` was read from.
+    ///
+    /// # Errors
+    /// The first wrong `"show"`.
+    pub fn read(scenario: &Scenario, json: &Value) -> Result<Storyboard, ShowError> {
+        let mut storyboard = Storyboard::default();
+        for (index, step) in scenario.steps.iter().enumerate() {
+            let view = storyboard.passages.last().map_or(View::Servers, |before| before.view);
+            let mut show = Show { view, highlight: Highlight::default() };
+
+            let written = json.get("steps").and_then(|steps| steps.get(index)?.get("show"));
+            if let Some(written) = written.filter(|written| !written.is_null()) {
+                let result = match step.note {
+                    Some(_) => show.read(written, &scenario.world),
+                    None => Err(ShowError::new("storyboard.no-passage", written)),
+                };
+                result.map_err(|error| error.with("step", (index + 1).to_string()))?;
+                storyboard.written.push((index, written.clone()));
+            }
+
+            if step.note.is_some() {
+                storyboard.passages.push(show);
+            }
+        }
+        Ok(storyboard)
+    }
+
+    /// Adds the pictures to the JSON of their scenario.
+    pub fn write(&self, json: &mut Value) {
+        for (index, show) in &self.written {
+            if let Some(Value::Object(step)) = json.get_mut("steps").and_then(|steps| steps.get_mut(index)) {
+                step.insert("show".into(), show.clone());
+            }
+        }
+    }
+
+    /// The picture of a passage, counted from 0. A file without any `"show"` leaves the choice to the user.
+    pub fn passage(&self, index: usize) -> Option<&Show> {
+        self.passages.get(index).filter(|_| !self.written.is_empty())
+    }
+}
+
+impl Show {
+    fn read(&mut self, written: &Value, world: &WorldSpec) -> Result<(), ShowError> {
+        let wrong_form = |found: &Value| ShowError::new("storyboard.wrong-form", found);
+        for (field, value) in written.as_object().ok_or_else(|| wrong_form(written))? {
+            match field.as_str() {
+                "view" => self.view = read_view(value, world)?,
+                "highlight" => {
+                    for thing in value.as_array().ok_or_else(|| wrong_form(value))? {
+                        let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, world));
+                        added.ok_or_else(|| ShowError::new("storyboard.wrong-highlight", thing))?;
+                    }
+                }
+                unknown => return Err(wrong_form(&unknown.into())),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl ShowError {
+    fn new(key: &'static str, found: &Value) -> ShowError {
+        ShowError { key, values: vec![("found", found.to_string().chars().take(LONGEST_QUOTE).collect())] }
+    }
+
+    fn with(mut self, name: &'static str, value: String) -> ShowError {
+        self.values.push((name, value));
+        self
+    }
+}
+
+fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
+    let views = || View::ALL.into_iter().filter(|view| view.suits(world.protocol));
+    views().find(|view| name.as_str() == Some(view.name())).ok_or_else(|| {
+        let names: Vec<&str> = views().map(View::name).collect();
+        ShowError::new("storyboard.wrong-view", name).with("views", names.join(", "))
+    })
+}
+
+/// Adds what `name` stands for; `None` if it is no name.
+fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec) -> Option<()> {
+    if name.starts_with('/') {
+        path::validate(name).ok()?;
+        highlight.znodes.push(name.into());
+    } else if let Some((epoch, counter)) = name.split_once(':') {
+        let epoch: u32 = epoch.parse().ok()?;
+        highlight.zxids.push(Zxid::new(Epoch(epoch.into()), counter.parse().ok()?));
+    } else if let [letter @ b'A'..=b'Z'] = name.as_bytes() {
+        highlight.clients.push(ClientId(u32::from(letter - b'A')));
+    } else {
+        // With reconfiguration, more servers can join during the run.
+        let last = if world.reconfig { u32::MAX } else { world.servers.saturating_add(world.observers) };
+        let id: u32 = name.parse().ok().filter(|id| (1..=last).contains(id))?;
+        highlight.servers.push(ServerId(id.into()));
+    }
+    Some(())
+}
