@@ -56,10 +56,10 @@ test('the classroom mode never makes the servers smaller', async () => {
     const radius = async () => {
       await painted(lab.page);
       await lab.page.waitForFunction(() => {
-        const svg = document.querySelector('.stage-svg');
+        const svg = document.querySelector('.stage-box .drawing');
         return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2;
       });
-      return Number(await lab.page.locator('.server .ring').first().getAttribute('r'));
+      return Number(await lab.page.locator('.server .server-frame').first().getAttribute('r'));
     };
     const before = await radius();
     await lab.page.keyboard.press('s');

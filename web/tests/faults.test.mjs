@@ -104,7 +104,7 @@ test('a loop around two servers cuts them off in one command, and one undo heals
 
 test('latency, jitter, loss and duplication of a link are set, and its numbers stand on it', async () => {
   const { lab } = await elected();
-  await lab.page.locator('[data-link="1-2"]').dispatchEvent('click');
+  await lab.page.locator('.link[data-key="1-2"]').dispatchEvent('click');
   for (const [name, value] of [['Delay (ms)', '20'], ['Jitter (ms)', '15'], ['% lost', '30'], ['% duplicated', '10']]) {
     await lab.page.locator('.menu').getByLabel(name, { exact: true }).fill(value);
   }

@@ -83,7 +83,7 @@ test('the first picture waits neither for fonts nor for the other lessons', asyn
   // These requests never get a response.
   await page.route(/\.(woff2|txt)$/, () => {});
   await page.goto(on.host.url, { waitUntil: 'commit' });
-  await page.locator('.stage-svg .server').first().waitFor();
+  await page.locator('.stage-box .drawing .server').first().waitFor();
   assert.match(await page.getByTestId('note').textContent(), /^ZooKeeper keeps/);
   await page.context().close();
 });

@@ -16,7 +16,7 @@ const tree = (lab, words) => shows(lab, '.tree-pane', words);
 const allAt = (lab, zxid) => lab.until(`all at ${zxid}`, (servers) => servers.every((server) => server.committed === zxid));
 
 async function control(lab, verb, id) {
-  await lab.page.locator(`.server[data-id="${id}"]`).dispatchEvent('click');
+  await lab.page.locator(`.server[data-key="${id}"]`).dispatchEvent('click');
   await lab.press(`${verb} server ${id}`);
 }
 
@@ -35,7 +35,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   await demo.cli('create /a before', ...Array.from({ length: 999 }, (_, n) => `create /n${n} x`));
   const before = await allAt(lab, `${first.epoch}:1002`);
   for (const id of [1, 2, 3]) {
-    await lab.page.locator(`.server[data-id="${id}"]`).dispatchEvent('click');
+    await lab.page.locator(`.server[data-key="${id}"]`).dispatchEvent('click');
     await lab.page.locator(`[data-testid="inspector"][aria-label$="${id}"]`, { hasText: /\(1002 in all\)/ }).waitFor();
   }
   // Like Apache's server, mntr counts the root twice.
@@ -50,7 +50,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   await demo.cli('set /a after', 'create /b 1');
   assert.equal((await demo.mntr(second.id)).zk_server_state, 'leader');
   await bar(lab, `znodes: ${znodes + 1}`);
-  await lab.page.locator(`.server[data-id="${second.id}"]`).dispatchEvent('click');
+  await lab.page.locator(`.server[data-key="${second.id}"]`).dispatchEvent('click');
   await tree(lab, 'after');
 
   await lab.page.locator('.time-side li button.tiny').first().dispatchEvent('click');

@@ -29,7 +29,7 @@ async function visit() {
   devtools.on('Network.loadingFinished', (event) => { bytes += event.encodedDataLength; });
   await page.addInitScript(() => {
     requestAnimationFrame(function look(now) {
-      if (document.querySelector('.stage-svg .server')) window.stood = now;
+      if (document.querySelector('.stage-box .drawing .server')) window.stood = now;
       else requestAnimationFrame(look);
     });
   });

@@ -41,8 +41,8 @@ test('a lock passes from one client to the next, and a paused holder loses it', 
   await stands('B', 'waiting');
   await lab.page.getByTestId('recipe-B').filter({ hasText: /waits for lock-/ }).waitFor({ state: 'attached' });
   // On the stage too it is seen who has it.
-  assert.deepEqual(await lab.page.locator('.client-node.holds text').allTextContents(), ['A']);
-  assert.match(await lab.page.locator('.client-node.holds').getAttribute('aria-label'), /current holder/);
+  assert.deepEqual(await lab.page.locator('.client.holds .client-name').allTextContents(), ['A']);
+  assert.match(await lab.page.locator('.client.holds').getAttribute('aria-label'), /current holder/);
   await lab.press('Pause client A');
   await stands('B', 'holding');
   await stands('A', 'holding');

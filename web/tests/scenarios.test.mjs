@@ -107,7 +107,7 @@ async function holds(condition, twin, lab) {
       for (const server of at) {
         await lab.page.evaluate(() => document.activeElement?.blur());
         await lab.page.keyboard.press(String(server.id));
-        await lab.page.locator(`.server.selected[data-id="${server.id}"]`).waitFor({ state: 'attached' });
+        await lab.page.locator(`.server.selected[data-key="${server.id}"]`).waitFor({ state: 'attached' });
         // While an election goes on, its ballots stand in the tree's place.
         if (!(await lab.page.locator('.znode').count())) return undefined;
         // What only the leader has is listed too, as missing here.

@@ -45,11 +45,11 @@ test('what a server is stands on it in words and numbers, and its phases along t
   const lab = await open({ hash: '#/s/leader-crash?run=end' });
   await lab.page.getByTestId('trace-digest').waitFor({ state: 'attached' });
   const leader = (await lab.servers()).find((server) => server.state === 'leading');
-  const name = await lab.page.locator(`.server[data-id="${leader.id}"]`).getAttribute('aria-label');
+  const name = await lab.page.locator(`.server[data-key="${leader.id}"]`).getAttribute('aria-label');
   assert.match(name, /leading/i);
-  const words = await lab.page.locator('.server .word').allTextContents();
+  const words = await lab.page.locator('.server-role').allTextContents();
   assert.equal(words.filter((word) => word === 'LEADING').length, 1, `${words}`);
-  assert.deepEqual(await lab.page.locator('.server .number').allTextContents(), ['1', '2', '3', '4', '5']);
+  assert.deepEqual(await lab.page.locator('.server-number').allTextContents(), ['1', '2', '3', '4', '5']);
   // Its log stands beside it: the numbers of the newest transactions, the committed ones solid.
   for (const server of await lab.servers()) {
     const numbers = (blocks) => lab.page.locator(`[data-log="${server.id}"] .block${blocks} text`).allTextContents();
@@ -79,7 +79,7 @@ test('the stage marks the server of which the caption speaks, while it stands', 
     await lab.press('Step');
     await settle(lab);
     const [ids, said] = await lab.page.evaluate(() => [
-      [...document.querySelectorAll('.server.spoken')].map((server) => server.dataset.id), document.querySelector('.happened')?.textContent,
+      [...document.querySelectorAll('.server.spoken')].map((server) => server.dataset.key), document.querySelector('.happened')?.textContent,
     ]);
     // Between two passages, the lesson speaks.
     if (said === undefined) continue;
@@ -210,9 +210,9 @@ test('nothing lies on what is written on a message', async () => {
     // A fixed moment after the election, so that each run sees the same pictures.
     const lab = await open({ hash: '#/?step=300&paused', viewport });
     await lab.send('create /a 1', (await lab.leader()).id);
-    await lab.page.evaluate(() => document.querySelector('.stage-svg').scrollIntoView({ block: 'center' }));
+    await lab.page.evaluate(() => document.querySelector('.stage-box .drawing').scrollIntoView({ block: 'center' }));
     const look = () => lab.page.evaluate(() => {
-      const [covered, stage] = [[], document.querySelector('.stage-svg').getBoundingClientRect()];
+      const [covered, stage] = [[], document.querySelector('.stage-box .drawing').getBoundingClientRect()];
       let seen = 0;
       for (const packet of document.querySelectorAll('.packet:is(.request, .reply)[data-shown="whole"]:not([display="none"])')) {
         const box = packet.querySelector('rect').getBoundingClientRect();
@@ -242,7 +242,7 @@ test('on a laptop the buttons of the stage leave the server at the top alone', a
   const lab = await passage('leader-in-minority', 2, { viewport: { width: 1366, height: 768 } });
   const on = await lab.page.evaluate(() => {
     const meets = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-    const discs = [...document.querySelectorAll('.server .ring')].map((disc) => disc.getBoundingClientRect());
+    const discs = [...document.querySelectorAll('.server .server-frame')].map((disc) => disc.getBoundingClientRect());
     const buttons = [...document.querySelectorAll('.views > *')];
     return buttons.filter((button) => discs.some((disc) => meets(button.getBoundingClientRect(), disc))).map((b) => b.textContent);
   });
@@ -310,7 +310,7 @@ test('geometries, and a server that is dragged', async () => {
     await settle(lab);
     assert.notDeepEqual(await places(), ring);
   }
-  const box = await lab.page.locator('.server[data-id="2"] .ring').boundingBox();
+  const box = await lab.page.locator('.server[data-key="2"] .server-frame').boundingBox();
   await lab.page.mouse.move(box.x + box.width / 2, box.y + 12);
   await lab.page.mouse.down();
   await lab.page.mouse.move(box.x + box.width / 2 + 60, box.y + 60, { steps: 4 });
@@ -447,7 +447,7 @@ test('everything by keyboard, the live region speaks', async () => {
   const keys = await lab.page.locator('.dialog kbd').allTextContents();
   assert.ok(keys.length >= 15, `${keys}`);
   await lab.page.keyboard.press('Escape');
-  await lab.page.locator('.server[data-id="3"]').focus();
+  await lab.page.locator('.server[data-key="3"]').focus();
   await lab.page.keyboard.press('Enter');
   await lab.page.locator('.menu').waitFor();
   const live = lab.page.getByTestId('live');
@@ -472,7 +472,7 @@ test('roles and stages are told apart without colour', async () => {
     return kinds;
   });
   assert.equal(new Set(Object.values(looks)).size, Object.keys(looks).length, JSON.stringify(looks));
-  const words = await lab.page.locator('.server .word').allTextContents();
+  const words = await lab.page.locator('.server-role').allTextContents();
   assert.ok(words.includes('LEADING') && words.some((w) => /follows/.test(w)));
 });
 
@@ -533,7 +533,7 @@ test('the language changes without a reload, and the theme follows the system an
 
 test('on a phone the stage, the words and Next are there', async () => {
   const lab = await open({ hash: '#/s/leader-in-minority', viewport: { width: 390, height: 844 } });
-  for (const part of ['.stage-svg', '[data-testid="note"]']) {
+  for (const part of ['.stage-box .drawing', '[data-testid="note"]']) {
     const box = await lab.page.locator(part).first().boundingBox();
     assert.ok(box.x >= 0 && box.x + box.width <= 391 && box.y < 844, `${part} ${JSON.stringify(box)}`);
   }

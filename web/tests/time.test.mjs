@@ -259,7 +259,7 @@ test('whatever stands in the address, there is a message and a stage', async () 
 test('the geometry and dragged servers are in the link', async () => {
   const lab = await elected();
   await lab.page.getByLabel('Server layout').selectOption('row');
-  const box = await lab.page.locator('.server[data-id="2"] .ring').boundingBox();
+  const box = await lab.page.locator('.server[data-key="2"] .server-frame').boundingBox();
   await lab.page.mouse.move(box.x + box.width / 2, box.y + 12);
   await lab.page.mouse.down();
   await lab.page.mouse.move(box.x + box.width / 2 + 60, box.y - 60, { steps: 4 });

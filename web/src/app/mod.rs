@@ -28,10 +28,10 @@ use crate::components::timeline::time_travel::{self, TimeMenu};
 use crate::components::{Button, Dispatch, header, icons, stage_text};
 use crate::history::event_index::Entry;
 use crate::live::{ADDRESS as LIVE, is_included as has_live};
+use crate::pictures::servers::Stage as StageModel;
+use crate::pictures::servers::layout::LayoutCache;
 use crate::scenarios;
-use crate::scene::layout::LayoutCache;
 use crate::scene::packets::Motion;
-use crate::scene::stage::Stage as StageModel;
 use crate::scene::tree::TreeModel;
 use crate::scene::view_options::ViewAction;
 use crate::sharing::{export, links};
@@ -325,7 +325,7 @@ impl Component for App {
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
                         { views::view(t, &s.view_options, s.stage_mode, s.searching(), &self.send) }
-                        if s.view_options.legend { <Legend texts={t.clone()} legend={self.legend()} send={self.send.clone()}/> }
+                        if s.view_options.legend { <Legend legend={self.legend()}/> }
                         { self.menu() }
                         { self.notice() }
                         { self.travel() }

@@ -6,53 +6,39 @@ use crate::components::stage::Stage;
 use crate::components::stage::lasso::Lasso;
 use crate::components::stage::menu::Menu;
 use crate::components::stage::spacetime::SpaceTime;
+use crate::drawing::{Drawing, point};
 use crate::pictures::View;
-use crate::scene::layout::LayoutCache;
+use crate::pictures::servers::layout::LayoutCache;
+use crate::pictures::servers::{Marks, Stage as StageModel, subject};
 use crate::scene::legend::Legend as LegendModel;
+use crate::scene::space::Point;
 use crate::scene::spacetime::{Diagram, TEXT};
-use crate::scene::stage::Stage as StageModel;
+use crate::state::live::Live;
 use crate::state::{Action, State, Target};
 use crate::texts::captions;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
-use zebu_core::id::ServerId;
-use zebu_core::sim::view::DisplayState;
+use zebu_core::sim::view::Place;
 
 /// From this speed on, as a power of two, the text on messages can't be read.
 const TOO_FAST: i8 = 3;
 
 /// The still part of the stage, as the viewer wants it to stand.
 pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
-    let view = &state.view;
-    let ids: Vec<ServerId> = view.servers.iter().map(|s| s.id).collect();
-    let leader = view.servers.iter().filter(|s| s.state == DisplayState::Leading).max_by_key(|s| s.epoch).map(|s| s.id);
-    // Of a lesson, too, the picture is most of the page, and the table of logs may be hidden.
-    let lesson = state.scenario().is_some() && !state.tools && state.size.0 >= 680.0 && state.size.1 >= 400.0;
-    let layout = layout_cache.placed(
-        &ids,
-        state.size,
-        state.stage_mode || lesson,
-        state.view_options.geometry,
-        leader,
-        &state.view_options.moved,
-    );
-    let said = state.caption_entry().and_then(|e| captions::subject(&e.what));
-    let stage = StageModel::with_unsteady_links(view, layout, &state.time.active_faults.links);
-    // The selected server is only marked where the tools that show it are.
-    let selected = (!state.stage_mode && !lesson).then_some(state.selected);
-    let stage = stage.spoken(said).with_halos(said.into_iter().chain(selected));
-    let stage = match state.mirror() {
-        Some(mirror) => stage.with_traffic(mirror),
-        None => stage,
+    let mut marks = Marks {
+        has_controls: state.live.as_ref().is_none_or(Live::has_controls),
+        spoken: state.caption_entry().and_then(|entry| captions::subject(&entry.what)),
+        ..Marks::default()
     };
-    match state.view_options.pick {
-        Some(pick) => {
-            let flow = state.timeline().history().flow();
-            stage.lit(&flow.light(pick.place, pick.moment), flow.upto(state.timeline().moment()))
-        }
-        None => stage,
+    if let Some(pick) = state.view_options.pick {
+        let flow = state.timeline().history().flow();
+        let (light, messages) = (flow.light(pick.place, pick.moment), flow.upto(state.timeline().moment()));
+        marks.lit_places = light.places().collect();
+        marks.lit_messages =
+            messages.iter().filter_map(|message| Some((message.id, light.message(message)?))).collect();
     }
+    StageModel::new(&state.scene(), marks, layout_cache)
 }
 
 impl App {
@@ -61,7 +47,7 @@ impl App {
         let glides = !s.jumped && !self.reduced.holds();
         match s.view_options.view {
             View::Servers => html! {
-                <Stage texts={s.texts.clone()} stage={self.stage.clone()} selected={s.selected} send={self.send.clone()} packets={self.painter.root()}/>
+                <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
             View::SpaceTime => self.spacetime(),
             view => html! { <Picture drawing={s.scene().draw(view)} {glides}/> },
@@ -77,54 +63,68 @@ impl App {
     }
 
     pub(super) fn menu(&self) -> Html {
-        let Some(target) = self.state.menu else { return html! {} };
-        let layout = &self.stage.layout;
-        let at = match target {
-            Target::Server(id) => layout.server(id),
-            Target::Link(a, b) => layout.server(a).zip(layout.server(b)).map(|(a, b)| a.towards(b, 0.5)),
-            Target::Client(id) => self.stage.client(id),
-            Target::Message(id) => {
-                let flight = self.state.view.flights.iter().find(|f| f.id == id);
-                flight.and_then(|f| self.stage.ends(f)).map(|(a, b)| a.towards(b, 0.5))
-            }
+        let s = &self.state;
+        let Some(target) = s.menu.filter(|target| self.stage.has_controls || !matches!(target, Target::Client(_)))
+        else {
+            return html! {};
         };
-        let Some(at) = at else { return html! {} };
+        let at = self.place_of(target).unwrap_or(point(s.size.0 / 2.0, s.size.1 / 2.0));
         html! {
-            <Menu texts={self.state.texts.clone()} {target} {at} size={self.state.size} view={self.state.view.clone()}
-                active_faults={self.state.time.active_faults.clone()} send={self.send.clone()}/>
+            <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()} subject={subject(&s.scene())}/>
         }
     }
 
-    /// Where a click on a message leads: right clicks always to its menu, plain ones too.
-    pub(super) fn on_message(&self, menu: bool) -> Callback<MouseEvent> {
-        if self.state.live.is_some() {
-            return Callback::noop();
+    fn place_of(&self, target: Target) -> Option<Point> {
+        let middle = |from, to| self.stage.layout.ends(from, to).map(|(from, to)| from.towards(to, 0.5));
+        match target {
+            Target::Server(_) | Target::Client(_) => self.shown_drawing().place_of(&Action::Menu(Some(target))),
+            Target::Link(a, b) => middle(Place::Server(a), Place::Server(b)),
+            Target::Message(id) => self
+                .state
+                .view
+                .flights
+                .iter()
+                .find(|flight| flight.id == id)
+                .and_then(|flight| middle(flight.from, flight.to)),
         }
-        let send = self.send.clone();
-        Callback::from(move |e: MouseEvent| {
-            let id = e
-                .target_dyn_into::<Element>()
-                .and_then(|el| el.closest("[data-message]").ok().flatten())
-                .and_then(|el| el.get_attribute("data-message")?.parse().ok());
-            if let Some(id) = id {
-                e.stop_propagation();
-                if menu {
-                    e.prevent_default();
+    }
+
+    fn shown_drawing(&self) -> Drawing {
+        match self.state.view_options.view {
+            View::Servers => self.stage.drawing.clone(),
+            view => self.state.scene().draw(view),
+        }
+    }
+
+    /// A click on a message opens its menu, with either button. A click on nothing closes the menu.
+    pub(super) fn on_message(&self, is_right_click: bool) -> Callback<MouseEvent> {
+        let (send, is_simulated, is_open) = (self.send.clone(), self.state.live.is_none(), self.state.menu.is_some());
+        Callback::from(move |event: MouseEvent| {
+            let around = |selector| event.target_dyn_into::<Element>()?.closest(selector).ok()?;
+            let message =
+                around("[data-message]").and_then(|message| message.get_attribute("data-message")?.parse().ok());
+            match message.filter(|_| is_simulated) {
+                Some(id) => {
+                    event.prevent_default();
+                    send.emit(Action::Pause);
+                    send.emit(Action::Menu(Some(Target::Message(id))));
                 }
-                send.emit(Action::Pause);
-                send.emit(Action::Menu(Some(Target::Message(id))));
+                None if is_open && !is_right_click && around(".drawing, .stage-surface").is_some() => {
+                    send.emit(Action::Menu(None))
+                }
+                None => {}
             }
         })
     }
 
     pub(super) fn lasso(&self) -> Html {
-        let servers = self.stage.servers.iter().map(|server| (server.id, server.at)).collect::<Vec<_>>();
-        html! { <Lasso texts={self.state.texts.clone()} {servers} size={self.state.size} send={self.send.clone()}/> }
+        let servers = self.stage.layout.servers.iter().map(|(id, card)| (*id, card.middle())).collect::<Vec<_>>();
+        html! { <Lasso {servers} size={self.state.size}/> }
     }
 
     pub(super) fn legend(&self) -> LegendModel {
-        let view = &self.state.view;
-        LegendModel::new(&self.stage, &view.flights, &self.ledger(), self.tree_model().as_deref())
+        let has_messages = self.state.view_options.view == View::Servers;
+        LegendModel::new(&self.shown_drawing(), if has_messages { &self.state.view.flights } else { &[] })
     }
 
     pub(super) fn spacetime(&self) -> Html {

@@ -1,9 +1,9 @@
 //! The painter of messages: a pool of SVG groups whose transforms alone are set in a frame. Yew never touches them.
 
 use crate::history::messages::Side;
+use crate::pictures::servers::Stage;
 use crate::scene::packets::message_path::pill;
 use crate::scene::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
-use crate::scene::stage::Stage;
 use web_sys::{Document, Element};
 use yew::NodeRef;
 use zebu_core::collections::BTreeMap;
@@ -29,6 +29,8 @@ struct Slot {
 /// The pool and what is in it.
 pub struct Painter {
     root: NodeRef,
+    /// The element that contains the slots. The stage gets a new one each time it is shown.
+    mounted: Option<Element>,
     layer: Layer,
     slots: Vec<Slot>,
     /// The paths of a crowd by what they stand for; none while each message is drawn by itself.
@@ -38,7 +40,7 @@ pub struct Painter {
 impl Painter {
     /// A painter for the group at `root`.
     pub fn new(root: NodeRef) -> Painter {
-        Painter { root, layer: Layer::default(), slots: Vec::new(), crowd: BTreeMap::new() }
+        Painter { root, mounted: None, layer: Layer::default(), slots: Vec::new(), crowd: BTreeMap::new() }
     }
 
     /// The group to be mounted.
@@ -53,7 +55,6 @@ impl Painter {
 
     /// Takes over what is under way at `now`.
     pub fn update(&mut self, flights: &[Flight], now: Instant, stage: &Stage, jumped: bool) {
-        self.layer.set_size(stage.layout.message_text());
         let was_crowd = self.layer.is_crowd();
         let changes = self.layer.update(flights, now, stage, jumped);
         if self.layer.is_crowd() {
@@ -66,11 +67,7 @@ impl Painter {
             while let Some((_, path)) = self.crowd.pop_first() {
                 path.remove();
             }
-            let all: Vec<(usize, Sprite)> = self.layer.sprites().map(|(slot, sprite)| (slot, sprite.clone())).collect();
-            for (slot, sprite) in all {
-                self.show(slot, &sprite);
-            }
-            return;
+            return self.show_all();
         }
         for change in changes {
             match change {
@@ -82,6 +79,7 @@ impl Painter {
 
     /// Draws a frame: `now` in simulated microseconds, `dt` seconds of playback time after the one before.
     pub fn frame(&mut self, now: f64, dt: f64, motion: Motion) {
+        self.follow_root();
         let done = self.layer.advance(dt);
         if self.layer.is_crowd() {
             return self.dots(now, motion);
@@ -127,6 +125,29 @@ impl Painter {
             if root.append_child(&path).is_ok() {
                 self.crowd.insert(kind, path);
             }
+        }
+    }
+
+    fn follow_root(&mut self) {
+        let root = self.root.cast::<Element>();
+        if root == self.mounted {
+            return;
+        }
+
+        self.slots.drain(..).for_each(|slot| slot.group.remove());
+        while let Some((_, path)) = self.crowd.pop_first() {
+            path.remove();
+        }
+        self.mounted = root;
+        if !self.layer.is_crowd() {
+            self.show_all();
+        }
+    }
+
+    fn show_all(&mut self) {
+        let all: Vec<(usize, Sprite)> = self.layer.sprites().map(|(slot, sprite)| (slot, sprite.clone())).collect();
+        for (slot, sprite) in all {
+            self.show(slot, &sprite);
         }
     }
 

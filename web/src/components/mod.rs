@@ -15,7 +15,7 @@ pub mod stage_text;
 pub mod term;
 pub mod timeline;
 
-use crate::state::{Action, Target};
+use crate::state::Action;
 use crate::texts::Texts;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
@@ -71,24 +71,6 @@ pub fn Button(props: &ButtonProps) -> Html {
             { inside }
         </button>
     }
-}
-
-/// What opens the menu of something on the stage: a click, and the keys that press a button.
-pub fn opens(target: Target, send: &Dispatch) -> (Callback<MouseEvent>, Callback<KeyboardEvent>) {
-    let open = send.reform(move |()| Action::Menu(Some(target)));
-    let press = open.clone();
-    let onclick = Callback::from(move |e: MouseEvent| {
-        e.stop_propagation();
-        open.emit(());
-    });
-    let onkeydown = Callback::from(move |e: KeyboardEvent| {
-        if matches!(e.key().as_str(), "Enter" | " ") {
-            e.prevent_default();
-            e.stop_propagation();
-            press.emit(());
-        }
-    });
-    (onclick, onkeydown)
 }
 
 /// Kill or restart, pause or resume: the two buttons of a server, with words or with signs only.

@@ -1,6 +1,8 @@
 //! The pictures: each one turns a moment of a run into a [`Drawing`] of one subject. They only read the core's state and
 //! events, and are tested without a browser.
 
+pub mod servers;
+
 use crate::drawing::{Drawing, Group};
 use crate::history::event_index::Entry;
 use crate::scene::view_options::ViewOptions;
@@ -164,7 +166,7 @@ impl Scene<'_> {
             View::Tree => Group::new("tree", ""),
 
             // The space-time diagram scrolls, and has its own component.
-            View::Servers | View::SpaceTime => Group::new("servers", ""),
+            View::Servers | View::SpaceTime => return servers::Stage::still(self).drawing,
 
             View::Logs
             | View::Votes

@@ -4,12 +4,14 @@ use crate::browser;
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
 use crate::components::context::Lab;
-use crate::components::stage::Stage;
+use crate::components::stage::with_messages;
 use crate::components::{Button, Dispatch, icons};
+use crate::pictures::servers::layout::LayoutCache;
+use crate::pictures::servers::{Marks, Stage as StageModel};
+use crate::pictures::{Highlight, Scene};
 use crate::protocol_comparison::{Comparison, Pane, RunStatus};
-use crate::scene::layout::Layout;
 use crate::scene::packets::Motion;
-use crate::scene::stage::Stage as StageModel;
+use crate::scene::view_options::ViewOptions;
 use crate::state::Action;
 use crate::texts::captions;
 use crate::texts::protocols;
@@ -50,7 +52,8 @@ pub enum Msg {
 pub struct ComparePage {
     texts: Rc<Texts>,
     side: Comparison,
-    stages: Vec<Rc<StageModel>>,
+    stages: Vec<StageModel>,
+    layouts: Vec<LayoutCache>,
     painters: Vec<Painter>,
     standings: Vec<RunStatus>,
     frames: FrameLoop,
@@ -66,21 +69,23 @@ impl Component for ComparePage {
 
     fn create(ctx: &Context<ComparePage>) -> ComparePage {
         let side = Comparison::new();
-        let stages = side.panes().iter().map(|p| Rc::new(stage(p, false))).collect();
+        let layouts = side.panes().iter().map(|_| LayoutCache::default()).collect();
         let painters = side.panes().iter().map(|_| Painter::new(NodeRef::default())).collect();
         let lang = Lang::from_tag(&browser::stored("zebu-language").unwrap_or_else(browser::language));
         let blocking = side.panes().iter().position(|pane| pane.name == "crash-2pc").unwrap_or(1);
-        let page = ComparePage {
+        let mut page = ComparePage {
             texts: Texts::load(lang),
             standings: side.panes().iter().map(Pane::status).collect(),
             side,
-            stages,
+            stages: Vec::new(),
+            layouts,
             painters,
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             stage_mode: false,
             chosen: [0, blocking],
             send: ctx.link().callback(Msg::Do),
         };
+        page.picture(true);
         browser::remove_loading();
         browser::set_root("lang", Some(page.texts.lang.tag()));
         browser::set_title(&page.texts.t("side.title"));
@@ -108,6 +113,7 @@ impl Component for ComparePage {
             }
             Msg::Do(Action::Language(lang)) => {
                 self.texts = Texts::load(lang);
+                self.picture(true);
                 browser::set_root("lang", Some(lang.tag()));
                 browser::set_title(&self.texts.t("side.title"));
                 browser::store("zebu-language", lang.tag());
@@ -184,23 +190,33 @@ impl Component for ComparePage {
 }
 
 /// The still part of a pane.
-fn stage(pane: &Pane, large: bool) -> StageModel {
-    let view = pane.timeline().world().view();
-    let ids: Vec<ServerId> = view.servers.iter().map(|s| s.id).collect();
-    let layout = if large { Layout::bare(&ids, SIZE.0, CLASS_HEIGHT) } else { Layout::small(&ids, SIZE.0, SIZE.1) };
-    StageModel::on(&view, Rc::new(layout))
+fn stage(pane: &Pane, texts: &Texts, large: bool, cache: &mut LayoutCache) -> StageModel {
+    let (world, events) = (pane.timeline().world(), pane.timeline().history().entries());
+    let scene = Scene {
+        world,
+        view: &world.view(),
+        mirror: None,
+        events: &events[..events.partition_point(|entry| entry.event <= pane.timeline().moment())],
+        recent: &[],
+        before: None,
+        highlight: &Highlight::default(),
+        options: &ViewOptions::default(),
+        selected: ServerId::NONE,
+        texts,
+        size: (SIZE.0, if large { CLASS_HEIGHT } else { SIZE.1 }),
+        smallest_type: 16.0,
+    };
+    StageModel::new(&scene, Marks::default(), cache)
 }
 
 impl ComparePage {
     fn picture(&mut self, jumped: bool) {
         self.standings = self.side.panes().iter().map(Pane::status).collect();
-        for ((pane, shown), painter) in self.side.panes().iter().zip(&mut self.stages).zip(&mut self.painters) {
-            let now = stage(pane, self.stage_mode);
-            if **shown != now {
-                *shown = Rc::new(now);
-            }
+        let panes = self.side.panes().iter().zip(&mut self.layouts);
+        self.stages = panes.map(|(pane, cache)| stage(pane, &self.texts, self.stage_mode, cache)).collect();
+        for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
             let world = pane.timeline().world();
-            painter.update(&world.flights(), world.now(), shown, jumped);
+            painter.update(&world.flights(), world.now(), stage, jumped);
         }
     }
 
@@ -253,7 +269,7 @@ impl ComparePage {
                     <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t("side.alone") }</button>
                 </div>
                 <div class="side-stage">
-                    <Stage texts={t.clone()} stage={stage.clone()} selected={ServerId(0)} send={open} packets={painter.root()}/>
+                    { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
                 </div>
                 <p class="side-words">{ words }</p>
             </section>

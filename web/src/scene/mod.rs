@@ -2,13 +2,11 @@
 //! components only write it as markup.
 
 pub mod data;
-pub mod layout;
 pub mod ledger;
 pub mod legend;
 pub mod packets;
 pub mod space;
 pub mod spacetime;
-pub mod stage;
 pub mod tree;
 pub mod view_options;
 pub mod votes;

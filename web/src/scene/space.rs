@@ -3,9 +3,6 @@
 /// Height of a line of text, in sizes of its letters: a browser's box of a text is that high.
 pub const LINE: f64 = 1.22;
 
-/// From the top of that box to the line on which the letters stand.
-pub const ASCENT: f64 = 0.97;
-
 /// A place on the stage.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Point {
@@ -82,6 +79,23 @@ impl Area {
         self.left <= at.x && at.x <= self.right && self.top <= at.y && at.y <= self.bottom
     }
 
+    /// Its point that is nearest to `to`.
+    pub fn nearest(&self, to: Point) -> Point {
+        Point { x: to.x.max(self.left).min(self.right), y: to.y.max(self.top).min(self.bottom) }
+    }
+
+    /// Where the line from a point in it to `to` leaves it.
+    pub fn exit(&self, from: Point, to: Point) -> Point {
+        let edge = self.nearest(to);
+        let share = |from: f64, edge: f64, to: f64| if edge == to { 1.0 } else { (edge - from) / (to - from) };
+        from.towards(to, share(from.x, edge.x, to.x).min(share(from.y, edge.y, to.y)))
+    }
+
+    /// Whether the line from `a` to `b` goes through it.
+    pub fn is_crossed(&self, a: Point, b: Point) -> bool {
+        crosses(a, b, (self.left, self.top, self.right, self.bottom))
+    }
+
     /// Its middle.
     pub fn middle(&self) -> Point {
         Point { x: (self.left + self.right) / 2.0, y: (self.top + self.bottom) / 2.0 }
@@ -92,19 +106,13 @@ impl Area {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Taken {
     size: (f64, f64),
-    discs: Vec<(Point, f64)>,
     areas: Vec<Area>,
 }
 
 impl Taken {
     /// An empty stage.
     pub fn new(width: f64, height: f64) -> Taken {
-        Taken { size: (width, height), discs: Vec::new(), areas: Vec::new() }
-    }
-
-    /// A disc stands here.
-    pub fn disc(&mut self, at: Point, radius: f64) {
-        self.discs.push((at, radius));
+        Taken { size: (width, height), areas: Vec::new() }
     }
 
     /// Something stands in this box.
@@ -119,12 +127,7 @@ impl Taken {
 
     /// Whether a box lies in the picture and covers nothing.
     pub fn is_free(&self, area: &Area) -> bool {
-        let covers = |(at, radius): &(Point, f64)| {
-            let x = (area.left - at.x).max(at.x - area.right).max(0.0);
-            let y = (area.top - at.y).max(at.y - area.bottom).max(0.0);
-            x * x + y * y < radius * radius
-        };
-        self.contains(area) && !self.areas.iter().any(|a| a.meets(area)) && !self.discs.iter().any(covers)
+        self.contains(area) && !self.areas.iter().any(|a| a.meets(area))
     }
 
     /// Takes the first of these boxes that is free.
@@ -135,52 +138,17 @@ impl Taken {
     }
 }
 
-/// The width of a text of this size: Chinese characters are as wide as they are high.
-pub fn width(text: &str, size: f64) -> f64 {
-    text.chars().map(|c| if c.is_ascii() { 0.58 } else { 1.02 }).sum::<f64>() * size
-}
-
-/// The width of a text whose letters are all equally wide.
-pub fn mono_width(text: &str, size: f64) -> f64 {
-    text.chars().map(|c| if c.is_ascii() { 0.6 } else { 1.02 }).sum::<f64>() * size
-}
-
-/// As much of a text of equally wide letters as there is room for, with a sign where something is missing.
-pub fn shortened(text: &str, size: f64, room: f64) -> String {
-    if mono_width(text, size) <= room {
-        return text.into();
-    }
-    let mut kept = String::new();
-    for c in text.chars() {
-        kept.push(c);
-        if mono_width(&kept, size) + size > room {
-            kept.pop();
-            break;
+/// Whether the line from `a` to `b` goes through a box: left, top, right, bottom.
+pub fn crosses(a: Point, b: Point, (left, top, right, bottom): (f64, f64, f64, f64)) -> bool {
+    // The part of the line, in shares of it, that is within the box from side to side, and from top to bottom.
+    let within = |from: f64, to: f64, low: f64, high: f64| {
+        let way = to - from;
+        if way.abs() < 1e-9 {
+            return if low < from && from < high { (0.0, 1.0) } else { (1.0, 0.0) };
         }
-    }
-    format!("{}…", kept.trim_end())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_box_is_free_where_nothing_stands() {
-        let at = |x, y| Point { x, y };
-        let mut taken = Taken::new(200.0, 100.0);
-        taken.disc(at(50.0, 50.0), 20.0);
-        let boxes = [at(50.0, 50.0), at(75.0, 50.0), at(195.0, 50.0), at(90.0, 50.0)];
-        let found = taken.take(boxes.map(|p| Area::around(p, 20.0, 10.0)));
-        assert_eq!(found.map(|a| a.middle()), Some(at(90.0, 50.0)), "not on the disc, not over the edge");
-        assert!(!taken.is_free(&Area::around(at(90.0, 50.0), 4.0, 4.0)), "it is taken now");
-        assert!(taken.is_free(&Area::around(at(68.0, 68.0), 4.0, 4.0)), "a disc has no corners");
-    }
-
-    #[test]
-    fn a_text_is_shortened_to_its_room() {
-        assert_eq!(shortened("votes for 5", 10.0, 67.0), "votes for 5");
-        assert_eq!(shortened("votes for 5", 10.0, 50.0), "votes…");
-        assert!(width("投票", 10.0) > 20.0);
-    }
+        let (one, other) = ((low - from) / way, (high - from) / way);
+        (one.min(other), one.max(other))
+    };
+    let (x, y) = (within(a.x, b.x, left, right), within(a.y, b.y, top, bottom));
+    x.0.max(y.0).max(0.0) < x.1.min(y.1).min(1.0)
 }

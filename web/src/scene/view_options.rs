@@ -1,10 +1,40 @@
 //! The view options: which view, what is selected, which answers were given. None of them changes the run.
 
 use crate::pictures::{Highlight, View};
-use crate::scene::layout::Geometry;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::Place;
+
+/// The layout of the servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub enum Geometry {
+    /// Along an ellipse.
+    #[default]
+    Ring,
+    /// The leader above, all others in a row.
+    Row,
+    /// In two or three datacentres.
+    Centres,
+}
+
+impl Geometry {
+    /// All of them, in the order in which they are offered.
+    pub const ALL: [Geometry; 3] = [Geometry::Ring, Geometry::Row, Geometry::Centres];
+
+    /// Its name in addresses and texts.
+    pub fn name(self) -> &'static str {
+        match self {
+            Geometry::Ring => "ring",
+            Geometry::Row => "row",
+            Geometry::Centres => "centres",
+        }
+    }
+
+    /// The geometry of this name.
+    pub fn named(name: &str) -> Option<Geometry> {
+        Geometry::ALL.into_iter().find(|g| g.name() == name)
+    }
+}
 
 /// The layout of the servers: its geometry, and dragged servers, in thousandths of width and height.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -49,6 +79,8 @@ pub enum ViewAction {
     Move(ServerId, (f64, f64)),
     /// Back to the places that the geometry gives.
     Tidy,
+    /// Zxids and phases on the servers, or their values.
+    Details,
     /// The challenge is given up: show why.
     GiveUp,
 }
@@ -74,6 +106,8 @@ pub struct ViewOptions {
     pub black: bool,
     /// The pointer is a large dot.
     pub laser: bool,
+    /// The servers show zxids and phases.
+    pub details: bool,
     /// How the servers stand.
     pub geometry: Geometry,
     /// Servers that were dragged.
@@ -101,6 +135,7 @@ impl Default for ViewOptions {
             legend: false,
             black: false,
             laser: false,
+            details: false,
             geometry: Geometry::Ring,
             moved: BTreeMap::new(),
             given_up: false,
@@ -131,6 +166,7 @@ impl ViewOptions {
             ViewAction::Move(server, (x, y)) => {
                 self.moved.insert(server, (x.clamp(0.0, 1.0), y.clamp(0.0, 1.0)));
             }
+            ViewAction::Details => self.details = !self.details,
             ViewAction::Tidy => self.moved.clear(),
             ViewAction::GiveUp => self.given_up = true,
         }

@@ -2,7 +2,7 @@
 
 use crate::history::branches::BranchLog;
 use crate::history::run_until::FARTHEST;
-use crate::scene::layout::Geometry;
+use crate::scene::view_options::Geometry;
 use crate::scene::view_options::Places;
 use crate::sharing::address::SERVERS;
 use crate::storyboard::{Lesson, ShowError, Storyboard};

@@ -338,7 +338,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scene::layout::Geometry;
+    use crate::scene::view_options::Geometry;
     use crate::scene::view_options::ViewAction;
     use crate::state::Action;
     use crate::texts::Lang;

@@ -1,10 +1,8 @@
 //! The lasso: a loop drawn around servers cuts them off from all others, in one command.
 
-use crate::components::Dispatch;
+use crate::components::context::{Lab, use_lab};
 use crate::scene::space::Point;
 use crate::state::Action;
-use crate::texts::Texts;
-use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
@@ -13,14 +11,10 @@ use zebu_core::sim::command::Command;
 /// Properties of [`Lasso`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Where the servers are.
     pub servers: Vec<(ServerId, Point)>,
     /// Size of the stage.
     pub size: (f64, f64),
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// Whether a point lies in the loop.
@@ -49,7 +43,7 @@ pub fn partition(ring: &[Point], servers: &[(ServerId, Point)]) -> Option<Comman
 /// The layer over the stage on which the loop is drawn.
 #[component]
 pub fn Lasso(props: &Props) -> Html {
-    let Props { texts: t, servers, size, send } = props;
+    let (Props { servers, size }, Lab { texts: t, send }) = (props, use_lab());
     let ring = use_state(Vec::<Point>::new);
     let drawing = use_state(|| false);
     let sheet = use_node_ref();

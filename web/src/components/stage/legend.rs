@@ -1,28 +1,27 @@
-//! The legend: the signs that are on the screen now, and no others.
+//! The legend: the signs that are in the picture now, and no others.
 
-use crate::components::{Button, Dispatch, icons};
-use crate::scene::legend::{Glyph, Legend as Model};
+use crate::components::context::use_lab;
+use crate::components::picture::Picture;
+use crate::components::{Button, icons};
+use crate::drawing::parts::{self, EntryState};
+use crate::drawing::{Anchor, Drawing, Group, point};
+use crate::scene::legend::Legend as Model;
+use crate::scene::space::{Area, Point};
 use crate::scene::view_options::ViewAction;
 use crate::state::Action;
-use crate::texts::Texts;
 use std::rc::Rc;
 use yew::prelude::*;
 
 /// Properties of [`Legend`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
-    /// What is on the screen.
     pub legend: Model,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The legend.
 #[component]
-pub fn Legend(props: &Props) -> Html {
-    let Props { texts: t, legend, send } = props;
+pub fn Legend(Props { legend }: &Props) -> Html {
+    let t = use_lab().texts;
     html! {
         <section class="legend-box" data-testid="legend" aria-label={t.t("see.legend")}>
             <div class="legend-head">
@@ -30,96 +29,57 @@ pub fn Legend(props: &Props) -> Html {
                 <Button class="icon-only tiny" label={t.t("see.legend.close")} action={Action::View(ViewAction::Legend)}>{ icons::close() }</Button>
             </div>
             <ul>
-                { for legend.glyphs.iter().map(|g| html! {
-                    <li key={g.key()} data-glyph={g.key()}>{ sample(*g) }<span>{ t.t(&text_key(*g)) }</span></li>
+                { for legend.signs.iter().map(|sign| html! {
+                    <li key={*sign} data-glyph={*sign}>
+                        <span class="legend-sign" aria-hidden="true"><Picture drawing={sample(sign)}/></span>
+                        <span>{ t.t(&format!("legend.{sign}")) }</span>
+                    </li>
                 }) }
                 { for legend.kinds.iter().map(|kind| {
                     let key = format!("msg.{kind}");
                     let text = if t.has(&key) { t.t(&key) } else { t.t("msg.other") };
-                    html! { <li key={kind.clone()} data-kind={kind.clone()}><b class="mono kind">{ kind }</b><span>{ text }</span></li> }
+                    html! { <li key={kind.clone()} data-kind={kind.clone()}><b>{ kind }</b><span>{ text }</span></li> }
                 }) }
             </ul>
         </section>
     }
 }
 
-fn text_key(g: Glyph) -> String {
-    match g {
-        Glyph::Stamp(stamp) => stamp.key().to_string(),
-        other => format!("lg.{}", other.key()),
+/// The sign itself, small, with the styles that it has in the picture.
+fn sample(name: &str) -> Drawing {
+    let (middle, ends) = (Point::default(), [point(-22.0, 0.0), point(22.0, 0.0)]);
+    let frame = Area::around(middle, 36.0, 20.0);
+    let entry = |state, content| parts::entry("", frame, 13.0, state, content);
+    let mut sign = Group::new(name, "e1").class(name).at(point(28.0, 14.0));
+    match name {
+        "island" => {
+            sign.line("partition-line", &[point(3.0, -11.0), point(-3.0, -4.0), point(3.0, 4.0), point(-3.0, 11.0)])
+        }
+        "epoch" => sign.add(entry(EntryState::Committed, "1")),
+        "leader" | "hollow-crown" => sign.add(parts::crown(18.0, name == "leader")),
+        "follows" | "cut" | "one-way" | "slow" => sign.line("link-line", &ends),
+        "proposed" => sign.add(entry(EntryState::Proposed, "A")),
+        "committed" => sign.add(entry(EntryState::Committed, "A")),
+        "discarded" => sign.add(entry(EntryState::Discarded, "A")),
+        "meter" => sign.add(parts::meter("", &[String::new()], 2, 3, 9.0).at(ends[0])),
+        "request" => sign.rect("timer-left", frame, 10.0),
+        "reply" | "lost" => sign.rect("entry-box", frame, 10.0),
+        "heartbeat" => sign.circle("timer-left", middle, 3.5),
+        "lit" => sign.rect("server-halo", frame, 6.0),
+        "client" => {
+            sign.circle("client-face", middle, 11.0);
+            sign.text("client-name", middle, 13.0, Anchor::Middle, "A");
+        }
+        _ => sign.rect("server-frame", frame, 5.0),
     }
-}
-
-/// The sign itself, small.
-fn sample(g: Glyph) -> Html {
-    if let Glyph::Stamp(stamp) = g {
-        return html! { <i class={classes!("swatch", stamp.class())} aria-hidden="true"></i> };
+    if matches!(name, "cut" | "one-way" | "down" | "lost") {
+        parts::cross(&mut sign, "alarm-line", middle, 5.0);
     }
-    let inside = match g {
-        Glyph::Leader => {
-            html! { <><circle class="a" cx="18" cy="14" r="8"/><circle class="a thin" cx="18" cy="14" r="11"/><path class="f" d="M13 3l2 3 3-4 3 4 2-3-1 5h-8z" transform="translate(0 -2)"/></> }
-        }
-        Glyph::HollowCrown => {
-            html! { <><circle class="a" cx="18" cy="15" r="8"/><path class="a thin" d="M12 5l3 3 3-4 3 4 3-3-1 5h-10z" transform="translate(0 -3)"/></> }
-        }
-        Glyph::Follower => html! { <circle class="a" cx="18" cy="12" r="8"/> },
-        Glyph::Looking => html! { <circle class="a dots" cx="18" cy="12" r="8"/> },
-        Glyph::Observer => html! { <circle class="a dash" cx="18" cy="12" r="8"/> },
-        Glyph::Down => {
-            html! { <><circle class="a thin" cx="18" cy="12" r="8"/><path class="a" d="M13 7l10 10m0 -10l-10 10"/></> }
-        }
-        Glyph::Paused => html! { <path class="c" d="M14 6v12M22 6v12"/> },
-        Glyph::Epoch => {
-            html! { <><rect class="f e2" x="4" y="5" width="28" height="14" rx="7"/><text x="18" y="16" text-anchor="middle" class="on">{ "2" }</text></> }
-        }
-        Glyph::Clock => html! { <path class="c" d="M18 3a9 9 0 1 1 -9 9" fill="none"/> },
-        Glyph::Reign => html! { <path class="a e2" d="M3 12H33"/> },
-        Glyph::Cut => html! { <><path class="c thin dots" d="M3 12H33"/><path class="c" d="M14 8l8 8m0 -8l-8 8"/></> },
-        Glyph::OneWay => {
-            html! { <><path class="c thin dots" d="M3 12H33"/><path class="c" d="M10 8l8 8m0 -8l-8 8M24 7l6 5-6 5"/></> }
-        }
-        Glyph::Slow => html! { <path class="a dash" d="M3 12H33"/> },
-        Glyph::Request => html! { <rect class="f" x="5" y="5" width="26" height="14" rx="7"/> },
-        Glyph::Reply => html! { <rect class="a" x="5" y="5" width="26" height="14" rx="7"/> },
-        Glyph::Heartbeat => html! { <circle class="f soft" cx="18" cy="12" r="3.5"/> },
-        Glyph::Lost => {
-            html! { <><rect class="a thin" x="5" y="5" width="26" height="14" rx="7"/><path class="c" d="M13 7l10 10m0 -10l-10 10"/></> }
-        }
-        Glyph::Client => {
-            html! { <><rect class="a thin" x="9" y="3" width="18" height="18" rx="5"/><text x="18" y="16" text-anchor="middle">{ "A" }</text></> }
-        }
-        Glyph::Holder => {
-            html! { <><rect class="f" x="9" y="3" width="18" height="18" rx="5"/><text class="on" x="18" y="16" text-anchor="middle">{ "A" }</text></> }
-        }
-        Glyph::Meter => {
-            html! { <><rect class="f" x="4" y="8" width="8" height="8"/><rect class="f" x="14" y="8" width="8" height="8"/><rect class="a thin" x="24" y="8" width="8" height="8"/></> }
-        }
-        Glyph::Different => html! { <text x="18" y="17" text-anchor="middle">{ "≠" }</text> },
-        Glyph::Watched => {
-            html! { <><path class="a thin" d="M6 12s4-6 12-6 12 6 12 6-4 6-12 6-12-6-12-6z"/><circle class="f" cx="18" cy="12" r="3"/></> }
-        }
-        Glyph::Lit => {
-            html! { <><circle class="a" cx="18" cy="12" r="6"/><circle class="a thin dash" cx="18" cy="12" r="10"/></> }
-        }
-        Glyph::Stamp(_) => html! {},
-    };
-    html! { <svg class="glyph" viewBox="0 0 36 24" width="36" height="24" aria-hidden="true">{ inside }</svg> }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::scene::ledger::Stamp;
-    use crate::texts::Lang;
-
-    #[test]
-    fn every_sign_has_its_words() {
-        let t = Texts::load(Lang::En);
-        for glyph in Glyph::PLAIN.into_iter().chain(Stamp::ALL.map(Glyph::Stamp)) {
-            assert!(t.has(&text_key(glyph)), "{}", text_key(glyph));
-        }
-        for kind in ["VOTE", "PROP", "ACK", "COMMIT", "NEWLEADER", "UPTODATE", "DIFF", "SNAP", "TRUNC", "ACKEPOCH"] {
-            assert!(t.has(&format!("msg.{kind}")), "{kind}");
-        }
+    if name == "one-way" {
+        parts::arrowhead(&mut sign, "alarm-line", ends[0], point(-10.0, 0.0), 7.0);
     }
+
+    let mut root = Group::new("sign", "");
+    root.add(sign);
+    Drawing { size: (56.0, 28.0), root: Rc::new(root) }
 }

@@ -1,23 +1,30 @@
-//! The menu of a server, link or message on the stage.
+//! The menu of a server, client, link or message in a picture.
 
+use crate::components::context::{Lab, use_lab};
 use crate::components::faults::{LinkForm, message_menu, message_name};
-use crate::components::{Button, Dispatch, power};
+use crate::components::stage::write_form::WriteForm;
+use crate::components::{Button, icons, power};
+use crate::pictures::servers::gestures::move_to;
+use crate::pictures::servers::islands;
 use crate::scene::space::Point;
 use crate::state::{Action, Target};
 use crate::texts::Texts;
 use std::rc::Rc;
-use web_sys::HtmlElement;
+use wasm_bindgen::JsCast;
+use web_sys::{Element, HtmlElement, SvgElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::sim::command::{Command, DiskDamage};
+use zebu_core::sim::command::{ClientId, Command, DiskDamage};
 use zebu_core::sim::fault::ActiveFaults;
-use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{ClientView, DisplayState, ServerView, WorldView};
+
+/// The width of a menu, as in its style sheet, and its distance from the middle of its target.
+const WIDTH: f64 = 280.0;
+const DISTANCE: f64 = 60.0;
 
 /// Properties of [`Menu`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Of what.
     pub target: Target,
     /// Where that is on the stage.
@@ -28,31 +35,24 @@ pub struct Props {
     pub view: Rc<WorldView>,
     /// What was done to links and messages.
     pub active_faults: Rc<ActiveFaults>,
-    /// Where actions go.
-    pub send: Dispatch,
+    /// The znode whose value the servers show.
+    pub subject: Option<String>,
 }
 
 /// The menu.
 #[component]
 pub fn Menu(props: &Props) -> Html {
-    let Props { texts: t, target, at, size, view, active_faults, send } = props;
-    let node = use_node_ref();
-    {
-        let node = node.clone();
-        use_effect_with(*target, move |_| {
-            let first = node.cast::<HtmlElement>().and_then(|e| e.query_selector("button").ok().flatten());
-            if let Some(button) = first.and_then(|b| wasm_bindgen::JsCast::dyn_into::<HtmlElement>(b).ok()) {
-                // Focus is a help, not a condition: a refusal changes nothing.
-                let _ = button.focus();
-            }
-        });
-    }
+    let Props { target, at, size, view, active_faults, .. } = props;
+    let (lab, node) = (use_lab(), use_node_ref());
+    use_effect_with((*target, node.clone()), |(_, menu)| take_focus(menu));
+
+    let t = &lab.texts;
     let inside = match target {
         Target::Server(id) => match view.servers.iter().find(|s| s.id == *id) {
-            Some(server) => server_menu(t, server),
+            Some(server) => html! { <>{ server_menu(t, server) }{ moves(&lab, view, *id) }</> },
             None => return html! {},
         },
-        Target::Client(_) => html! {},
+        Target::Client(id) => client_menu(t, *id, props),
         Target::Link(a, b) => html! {
             <>
                 { link_menu(t, view, *a, *b) }
@@ -64,36 +64,97 @@ pub fn Menu(props: &Props) -> Html {
             None => return html! {},
         },
     };
-    let left = at.x.clamp(110.0, (size.0 - 110.0).max(110.0));
-    let below = at.y < size.1 * 0.55;
-    // A long menu stays on the stage, and scrolls where that is lower than the menu.
-    let height = match target {
-        // A server that is down offers ways to damage its disk.
-        Target::Server(id) if view.servers.iter().any(|s| s.id == *id && s.state == DisplayState::Down) => 250.0,
-        Target::Server(_) | Target::Client(_) => 0.0,
-        Target::Link(..) => 400.0,
-        Target::Message(_) => 320.0,
-    };
-    let style = if height > 0.0 {
-        let top = (at.y + 26.0).min(size.1 - height - 8.0).max(8.0);
-        format!("left:{left:.0}px;top:{top:.0}px;max-height:{:.0}px", (size.1 - top - 8.0).max(120.0))
-    } else if below {
-        format!("left:{left:.0}px;top:{:.0}px", at.y + 26.0)
-    } else {
-        format!("left:{left:.0}px;bottom:{:.0}px", size.1 - at.y + 26.0)
-    };
     html! {
-        <div class="menu" role="group" {style} ref={node} aria-label={title(t, view, *target)}>
-            <p class="menu-title">{ title(t, view, *target) }</p>
+        <div class="menu" role="group" style={position(*at, *size)} ref={node} aria-label={title(t, view, *target)}>
+            <p class="menu-title">
+                { title(t, view, *target) }
+                <Button class="icon-only tiny ghost" label={t.t("do.close")} action={Action::Menu(None)}>{ icons::close() }</Button>
+            </p>
             { inside }
         </div>
     }
 }
 
+/// Beside its target, and within the picture however high the menu is.
+fn position(at: Point, (width, height): (f64, f64)) -> String {
+    let left = if at.x < width / 2.0 { at.x + DISTANCE } else { at.x - DISTANCE - WIDTH };
+    let (left, share) = (left.min(width - WIDTH).max(0.0), (at.y / height * 100.0).clamp(0.0, 100.0));
+    format!("left:{left:.0}px;top:{share:.1}%;translate:0 -{share:.1}%")
+}
+
+/// Moves the focus into the menu, and returns what moves it back. Focus is only a help, so a refusal changes nothing.
+fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
+    let focus = |element: Option<Element>| {
+        let Some(element) = element else { return };
+        element.dyn_ref::<HtmlElement>().map(HtmlElement::focus);
+        element.dyn_ref::<SvgElement>().map(SvgElement::focus);
+    };
+    let menu = menu.cast::<Element>();
+    let opener = menu.as_ref().and_then(|menu| menu.owner_document()?.active_element());
+    // After a click, Space should still pause the run instead of opening the menu again.
+    let opener = opener.filter(|opener| opener.matches(":focus-visible") == Ok(true));
+    focus(menu.and_then(|menu| menu.query_selector(":not(.menu-title) > button").ok()?));
+    move || focus(opener)
+}
+
+fn client_menu(t: &Texts, client: ClientId, Props { view, subject, .. }: &Props) -> Html {
+    let known = view.clients.iter().find(|known| known.id == client);
+    if known.is_some_and(|known| known.ended) {
+        return html! { <p>{ t.t("client.ended") }</p> };
+    }
+    let is_simulated_zookeeper = !t.is_real && view.servers.iter().all(|server| server.protocol.is_none());
+    html! {
+        <>
+            <WriteForm key={client.0} {client} subject={subject.clone()} view={view.clone()}/>
+            if let Some(known) = known {
+                if is_simulated_zookeeper { { client_faults(t, known) } }
+                <Button label={t.fill("client.kill", &[("id", &client)])} action={Action::Command(Command::KillClient { client })}/>
+            }
+        </>
+    }
+}
+
+fn client_faults(t: &Texts, known: &ClientView) -> Html {
+    let client = known.id;
+    let faults = [
+        if known.paused {
+            ("rc.ui.thaw", Command::ResumeClient { client })
+        } else {
+            ("rc.ui.freeze", Command::PauseClient { client })
+        },
+        if known.cut {
+            ("rc.ui.heal", Command::HealClient { client })
+        } else {
+            ("rc.ui.cut", Command::CutClient { client })
+        },
+    ];
+    let button =
+        |(key, command)| html! { <Button label={t.fill(key, &[("id", &client)])} action={Action::Command(command)}/> };
+    faults.into_iter().map(button).collect()
+}
+
+/// What dragging a server does, for the keyboard.
+fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Html {
+    let all: Vec<ServerId> = view.servers.iter().map(|server| server.id).collect();
+    let button = |island: Vec<ServerId>| {
+        let (label, commands) = match island.contains(&server) {
+            true => (t.t("server.isolate"), move_to(server, &[], &all)),
+            false => (t.fill("gesture.join", &[("servers", &t.servers(&island))]), move_to(server, &island, &all)),
+        };
+        let send = send.clone();
+        let onclick = move |_| {
+            commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
+            send.emit(Action::Menu(None));
+        };
+        html! { <button type="button" class="btn" {onclick}>{ label }</button> }
+    };
+    islands::of(view).into_iter().filter(|island| *island != [server]).map(button).collect()
+}
+
 fn title(t: &Texts, view: &WorldView, target: Target) -> String {
     match target {
         Target::Server(id) => t.fill("tab.inspect", &[("id", &id)]),
-        Target::Client(id) => id.to_string(),
+        Target::Client(id) => t.fill("request.client", &[("id", &id)]),
         Target::Link(a, b) => format!("{a}–{b}"),
         Target::Message(id) => view.flights.iter().find(|f| f.id == id).map(message_name).unwrap_or_default(),
     }
@@ -102,7 +163,7 @@ fn title(t: &Texts, view: &WorldView, target: Target) -> String {
 fn server_menu(t: &Texts, s: &ServerView) -> Html {
     html! {
         <>
-            { power(t, s.id, s.state, s.paused, true) }
+            <div class="menu-row">{ power(t, s.id, s.state, s.paused, true) }</div>
             if s.state != DisplayState::Down {
                 <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Select(s.id)}/>
             } else if !t.is_real {

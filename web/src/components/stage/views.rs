@@ -2,7 +2,7 @@
 
 use crate::components::{Button, Dispatch};
 use crate::pictures::View;
-use crate::scene::layout::Geometry;
+use crate::scene::view_options::Geometry;
 use crate::scene::view_options::{ViewAction, ViewOptions};
 use crate::state::Action;
 use crate::texts::Texts;

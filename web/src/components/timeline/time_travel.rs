@@ -2,11 +2,11 @@
 
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch, icons};
+use crate::drawing::point;
 use crate::history::branches::BranchView;
 use crate::history::milestones::Milestone;
 use crate::history::run_until::Goal;
 use crate::scene::epoch_class;
-use crate::scene::stage::Stage;
 use crate::sharing::run_text::Bookmark;
 use crate::state::Action;
 use crate::state::TimeAction;
@@ -187,19 +187,22 @@ pub fn stopped(t: &Texts, milestones: &[Milestone]) -> Option<String> {
 
 /// A small picture of another moment; `share` says where over the timeline it stands, 0 to 1.
 pub fn preview(t: &Texts, moment: u64, view: &WorldView, share: f32) -> Html {
-    // Laid out like a stage of its own and shown at a third of that size.
     const SIZE: (f64, f64) = (760.0, 500.0);
-    let stage = Stage::new(view, SIZE.0, SIZE.1);
+    let place = |id: ServerId| {
+        let share = view.servers.iter().position(|server| server.id == id)? as f64 / view.servers.len() as f64;
+        let (sin, cos) = (share * std::f64::consts::TAU).sin_cos();
+        Some(point(SIZE.0 * (0.5 + sin * 0.38), SIZE.1 * (0.5 - cos * 0.38)))
+    };
     let time = t.fill("time.s", &[("n", &format!("{:.2}", view.at.0 as f64 / 1e6))]);
     html! {
         <figure class="preview" style={format!("left:{:.1}%", share.clamp(0.0, 1.0) * 100.0)} data-testid="preview">
             <svg viewBox={format!("0 0 {} {}", SIZE.0, SIZE.1)} aria-hidden="true">
                 { for view.links.iter().filter(|l| l.cut).filter_map(|l| {
-                    let (a, b) = (stage.layout.server(l.from)?, stage.layout.server(l.to)?);
+                    let (a, b) = (place(l.from)?, place(l.to)?);
                     Some(html! { <path class="mini-cut" d={format!("M{:.0} {:.0}L{:.0} {:.0}", a.x, a.y, b.x, b.y)}/> })
                 }) }
                 { for view.servers.iter().filter_map(|s| {
-                    let at = stage.layout.server(s.id)?;
+                    let at = place(s.id)?;
                     let kind = match s.state {
                         DisplayState::Down => "down",
                         DisplayState::Looking => "looking",

@@ -3,10 +3,11 @@
 
 pub mod message_path;
 
-use crate::history::messages::{Side, last_name, short_kind};
+use crate::drawing::text::fit;
+use crate::history::messages::{Side, last_name};
+use crate::pictures::servers::Stage;
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point, Taken};
-use crate::scene::stage::Stage;
 use std::fmt::Write;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
@@ -41,7 +42,7 @@ pub enum Density {
     /// Type and key field.
     #[default]
     Full,
-    /// Type and first word, smaller.
+    /// Type and first word.
     Short,
     /// The same, for so many that their room is not measured one by one.
     Many,
@@ -112,6 +113,8 @@ pub struct Sprite {
     sent: u64,
     due: u64,
     lane: u8,
+    /// The share of its path at which it stops if it is lost.
+    barrier: f64,
     /// Playback time since it was handled.
     entering: Option<f64>,
 }
@@ -135,7 +138,7 @@ pub enum Shown {
     /// A dot: there is no room for its text now.
     #[default]
     Dot,
-    /// Nothing: another text is there.
+    /// Nothing: a card or another text is there.
     Covered,
 }
 
@@ -183,10 +186,10 @@ impl Sprite {
             Motion::Reduced => 1.0,
         };
         let (way, ink, stopped) = match (self.lost, self.entering) {
-            // It stops at the cut, in the middle. It stays there until its connection breaks or the link heals, and fades to a trace.
+            // It stops at the cut. It stays there until its connection breaks or the link heals, and fades to a trace.
             (true, _) => {
                 let late = ((now - self.due as f64) / whole).clamp(0.0, 4.0);
-                (share.min(0.46), 1.0 - late * 0.21, share >= 0.46)
+                (share.min(self.barrier), 1.0 - late * 0.21, share >= self.barrier)
             }
             (false, None) => (share * ALMOST, 1.0, false),
             (false, Some(t)) => {
@@ -205,7 +208,7 @@ impl Sprite {
             Look::Tick => 5.0,
             _ => self.size * (0.6 + f64::from(self.lane) * 1.75),
         };
-        // The offset vanishes at the ends: messages leave from and enter the disc, not the air beside it.
+        // The offset vanishes at the ends: messages leave from and enter the card, not the air beside it.
         let off = off * (way * (1.0 - way) * 4.0).clamp(0.0, 1.0).sqrt();
         let (nx, ny) = (-(self.to.y - self.from.y) / d, (self.to.x - self.from.x) / d);
         Pose { at: Point { x: at.x + nx * off, y: at.y + ny * off }, ink, stopped }
@@ -230,7 +233,7 @@ pub struct Layer {
     density: Density,
     too_fast: bool,
     crowd: bool,
-    size: f64,
+    shows_zxids: bool,
     taken: Rc<Taken>,
 }
 
@@ -243,7 +246,7 @@ impl Default for Layer {
             density: Density::Full,
             too_fast: false,
             crowd: false,
-            size: 14.0,
+            shows_zxids: false,
             taken: Rc::default(),
         }
     }
@@ -253,11 +256,6 @@ impl Layer {
     /// Sets whether playback is too fast to read the text on messages.
     pub fn set_too_fast(&mut self, too_fast: bool) {
         self.too_fast = too_fast;
-    }
-
-    /// Sets the height of letters on messages.
-    pub fn set_size(&mut self, size: f64) {
-        self.size = size;
     }
 
     /// Takes over what is under way at `now`. With `settled` (a jump in time), what has gone disappears at once.
@@ -285,13 +283,14 @@ impl Layer {
             changes.push(Change::Hide(slot));
         }
         let density = Density::of(loud, self.too_fast);
-        let rewrite = density != self.density;
+        let rewrite = (density, stage.shows_zxids) != (self.density, self.shows_zxids);
+        self.shows_zxids = stage.shows_zxids;
         self.density = density;
         // The number must fall well below the limit before messages are drawn one by one again, so that nothing
         // flickers.
         self.crowd = flights.len() > if self.crowd { CROWD * 3 / 4 } else { CROWD };
         for flight in flights {
-            let Some(ends) = stage.ends(flight) else { continue };
+            let Some(ends) = stage.layout.ends(flight.from, flight.to) else { continue };
             let lit = stage.lit.get(&flight.id).copied();
             if !rewrite && self.sprites.get(&flight.id).is_some_and(|(_, s)| s.flies(flight, ends, lit)) {
                 continue;
@@ -300,13 +299,13 @@ impl Layer {
                 Some((_, old)) => old.lane,
                 None => self.lane(flight, ends),
             };
-            let size = if density == Density::Full { self.size } else { self.size * 0.84 };
-            let size = size.max(stage.layout.smallest());
-            let text =
-                fitting(flight, density, |text| message_path::fits(stage, flight, message_path::pill(text, size)));
+            let size = stage.message_type;
+            let text = text(flight, density, stage.shows_zxids, |text| {
+                message_path::fits(ends, message_path::pill(text, size))
+            });
             let pill = message_path::pill(&text, size);
             let apart = density == Density::Many || text.is_empty();
-            let (from, to) = if apart { ends } else { message_path::ends(stage, flight, ends, pill) };
+            let (from, to) = if apart { ends } else { message_path::ends(stage, ends, pill) };
             let shown = self.sprites.get(&flight.id).map(|(_, old)| old.shown).unwrap_or_default();
             let sprite = Sprite {
                 id: flight.id,
@@ -325,6 +324,7 @@ impl Layer {
                 sent: flight.sent.0,
                 due: flight.due.0,
                 lane,
+                barrier: message_path::barrier(stage, flight, (from, to)),
                 entering: None,
             };
             match self.sprites.get_mut(&flight.id) {
@@ -433,7 +433,9 @@ impl Layer {
                 written.push(area);
             }
         }
-        let covered = |at: Point| written.iter().any(|w| w.grown(DOT).holds(at));
+        let covered = |at: Point| {
+            written.iter().any(|w| w.grown(DOT).holds(at)) || !self.taken.is_free(&Area::around(at, 0.0, 0.0))
+        };
         all.into_iter()
             .map(|(sprite, slot, pose)| {
                 let covered = sprite.shown == Shown::Dot && covered(pose.at);
@@ -455,6 +457,12 @@ impl Layer {
 
 /// Radius of a message without its text.
 pub const DOT: f64 = 6.0;
+
+/// The longest text on a message, in type sizes.
+const LONGEST_TEXT: f64 = 14.0;
+
+/// A text of so many characters isn't shortened: a vote says nothing without its candidate.
+const ALWAYS_FITS: usize = 7;
 
 const VOTE_RANK: u8 = 3;
 
@@ -479,39 +487,28 @@ fn look(flight: &Flight) -> Look {
 }
 
 /// As much of a message's text as there is room for: everything, type and first word, or the type alone.
-fn fitting(flight: &Flight, density: Density, fits: impl Fn(&str) -> bool) -> String {
-    let whole = text(flight, density);
-    // A crowd is not measured one by one.
-    if whole.is_empty() || density == Density::Many || fits(&whole) {
-        return whole;
-    }
-    let short = (density == Density::Full).then(|| text(flight, Density::Short)).filter(|text| fits(text));
-    short.unwrap_or_else(|| short_kind(&flight.kind).into())
-}
-
-fn text(flight: &Flight, density: Density) -> String {
+fn text(flight: &Flight, density: Density, with_zxids: bool, fits: impl Fn(&str) -> bool) -> String {
     if flight.heartbeat || density == Density::Plain {
         return String::new();
     }
-    let kind = short_kind(&flight.kind);
+
     // A session's number means nothing to the eye, and is long.
-    let label = if flight.label.starts_with("0x") { "" } else { flight.label.as_str() };
-    let first = label.split_whitespace().next().unwrap_or("");
-    let text = match density {
-        Density::Full if label.chars().count() > 16 => format!("{kind} {}", last_name(label)),
-        Density::Full => format!("{kind} {label}"),
-        Density::Short | Density::Many | Density::Plain => format!("{kind} {first}"),
-    };
-    let text = text.trim_end().to_string();
-    match text.char_indices().nth(24) {
-        Some((cut, _)) => format!("{}…", &text[..cut]),
-        None => text,
-    }
+    let is_zxid = |word: &str| word.contains(':') && word.chars().all(|c| c.is_ascii_digit() || "(:)".contains(c));
+    let words = flight.label.split(' ').filter(|word| !word.starts_with("0x") && (with_zxids || !is_zxid(word)));
+    let words: Vec<&str> = words.collect();
+    let whole = words.join(" ");
+    let whole = if whole.chars().count() > 16 { last_name(&whole) } else { whole };
+    let first = words.first().copied().filter(|word| !word.starts_with(char::is_alphabetic)).unwrap_or_default();
+
+    let labels = [whole.as_str(), first].into_iter().skip(usize::from(density != Density::Full));
+    let mut texts = labels.map(|label| fit(format!("{} {label}", flight.kind).trim_end(), 1.0, LONGEST_TEXT));
+    texts.find(|text| text.len() <= ALWAYS_FITS || fits(text)).unwrap_or_else(|| flight.kind.clone())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pictures::servers::tests::stage_of;
     use crate::scene::sample::five;
     use zebu_core::id::{Epoch, ServerId};
     use zebu_core::sim::view::WorldView;
@@ -536,7 +533,7 @@ mod tests {
         let mut view = five();
         view.flights = flights;
         view.at = Instant(at);
-        let stage = Stage::new(&view, 1152.0, 610.0);
+        let stage = stage_of(&view);
         (view, stage)
     }
 
@@ -649,7 +646,7 @@ mod tests {
         assert!(!poses(&layer, 1200.0)[0].stopped);
         let end = poses(&layer, 1990.0)[0];
         assert!(end.stopped);
-        let (a, b) = stage.ends(&view.flights[0]).unwrap();
+        let (a, b) = stage.layout.ends(view.flights[0].from, view.flights[0].to).unwrap();
         assert!(end.at.distance(a) < a.distance(b) * 0.5);
     }
 
@@ -688,20 +685,18 @@ mod tests {
     #[test]
     fn text_gets_shorter_as_the_air_fills_and_heartbeats_have_none() {
         let f = flight(1, 3, 1, 0, 1);
-        assert_eq!(text(&f, Density::of(3, false)), "PROP 2:1 /x=B");
-        assert_eq!(text(&f, Density::of(FULL_TEXT + 1, false)), "PROP 2:1");
-        assert_eq!(text(&f, Density::of(SHORT_TEXT + 1, false)), "PROP 2:1");
-        assert_eq!(text(&f, Density::of(1, true)), "");
-        let mut deep = f.clone();
-        deep.label = "2:1 /zookeeper/config=server.1=10.…".into();
-        assert_eq!(text(&deep, Density::Full), "PROP 2:1 …/config");
-        for (room, shown) in [(13, "PROP 2:1 /x=B"), (12, "PROP 2:1"), (7, "PROP")] {
-            assert_eq!(fitting(&f, Density::Full, |text| text.len() <= room), shown, "{room}");
+        let roomy = |flight: &Flight, density| text(flight, density, true, |_| true);
+        assert_eq!(roomy(&f, Density::of(3, false)), "PROPOSAL 2:1 /x=B");
+        assert_eq!(roomy(&f, Density::of(FULL_TEXT + 1, false)), "PROPOSAL 2:1");
+        assert_eq!(roomy(&f, Density::of(1, true)), "");
+        for (room, shown) in [(13, "PROPOSAL /x=B"), (12, "PROPOSAL")] {
+            assert_eq!(text(&f, Density::Full, false, |text| text.len() <= room), shown);
         }
-        let mut long = f.clone();
-        long.label = "数据".repeat(40);
-        assert!(text(&long, Density::Full).chars().count() <= 25);
+
+        let labelled = |label: &str| roomy(&Flight { label: label.into(), ..f.clone() }, Density::Full);
+        assert_eq!(labelled("2:1 /zookeeper/config=server.1=10.…"), "PROPOSAL 2:1 …/config");
+        assert!(labelled(&"数据".repeat(40)).chars().count() <= 25);
         let beat = Flight { heartbeat: true, ..f };
-        assert_eq!((text(&beat, Density::Full), look(&beat)), (String::new(), Look::Tick));
+        assert_eq!((roomy(&beat, Density::Full), look(&beat)), (String::new(), Look::Tick));
     }
 }

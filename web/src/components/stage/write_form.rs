@@ -1,0 +1,98 @@
+//! The form in a client's menu. It is filled in already, so that one more click writes a value.
+
+use crate::components::context::{Lab, use_lab};
+use crate::state::Action;
+use std::rc::Rc;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::{WorldView, ZnodeView};
+
+/// The values that are offered, in turn.
+const VALUES: [&str; 4] = ["apple", "pear", "plum", "fig"];
+
+/// Properties of [`WriteForm`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub client: ClientId,
+    /// The znode whose value the servers show.
+    pub subject: Option<String>,
+    pub view: Rc<WorldView>,
+}
+
+/// The form.
+#[component]
+pub fn WriteForm(Props { client, subject, view }: &Props) -> Html {
+    let Lab { texts: t, send } = use_lab();
+    // On real servers, the znode that was written last belongs to somebody's application.
+    let path = use_state(|| subject.clone().filter(|_| !t.is_real).unwrap_or_else(|| "/x".into()));
+    let value = use_state(|| next_value(view, &path).to_string());
+
+    let client = *client;
+    let ask = |line: String| {
+        let send = send.clone();
+        Callback::from(move |event: Event| {
+            event.prevent_default();
+            send.emit(Action::Menu(None));
+            send.emit(Action::Ask { client, via: None, line: line.clone() });
+        })
+    };
+    let field = |label: String, text: &UseStateHandle<String>| {
+        let setter = text.setter();
+        let oninput = move |event: InputEvent| setter.set(event.target_unchecked_into::<HtmlInputElement>().value());
+        html! {
+            <label>{ label }<input type="text" value={(**text).clone()} {oninput} maxlength="180" spellcheck="false" autocapitalize="off"/></label>
+        }
+    };
+    html! {
+        <form class="write-form" onsubmit={ask(write(view, &path, &value)).reform(|event: SubmitEvent| event.into())}>
+            { field(t.t("request.path"), &path) }
+            { field(t.t("request.value"), &value) }
+            <button type="submit" class="btn primary">{ t.t("request.write") }</button>
+            if view.servers.iter().all(|server| server.protocol.is_none()) {
+                <button type="button" class="btn" onclick={ask(format!("get {}", word(&absolute(&path)))).reform(|event: MouseEvent| event.into())}>
+                    { t.t("request.read") }
+                </button>
+            }
+        </form>
+    }
+}
+
+/// A znode on the running server that has committed most.
+fn newest<'a>(view: &'a WorldView, path: &str) -> Option<&'a ZnodeView> {
+    let server = view.servers.iter().filter(|server| !server.tree.is_empty()).max_by_key(|server| server.committed)?;
+    server.tree.iter().find(|znode| znode.path == path)
+}
+
+fn next_value(view: &WorldView, path: &str) -> &'static str {
+    let current = newest(view, path).and_then(|znode| VALUES.iter().position(|value| *value == znode.data));
+    VALUES[current.map_or(0, |index| (index + 1) % VALUES.len())]
+}
+
+fn write(view: &WorldView, path: &str, value: &str) -> String {
+    let path = absolute(path);
+    let operation = if newest(view, &path).is_some() { "set" } else { "create" };
+    format!("{operation} {} {}", word(&path), word(value))
+}
+
+fn absolute(path: &str) -> String {
+    format!("/{}", path.trim().trim_start_matches('/'))
+}
+
+/// A text as one word of a command line.
+fn word(text: &str) -> String {
+    let needs_quotes = text.is_empty() || text.starts_with(['-', ';']) || text.contains(char::is_whitespace);
+    if needs_quotes { format!("\"{text}\"") } else { text.into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scene::sample::five;
+
+    #[test]
+    fn a_write_creates_a_missing_znode_and_keeps_the_value_whole() {
+        assert_eq!(write(&five(), " /x ", "two words"), "set /x \"two words\"");
+        assert_eq!(write(&five(), "new", "-1"), "create /new \"-1\"");
+    }
+}

@@ -1,0 +1,267 @@
+//! A server's card. Its role is a word and a kind of outline, so nothing depends on colour.
+
+use super::Canvas;
+use super::islands::{Island, is_established};
+use super::layout::Detail;
+use crate::components::{state_key, state_word};
+use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::scene::epoch_class;
+use crate::scene::space::{Area, Point};
+use crate::state::{Action, Target};
+use crate::texts::captions::phase_key;
+use crate::texts::protocols;
+use zebu_core::config::MemberKind;
+use zebu_core::id::ServerId;
+use zebu_core::protocol_event::{PhaseName, ProtocolEvent, SyncKind};
+use zebu_core::sim::command::Command;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place, ServerView};
+use zebu_core::status::TimerKind;
+
+/// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
+const URGENT: f64 = 0.62;
+
+impl Canvas<'_> {
+    pub(super) fn servers(&mut self, islands: &[Island<'_>]) -> Group {
+        let mut layer = Group::new("servers", "");
+        for server in &self.scene.view.servers {
+            let island = islands.iter().find(|island| island.servers.iter().any(|member| member.id == server.id));
+            if let Some((island, area)) = island.zip(self.layout.server(server.id)) {
+                layer.add(self.server(server, island, area));
+            }
+        }
+        layer
+    }
+
+    fn server(&mut self, server: &ServerView, island: &Island<'_>, area: Area) -> Group {
+        let has_epoch = !matches!(server.state, DisplayState::Looking | DisplayState::Down);
+        let mut group = Group::new(server.id, "server-place")
+            .at(area.middle())
+            .class(if has_epoch { epoch_class(server.epoch) } else { "e0" })
+            .class_if(self.scene.highlight.fades_server(server.id), "is-faded");
+        let frame = Area::around(Point::default(), area.width(), area.height());
+        group.add(self.card(server, island, frame));
+
+        if server.state == DisplayState::Leading && self.epoch_word().is_some() {
+            let is_replaced =
+                self.scene.view.servers.iter().any(|other| is_established(other) && other.epoch > server.epoch);
+            let height = self.size * if self.layout.detail >= Detail::Value { 1.15 } else { 0.8 };
+            let at = point(0.0, frame.top - height / 2.0 - 3.0);
+            group.add(parts::crown(height, is_established(server) && !is_replaced).at(at));
+            self.taken.area(Area::around(area.middle().moved(0.0, at.y), height * 1.5, height));
+        }
+        if self.marks.has_controls && self.layout.detail > Detail::Number {
+            let inset = self.size * 0.3;
+            group.add(self.power_button(server).at(point(frame.right - inset, frame.top + inset)));
+            self.taken.area(Area::around(
+                point(area.right - inset, area.top + inset),
+                self.size * 1.5,
+                self.size * 1.5,
+            ));
+        }
+        if let Some(note) = self.note(server, island, area) {
+            group.add(note);
+        }
+        group
+    }
+
+    fn card(&self, server: &ServerView, island: &Island<'_>, frame: Area) -> Group {
+        let (size, role) = (self.size, self.role(server, island));
+        let mut card = Group::new(server.id, "server")
+            .class(state_word(server.state))
+            .class_if(server.kind == MemberKind::Observer, "observer")
+            .class_if(server.paused, "paused")
+            .class_if(self.marks.spoken == Some(server.id), "spoken")
+            .class_if(self.scene.selected == server.id, "selected")
+            .button(self.accessible_name(server, &role), Action::Menu(Some(Target::Server(server.id))));
+        card.rect("server-halo", frame.grown(size * 0.3), size * 0.85);
+        card.rect("server-frame", frame, size * 0.6);
+        if let Some(side) = self.marks.lit_places.get(&Place::Server(server.id)) {
+            card = card.class("lit").class(side.class());
+        }
+
+        self.heading(&mut card, server, &role, frame);
+        if self.layout.detail >= Detail::Value {
+            self.middle_row(&mut card, server, frame);
+        }
+        if self.layout.detail == Detail::Log {
+            let row = Area { top: frame.bottom - size * 1.85, ..frame.grown(-size * 0.42) };
+            card.add(self.log(server, row));
+        }
+        card
+    }
+
+    /// The id and the role.
+    fn heading(&self, card: &mut Group, server: &ServerView, role: &str, frame: Area) {
+        let (size, small, id) = (self.size, self.small_type(), server.id.to_string());
+        let large = if id.len() <= 2 { size * 1.35 } else { small };
+        let id = text::fit(&id, large, size * 2.8);
+        let y = frame.top + size * 1.02;
+
+        if self.layout.detail >= Detail::Value {
+            let x = frame.left + size * 0.9 + text::width(&id, large);
+            card.text("server-number", point(frame.left + size * 0.55, y), large, Anchor::Start, &id);
+            card.text(
+                "server-role",
+                point(x, y),
+                small,
+                Anchor::Start,
+                &text::fit(role, small, frame.right - x - size * 0.3),
+            );
+            return;
+        }
+        card.text("server-number", point(0.0, y), large, Anchor::Middle, &id);
+        if self.layout.detail == Detail::Role {
+            card.text(
+                "server-role",
+                point(0.0, y + size * 1.25),
+                small,
+                Anchor::Middle,
+                &text::fit(role, small, frame.width()),
+            );
+        }
+        if server.state == DisplayState::Down {
+            parts::cross(card, "alarm-line", point(frame.left + size * 0.2, frame.top + size * 0.2), size * 0.45);
+        }
+    }
+
+    fn middle_row(&self, card: &mut Group, server: &ServerView, frame: Area) {
+        let (at, room) = (point(0.0, frame.top + self.size * 2.65), frame.width() - self.size * 0.6);
+        if server.state == DisplayState::Down {
+            return parts::cross(card, "stopped-cross", at, self.size * 0.6);
+        }
+
+        let (value, class) = match server.phase.filter(|_| self.scene.options.details) {
+            Some(PhaseName::Broadcast) if self.layout.detail < Detail::Log => {
+                (server.committed.to_string(), "server-value")
+            }
+            Some(phase) => (self.scene.texts.t(phase_key(phase)), "soft-text"),
+            None => self.value(server, self.small_type(), room),
+        };
+        let largest = if class == "soft-text" { self.size } else { self.size * 1.25 };
+        let size = (room / text::width(&value, 1.0)).min(largest).max(self.small_type());
+        card.text(class, at, size, Anchor::Middle, &text::fit(&value, size, room));
+    }
+
+    fn role(&self, server: &ServerView, island: &Island<'_>) -> String {
+        let t = self.scene.texts;
+        let is_joining = matches!(server.phase, Some(PhaseName::Discovery | PhaseName::Synchronization));
+        let vote = server.vote.map(|vote| vote.leader).filter(|id| *id != ServerId::NONE && !server.ballots.is_empty());
+        let with = |key, id: Option<ServerId>| {
+            id.map_or_else(|| t.t(state_key(server.state)), |id| t.fill(key, &[("id", &id)]))
+        };
+
+        match (server.state, &server.protocol) {
+            (DisplayState::Down, _) => t.t("server.stopped"),
+            _ if server.paused => t.t("server.paused"),
+            (_, Some(protocol)) => protocols::role(t, protocol),
+            _ if server.kind == MemberKind::Observer => t.t("server.observer"),
+            (DisplayState::Leading, None) => t.t(if is_joining { "server.elected" } else { "server.leader" }),
+            _ if !island.voters.contains(&server.id) => t.t("server.no-voter"),
+            (DisplayState::Looking, None) => with("server.votes", vote),
+            _ if is_joining => with("server.joins", server.leader),
+            (DisplayState::Following | DisplayState::Observing, None) => with("state.follows", server.leader),
+        }
+    }
+
+    fn accessible_name(&self, server: &ServerView, role: &str) -> String {
+        let (t, ServerView { id, epoch, logged, committed, .. }) = (self.scene.texts, server);
+        if let Some(protocol) = &server.protocol {
+            return protocols::label(t, *id, protocol, role);
+        }
+        let state = match server.state {
+            DisplayState::Down => role.into(),
+            _ => format!("{role}, {}", self.value(server, 1.0, 100.0).0),
+        };
+        t.fill(
+            "stage.server.label",
+            &[("id", id), ("state", &state), ("epoch", epoch), ("logged", logged), ("committed", committed)],
+        )
+    }
+
+    fn power_button(&self, server: &ServerView) -> Group {
+        let (key, command) = match server.state {
+            DisplayState::Down => ("server.start", Command::Restart { server: server.id }),
+            _ if server.paused => ("do.resume", Command::Resume { server: server.id }),
+            _ => ("server.stop", Command::Kill { server: server.id }),
+        };
+        let stops = matches!(command, Command::Kill { .. });
+        let label = self.scene.texts.fill(key, &[("id", &server.id)]);
+        let mut button =
+            Group::new("power", "power-button").class_if(!stops, "starts").button(label, Action::Command(command));
+
+        let radius = (self.size * 0.72).max(11.0);
+        button.circle("touch-area", Point::default(), radius.max(18.0));
+        button.circle("power-face", Point::default(), radius);
+        let r = radius * 0.5;
+        if stops {
+            let (x, y) = (r * 0.7, -r * 0.65);
+            button
+                .path("power-sign", format!("M{x:.1} {y:.1}A{r:.1} {r:.1} 0 1 1 -{x:.1} {y:.1}M0 0V-{:.1}", r * 1.15));
+        } else {
+            button.line(
+                "power-sign",
+                &[(-0.5, -0.8), (0.9, 0.0), (-0.5, 0.8), (-0.5, -0.8)].map(|(x, y)| point(x * r, y * r)),
+            );
+        }
+        button
+    }
+
+    /// One line below or above the card, if there is something to say and room for it.
+    fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
+        let t = self.scene.texts;
+        let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
+        let alarm = self.timeout(server).or_else(dropped).or_else(|| self.old_epoch(server, island));
+        let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
+        let words = alarm.or_else(|| self.news(server))?;
+
+        let size = self.small_type();
+        let offset = card.height() / 2.0 + size * 0.8;
+        let places =
+            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
+        let area = self.taken.take(places)?;
+        let mut note = Group::new("note", "server-note");
+        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
+        Some(note)
+    }
+
+    fn timeout(&self, server: &ServerView) -> Option<String> {
+        let timer = server.details.timers.first().filter(|_| !server.paused)?;
+        let left = timer.at.0.saturating_sub(self.scene.view.at.0);
+        let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
+        let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
+        is_urgent.then(|| self.scene.texts.fill("server.timeout", &[("time", &self.scene.texts.duration(left))]))
+    }
+
+    fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
+        let t = self.scene.texts;
+        let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
+        Some(t.fill("server.old-epoch", &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
+    }
+
+    /// What has just happened to a server and can't be seen from its state.
+    fn news(&self, server: &ServerView) -> Option<String> {
+        let earlier = self.scene.before.and_then(|view| view.servers.iter().find(|before| before.id == server.id));
+        let has_led = earlier.is_some_and(|before| is_established(before) && self.epoch_word().is_some());
+        if has_led && server.state != DisplayState::Leading {
+            return Some(self.scene.texts.t("server.has-led"));
+        }
+
+        let key = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+            TraceEvent::Note { what: ProtocolEvent::SyncPlanned { learner, kind, sent, .. }, .. }
+                if *learner == server.id && server.serving =>
+            {
+                match kind {
+                    SyncKind::Diff => (*sent > 0).then_some("server.caught-up"),
+                    SyncKind::Trunc => Some("server.truncated"),
+                    SyncKind::Snap => Some("server.got-snapshot"),
+                }
+            }
+            TraceEvent::Started { server: started } if *started == server.id && entry.at.0 > 0 => {
+                Some("server.started")
+            }
+            _ => None,
+        })?;
+        (server.state != DisplayState::Down).then(|| self.scene.texts.t(key))
+    }
+}

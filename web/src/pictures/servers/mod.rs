@@ -1,0 +1,118 @@
+//! The stage: servers with what they hold, in islands, with their links and clients. The messages between them move in
+//! every frame, and are in [`crate::scene::packets`].
+
+mod arrangement;
+mod card;
+mod clients;
+pub mod gestures;
+mod holdings;
+pub mod islands;
+pub mod layout;
+mod links;
+mod quorum;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use crate::drawing::{Drawing, Group};
+use crate::history::messages::Side;
+use crate::pictures::{Scene, View};
+use crate::scene::space::Taken;
+pub use holdings::subject;
+use islands::Island;
+use layout::{Layout, LayoutCache, Request};
+use std::rc::Rc;
+use zebu_core::collections::BTreeMap;
+use zebu_core::id::ServerId;
+use zebu_core::sim::view::Place;
+
+/// How many events a picture looks back. A long run has millions.
+const LOOK_BACK: usize = 4_000;
+
+/// What the page adds to a scene.
+#[derive(Default)]
+pub struct Marks {
+    /// Whether people can stop servers and write.
+    pub has_controls: bool,
+    /// The server that the caption is about.
+    pub spoken: Option<ServerId>,
+    /// Causes and effects of the event that is picked in the space-time diagram.
+    pub lit_places: BTreeMap<Place, Side>,
+    pub lit_messages: BTreeMap<u64, Side>,
+}
+
+/// Everything that stands still between two events.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Stage {
+    pub drawing: Drawing,
+    pub layout: Rc<Layout>,
+    /// Where the text of a message must not be.
+    pub taken: Rc<Taken>,
+    pub lit: BTreeMap<u64, Side>,
+    pub has_controls: bool,
+    pub shows_zxids: bool,
+    /// The type size of messages.
+    pub message_type: f64,
+    /// The pairs of servers between which something can pass.
+    open_links: Vec<(ServerId, ServerId)>,
+}
+
+/// What all parts of the stage are drawn from.
+struct Canvas<'a> {
+    scene: &'a Scene<'a>,
+    marks: &'a Marks,
+    layout: &'a Layout,
+    subject: Option<&'a str>,
+    /// The type size, by which everything is measured.
+    size: f64,
+    taken: Taken,
+}
+
+impl Stage {
+    /// A stage that is only looked at.
+    pub fn still(scene: &Scene<'_>) -> Stage {
+        Stage::new(scene, Marks::default(), &mut LayoutCache::default())
+    }
+
+    pub fn new(scene: &Scene<'_>, marks: Marks, cache: &mut LayoutCache) -> Stage {
+        let members = islands::of(scene.view);
+        let islands: Vec<Island<'_>> = members.iter().map(|members| Island::new(scene.view, members)).collect();
+        let layout = cache.get(Request::new(scene, &islands, clients::seats(scene, marks.has_controls)));
+        let subject = holdings::subject(scene);
+
+        let (size, taken) = (layout.type_size, layout.taken());
+        let mut canvas = Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, taken };
+        let root = canvas.draw(&islands);
+        Stage {
+            drawing: Drawing { size: scene.size, root: Rc::new(root) },
+            taken: Rc::new(canvas.taken),
+            has_controls: marks.has_controls,
+            lit: marks.lit_messages,
+            shows_zxids: scene.options.details,
+            message_type: (size * 0.8).max(scene.smallest_type),
+            open_links: layout.links().filter(|(a, b)| islands::are_linked(scene.view, *a, *b)).collect(),
+            layout,
+        }
+    }
+}
+
+impl Canvas<'_> {
+    fn draw(&mut self, islands: &[Island<'_>]) -> Group {
+        let label = self.scene.texts.fill("app.stage.label", &[("n", &self.scene.view.servers.len())]);
+        let mut root = Group::new(View::Servers.name(), "").label(label);
+
+        // What is drawn first has the first choice of the free room.
+        let ground = self.islands(islands);
+        let (tethers, clients) = self.clients();
+        let servers = self.servers(islands);
+        let (links, notes) = self.links();
+        for layer in [ground, tethers, links, notes, clients, servers] {
+            root.add(layer);
+        }
+        root
+    }
+
+    /// The type size of what matters less.
+    fn small_type(&self) -> f64 {
+        (self.size * 0.85).max(self.scene.smallest_type)
+    }
+}
