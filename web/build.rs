@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-/// The lesson that a first visit shows.
+/// The lesson that the first screen leads to.
 const FIRST: &str = "one-after-the-other";
 
 fn main() {

@@ -6,7 +6,7 @@ use crate::storyboard::Lesson;
 use std::sync::OnceLock;
 use zebu_core::scenario::Scenario;
 
-/// The lesson that a first visit shows. The program always contains it.
+/// The lesson that the first screen leads to. The program always contains it.
 pub const FIRST: &str = env!("ZEBU_FIRST_LESSON");
 
 /// The names and texts of the scenarios in the program.

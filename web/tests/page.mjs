@@ -168,6 +168,21 @@ export class Lab {
     await this.arrived();
   }
 
+  // Opens panels by their names in `Panel::name`. A lesson first has to show its tools.
+  async panel(...names) {
+    if (!(await this.page.locator('.panel-buttons').count())) await this.page.getByRole('button', { name: /^(Tools|工具)$/ }).dispatchEvent('click');
+    for (const name of names) {
+      await this.page.locator(`[data-opens="${name}"]`).evaluate((button) => button.ariaExpanded === 'true' || button.click());
+      await this.page.locator(`[data-panel="${name}"]`).waitFor({ state: 'attached' });
+    }
+  }
+
+  // Shows a picture by its name in `View::name`.
+  async view(name) {
+    await this.page.locator('.view-list').selectOption(name, { force: true });
+    await this.page.locator(`.app[data-centre="${name}"]`).waitFor();
+  }
+
   // Changes the address, and waits until the lab has followed.
   async go(hash) {
     const changed = this.page.evaluate((to) => new Promise((done) => {
@@ -270,6 +285,7 @@ export class Lab {
   }
 
   async cut(groupA, groupB, verb = 'Cut') {
+    await this.panel('faults');
     for (const a of groupA) {
       for (const b of groupB) {
         await this.press(`${verb} link ${Math.min(a, b)}–${Math.max(a, b)}`);
@@ -277,8 +293,9 @@ export class Lab {
     }
   }
 
-  // Has a client of a server do an operation; on a phone the form may be behind a tab.
+  // Has a client of a server do an operation.
   async send(line, server) {
+    await this.panel('clients');
     await this.page.getByLabel('Server', { exact: true }).first().selectOption(String(server), { force: true });
     await this.page.getByLabel('Operation', { exact: true }).first().fill(line, { force: true });
     await this.press('Send');

@@ -1,7 +1,7 @@
 //! `cargo xtask lab`: builds the browser lab into `dist/`.
 //!
 //! The wasm file is processed by wasm-bindgen's library, so that no tool has to be installed and the version is always
-//! the one in `Cargo.lock`. The names of the program and the style sheets contain a hash of their content, so browsers
+//! the one in `Cargo.lock`. The names of the program and the style sheet contain a hash of their content, so browsers
 //! can cache them forever. For web servers that don't compress, each file also exists as `.gz` and `.br`.
 
 use std::collections::BTreeMap;
@@ -177,8 +177,8 @@ struct Parts<'a> {
     script: String,
     /// The same for the smaller program. A quick build has none.
     without_live: Option<(Vec<u8>, String)>,
-    /// The text of each style sheet, by its `href`.
-    styles: BTreeMap<String, String>,
+    /// The text of all style sheets. As one file they compress better and need one request.
+    styles: String,
     /// The scenarios, which the page loads after the program. Each line has a name and the scenario as JSON.
     scenarios: String,
     /// All other files, by their path in `dist/`.
@@ -190,13 +190,13 @@ impl<'a> Parts<'a> {
         let (code, script) = bind(wasm)?;
         let source = root().join("static");
         let page = Page::parse(page)?;
-        let (mut styles, mut others) = (BTreeMap::new(), Files::new());
+        let (mut styles, mut others) = (String::new(), Files::new());
         for asset in page.assets() {
             match asset {
                 Asset::Program => {}
                 Asset::Style(href) => {
                     let text = minify_css(&read_text(&source.join(href))?);
-                    styles.insert(href.clone(), without_indentation(&text));
+                    styles.push_str(&without_indentation(&text));
                 }
                 Asset::Icon(href) | Asset::File(href) => {
                     others.insert(base_name(href).to_owned(), read(&source.join(href))?);
@@ -219,12 +219,9 @@ impl<'a> Parts<'a> {
     /// The files of the folder that a web server serves.
     fn folder(&self) -> Result<Files> {
         let mut files = self.others.clone();
-        let mut tags = BTreeMap::new();
-        for (href, text) in &self.styles {
-            let name = hashed(base_name(href), text.as_bytes());
-            tags.insert(href.clone(), format!("<link rel=\"stylesheet\" href=\"./{name}\">"));
-            files.insert(name, text.clone().into_bytes());
-        }
+        let style_name = hashed("lab.css", self.styles.as_bytes());
+        let style = format!("<link rel=\"stylesheet\" href=\"./{style_name}\">");
+        files.insert(style_name, self.styles.clone().into_bytes());
         let (live_code, live_script) = (self.code_name(), hashed(&format!("{LIVE}.js"), self.script.as_bytes()));
         let (mut code_name, mut script_name) = (live_code.clone(), live_script.clone());
         if let Some((code, script)) = &self.without_live {
@@ -249,7 +246,7 @@ impl<'a> Parts<'a> {
         files.insert(live_code, self.code.clone());
         files.insert(live_script, self.script.clone().into_bytes());
         let source = fingerprint::comment(root()).context("can't read the source of the lab")?;
-        let page = format!("{}{source}\n", self.page.render(&tags, &loader));
+        let page = format!("{}{source}\n", self.page.render(&style, &loader));
         files.insert("index.html".to_owned(), page.into_bytes());
         Ok(files)
     }

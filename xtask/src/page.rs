@@ -15,7 +15,7 @@ pub type Files = BTreeMap<String, Vec<u8>>;
 pub enum Asset {
     /// The program. Its loader replaces the link.
     Program,
-    /// A style sheet, whose name gets a hash of the content.
+    /// A style sheet. All are joined into one, in the order of their links.
     Style(String),
     /// An icon.
     Icon(String),
@@ -61,19 +61,23 @@ impl<'a> Page<'a> {
         self.links.iter().map(|(_, _, asset)| asset)
     }
 
-    /// Builds the page for the browser. `styles` contains the tag that replaces each style sheet's link, by its `href`, and
+    /// Builds the page for the browser. `style` is the tag that replaces the links of all style sheets, and
     /// `loader` the tags that load the program.
-    pub fn render(&self, styles: &BTreeMap<String, String>, loader: &str) -> String {
+    pub fn render(&self, style: &str, loader: &str) -> String {
         let mut out = String::with_capacity(self.text.len() + loader.len());
         let mut from = 0;
+        let mut has_style = false;
         for (start, end, asset) in &self.links {
             out.push_str(&self.text[from..*start]);
             from = *end;
             match asset {
                 Asset::Program => out.push_str(loader),
-                Asset::Style(href) => out.push_str(styles.get(href).map_or("", String::as_str)),
+                Asset::Style(_) if !has_style => {
+                    out.push_str(style);
+                    has_style = true;
+                }
                 Asset::Icon(href) => out.push_str(&format!("<link rel=\"icon\" href=\"./{}\">", base_name(href))),
-                Asset::File(_) | Asset::Folder(_) => {
+                Asset::Style(_) | Asset::File(_) | Asset::Folder(_) => {
                     let line_end = line_end_after_single_tag(self.text, *start, *end);
                     if line_end > 0 {
                         out.truncate(out.trim_end_matches([' ', '\t']).len());
@@ -148,15 +152,22 @@ mod tests {
 
     const PAGE: &str = "<head>\n  <link rel=\"icon\" href=\"data:,\">\n  \
         <link data-trunk rel=\"css\" href=\"style.css\">\n  <link data-trunk rel='copy-dir' href=\"texts/\" />\n  \
-        <link data-trunk rel=\"rust\" href=\"../web/Cargo.toml\">\n</head>\n";
+        <link data-trunk rel=css href=b.css>\n  <link data-trunk rel=\"rust\" href=\"../web/Cargo.toml\">\n</head>\n";
 
     #[test]
     fn data_trunk_links_are_replaced_by_browser_tags() {
         let page = Page::parse(PAGE).unwrap();
         let assets: Vec<_> = page.assets().cloned().collect();
-        assert_eq!(assets, [Asset::Style("style.css".into()), Asset::Folder("texts/".into()), Asset::Program]);
-        let tags = BTreeMap::from([("style.css".to_owned(), "<style></style>".to_owned())]);
-        let built = page.render(&tags, "<script></script>");
+        assert_eq!(
+            assets,
+            [
+                Asset::Style("style.css".into()),
+                Asset::Folder("texts/".into()),
+                Asset::Style("b.css".into()),
+                Asset::Program
+            ]
+        );
+        let built = page.render("<style></style>", "<script></script>");
         assert_eq!(
             built,
             "<head>\n  <link rel=\"icon\" href=\"data:,\">\n  <style></style>\n  \

@@ -3,8 +3,6 @@
 //! Browsers load neither modules nor fonts from other files of a local folder. So the page contains the program, the
 //! style sheets and the fonts.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context, Result, bail};
 use base64ct::{Base64, Encoding};
 
@@ -17,21 +15,20 @@ pub enum Code<'a> {
     Gzip(&'a [u8]),
 }
 
-/// Builds the file from the source of the page. `styles` has the text of each style sheet by its `href`. `files` are all
+/// Builds the file from the source of the page. `styles` is the text of all style sheets. `files` are all
 /// other files that the page may need.
 ///
 /// # Errors
 /// The script has changed so that the page can't start it, or a licence is not UTF-8.
 pub fn build(
     page: &Page<'_>,
-    styles: &BTreeMap<String, String>,
+    styles: &str,
     script: &str,
     code: &Code<'_>,
     scenarios: &str,
     files: &Files,
 ) -> Result<String> {
-    let tags = styles.iter().map(|(href, text)| (href.clone(), style(text, files))).collect();
-    let html = page.render(&tags, &program(script, code, scenarios)?);
+    let html = page.render(&style(styles, files), &program(script, code, scenarios)?);
     let Some((first_line, rest)) = html.split_once('\n') else { bail!("static/index.html has only one line") };
     Ok(format!("{first_line}\n{}{rest}", licences(files)?))
 }
@@ -86,10 +83,10 @@ mod tests {
     const SCRIPT: &str = "async function __wbg_init(from) { '</script>' }";
 
     fn built(script: &str, code: &Code<'_>) -> Result<String> {
-        let styles = BTreeMap::from([("a.css".to_owned(), "@font-face{src:url(\"fonts/a.woff2\")}".to_owned())]);
+        let styles = "@font-face{src:url(\"fonts/a.woff2\")}";
         let files = [("fonts/a.woff2", &b"abc"[..]), ("fonts/a.txt", b"free --> for all")]
             .map(|(n, b)| (n.to_owned(), b.into()));
-        build(&Page::parse(PAGE)?, &styles, script, code, "name </script>", &files.into())
+        build(&Page::parse(PAGE)?, styles, script, code, "name </script>", &files.into())
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! The page: holds the state, hands pieces of it to the components, and runs the frames.
 
 mod filming;
+mod footer;
 mod live;
-mod panes;
+mod panels;
 mod picture;
 mod render_schedule;
 
@@ -14,19 +15,17 @@ use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch};
 use crate::browser::{embed, keyboard};
-use crate::components::caption::scenario;
+use crate::components::caption::{Caption, ScenarioText, scenario};
 use crate::components::context::Lab;
 use crate::components::dialogs::Help;
 use crate::components::dialogs::branch_diff::BranchDiff;
 use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::dialogs::share::{FileKind, Share};
-use crate::components::panels::events::SHOWN;
-use crate::components::stage::legend::Legend;
-use crate::components::stage::views;
-use crate::components::timeline::time_travel::{self, TimeMenu};
-use crate::components::{Button, Dispatch, header, icons, stage_text};
-use crate::history::event_index::Entry;
+use crate::components::header::{Header, Section};
+use crate::components::stage_text::{self, StageText};
+use crate::components::timeline::time_travel;
+use crate::components::{Button, Dispatch, icons, welcome};
 use crate::live::{ADDRESS as LIVE, is_included as has_live};
 use crate::pictures::servers::Stage as StageModel;
 use crate::pictures::servers::layout::LayoutCache;
@@ -36,7 +35,7 @@ use crate::scene::tree::TreeModel;
 use crate::scene::view_options::ViewAction;
 use crate::sharing::{export, links};
 use crate::state::TimeAction;
-use crate::state::{Action, Dialog, State, Theme};
+use crate::state::{Action, Dialog, OpenPanels, Panel, State, Theme};
 use crate::texts::Caption as Words;
 use crate::texts::protocols;
 use crate::texts::{Lang, Texts};
@@ -90,9 +89,9 @@ pub struct App {
     stage_box: NodeRef,
     /// What the live region says, and since when.
     spoken: (f64, String),
-    /// The lab is embedded in another page.
-    embed: bool,
-    /// What that page was last told: the moment, and whether the run plays.
+    /// The panel that was just opened, until it is in sight.
+    opened: Option<Panel>,
+    /// What the surrounding page was last told: the moment, and whether the run plays.
     told: Option<(u64, bool)>,
     /// The presenter's window.
     notes: Option<PresenterWindow>,
@@ -116,7 +115,12 @@ impl Component for App {
             _ => {}
         }
         state.view_options.take_answers(&browser::stored("zebu-answers").unwrap_or_default());
+        state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
+        state.is_embedded = query.embed;
         state.reduce(Action::Route(query.route(browser::hash())));
+        if let Some(action) = crate::root::handed_over() {
+            state.reduce(action);
+        }
         if !has_live() && browser::hash() == LIVE {
             load_live();
         }
@@ -145,7 +149,7 @@ impl Component for App {
             film: None,
             shoot: false,
             stage_box: NodeRef::default(),
-            embed: query.embed,
+            opened: None,
             told: None,
             _size: None,
             _listeners: listeners.into_iter().flatten().collect(),
@@ -235,7 +239,10 @@ impl Component for App {
                 if let Action::Film(what) = &action {
                     self.film(ctx, what);
                 }
-                let shown = if let Action::Show(tab) = action { Some(tab) } else { None };
+                if let Action::Show(panel) = action {
+                    self.opened = Some(panel);
+                }
+                let changes_panels = matches!(action, Action::Show(_) | Action::Hide(_));
                 let apply_page_settings = matches!(action, Action::Language(_) | Action::ToggleTheme(_));
                 let (notes, answered) =
                     (action == Action::Notes, matches!(action, Action::View(ViewAction::Answer(..))));
@@ -270,8 +277,8 @@ impl Component for App {
                 if changed {
                     self.picture();
                 }
-                if let Some(tab) = shown.filter(|_| browser::media("(max-width: 900px)")) {
-                    browser::scroll_to(tab.pane());
+                if changes_panels {
+                    browser::store("zebu-panels", &self.state.panels.as_text());
                 }
                 if apply_page_settings {
                     self.apply_page_settings();
@@ -286,6 +293,9 @@ impl Component for App {
         self.notify_parent();
         self.timers.follow(&self.state, &self.send);
         self.shoot();
+        if let Some(panel) = self.opened.take() {
+            browser::scroll_to(&format!("[data-panel={}]", panel.name()));
+        }
         if let Some(begun) = self.drawing.take() {
             self.pace.drew(browser::clock() - begun);
         }
@@ -301,53 +311,36 @@ impl Component for App {
         let scenario = scenario(s);
         let mode = match scenario {
             _ if s.stage_mode => "stage",
+            None if s.welcome.is_some() => "welcome",
             Some(_) if !s.tools => "lesson",
             _ => "all",
         };
         let centre = s.view_options.view.name();
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
-            <div class="app" data-tab={s.tab.name()} data-mode={mode} data-centre={centre} data-embed={self.embed.to_string()}
+            <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.is_embedded.to_string()}
                 data-live={self.live_kind()}>
-                { header::view(&header::Props {
-                    texts: t.clone(),
-                    scenario: scenario.as_ref().map(|l| l.title.clone()),
-                    setup: self.setup_text(),
-                    is_what_if: s.what_if.is_some(),
-                    recording: s.view_options.recording.is_some(),
-                    stage_mode: s.stage_mode,
-                    tools: s.tools,
-                    system_is_dark: browser::media("(prefers-color-scheme: dark)"),
-                    send: self.send.clone(),
-                }) }
-                { self.parts.show(Part::Left, || self.left()) }
+                { self.header(scenario.as_ref()) }
                 <main class="centre">
                     if has_live() { { self.live_bar() } }
+                    if s.welcome.is_some() {
+                        <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
+                    } else {
+                        <Caption words={self.words()} scenario={scenario.clone()}/>
+                    }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
-                        { views::view(t, &s.view_options, s.stage_mode, s.searching(), &self.send) }
-                        if s.view_options.legend { <Legend legend={self.legend()}/> }
                         { self.menu() }
                         { self.notice() }
                         { self.travel() }
                         { self.film_bar() }
                         if s.lasso { { self.lasso() } }
-                        if let Some(skipped) = s.player().skipped() {
-                            <p class="skipped" data-testid="skipped">{ "⏩ " }{ t.duration(skipped) }</p>
-                        }
                     </div>
                     { self.parts.show(Part::Lower, || self.lower()) }
                 </main>
-                { self.right(scenario) }
-                { self.parts.show(Part::Foot, || self.foot()) }
-                { self.phone_tabs() }
-                { stage_text::view(&stage_text::Props {
-                    texts: t.clone(),
-                    rows: stage_text::rows(&s.view),
-                    digest: s.digest,
-                    events: s.view.events,
-                    time: s.view.at.0,
-                    trace: s.trace_digest(),
-                }) }
+                { self.footer(scenario) }
+                if s.has_panels() { { self.panel_buttons() } }
+                { self.parts.show(Part::Drawer, || self.drawer()) }
+                <StageText rows={stage_text::rows(&s.view)} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 { self.dialog() }
                 if s.view_options.laser { <div id="laser" aria-hidden="true"></div> }
@@ -458,6 +451,18 @@ impl App {
         }
     }
 
+    fn header(&self, scenario: Option<&ScenarioText>) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let (section, title) = match scenario {
+            Some(scenario) => (Section::Lessons, scenario.title.clone()),
+            None if state.welcome.is_some() => (Section::Welcome, t.t("welcome.title")),
+            None if state.live.is_some() => (Section::Live, t.t("welcome.real")),
+            None if state.what_if.is_some() => (Section::WhatIf, t.t("live.whatif")),
+            None => (Section::Free, self.setup_text()),
+        };
+        html! { <Header {section} {title} is_classroom={state.stage_mode}/> }
+    }
+
     fn setup_text(&self) -> String {
         let spec = self.state.spec();
         let t = &self.state.texts;
@@ -538,46 +543,10 @@ impl App {
         }
     }
 
-    /// Messages that are listed: none during playback, since nobody could press one.
-    fn messages(&self) -> Vec<zebu_core::sim::view::Flight> {
-        let s = &self.state;
-        if s.player().is_playing() {
-            return Vec::new();
-        }
-        s.view.flights.iter().filter(|f| !f.heartbeat).cloned().collect()
-    }
-
-    /// The bookmarks of this branch.
-    fn bookmarks(&self) -> Vec<u64> {
-        let line = self.state.timeline().branch();
-        self.state.time.bookmarks.iter().filter(|b| b.line == line).map(|b| b.moment).collect()
-    }
-
-    fn lines(&self) -> Html {
-        let s = &self.state;
-        let history = s.timeline().history();
-        time_travel::branches(&s.texts, &s.timeline().branches(), |moment| history.place(moment))
-    }
-
-    fn time_menu(&self) -> Html {
-        let s = &self.state;
-        let epoch = s.view.servers.iter().filter(|v| v.serving).map(|v| v.epoch).max().unwrap_or_default();
-        html! {
-            <TimeMenu servers={s.servers()} {epoch} bookmarks={s.time.bookmarks.clone()}/>
-        }
-    }
-
-    fn preview(&self) -> Html {
-        let s = &self.state;
-        let Some((moment, view)) = &s.time.preview else { return html! {} };
-        let history = s.timeline().history();
-        time_travel::preview(&s.texts, *moment, view, history.place(*moment) / history.length().max(1.0))
-    }
-
     /// Tells the surrounding page the current moment.
     fn notify_parent(&mut self) {
         let now = (self.state.timeline().moment(), self.state.player().is_playing());
-        if self.embed && self.told != Some(now) {
+        if self.state.is_embedded && self.told != Some(now) {
             self.told = Some(now);
             let json = format!("{{\"zebu\":\"moment\",\"moment\":{},\"playing\":{}}}", now.0, now.1);
             browser::notify_parent(&json);
@@ -590,16 +559,10 @@ impl App {
 
     /// The sentence and the reason of this moment.
     fn words(&self) -> Words {
-        self.state.words()
-    }
-
-    /// The part of the event list around this moment.
-    fn entries(&self) -> Vec<Entry> {
-        let entries = self.state.timeline().history().entries();
-        let now = self.state.timeline().moment();
-        let here = entries.partition_point(|e| e.event <= now);
-        let end = (here + 8).min(entries.len());
-        entries.get(end.saturating_sub(SHOWN)..end).unwrap_or_default().to_vec()
+        match self.state.welcome {
+            Some(_) => Words { text: welcome::sentence(&self.state.texts, self.state.situation()), why: String::new() },
+            None => self.state.words(),
+        }
     }
 }
 

@@ -7,17 +7,15 @@ use yew::prelude::*;
 /// One that is drawn in its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// Clients, links, faults.
-    Left,
-    /// Logs and znodes.
+    /// The panels beside the picture.
+    Drawer,
+    /// The table of logs.
     Lower,
-    /// The inspector and its neighbours.
-    Pane,
     /// The timeline.
     Foot,
 }
 
-const PARTS: usize = 4;
+const PARTS: usize = 3;
 
 /// Which parts are to be drawn, and what they were when they last were.
 #[derive(Default)]
@@ -102,7 +100,7 @@ mod tests {
     #[test]
     fn parts_take_turns_and_all_are_drawn_when_asked() {
         let mut parts = RenderSchedule::default();
-        let all = [Part::Left, Part::Lower, Part::Pane, Part::Foot];
+        let all = [Part::Drawer, Part::Lower, Part::Foot];
         let drawn = |parts: &RenderSchedule| {
             let mut made = Vec::new();
             for part in all {
@@ -139,7 +137,7 @@ mod tests {
                 parts.one();
             }
             let mut made = Vec::new();
-            for part in [Part::Left, Part::Lower, Part::Pane, Part::Foot] {
+            for part in [Part::Drawer, Part::Lower, Part::Foot] {
                 let _ = parts.show(part, || {
                     made.push(part);
                     html! {}
@@ -148,10 +146,9 @@ mod tests {
             (made, parts.is_stale())
         };
         drawn(0);
-        assert_eq!(drawn(1), (vec![Part::Left, Part::Foot], true));
+        assert_eq!(drawn(1), (vec![Part::Drawer, Part::Foot], true));
         assert_eq!(drawn(1), (vec![Part::Lower, Part::Foot], true));
-        assert_eq!(drawn(1), (vec![Part::Pane, Part::Foot], true));
         let two = drawn(2).0;
-        assert_eq!(two, [Part::Left, Part::Lower, Part::Foot], "two moves before a drawing draw what both asked for");
+        assert_eq!(two, [Part::Drawer, Part::Lower, Part::Foot], "two moves before a drawing draw what both asked for");
     }
 }

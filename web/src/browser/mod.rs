@@ -207,10 +207,6 @@ pub fn clock() -> f64 {
 pub fn scroll_to(selector: &str) {
     let found = window().and_then(|w| w.document()).and_then(|d| d.query_selector(selector).ok().flatten());
     if let Some(element) = found {
-        // What is in a closed group can't be seen.
-        if let Ok(Some(group)) = element.closest("details:not([open])") {
-            let _ = group.set_attribute("open", "");
-        }
         element.scroll_into_view();
     }
 }

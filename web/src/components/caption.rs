@@ -1,17 +1,17 @@
 //! What a lesson says between its passages, and the caption of what happens while one is played.
 
+use crate::components::Button;
+use crate::components::context::use_lab;
 use crate::components::question::{
     Answer, Challenge, Question, answer_card, challenge_card, current_answer, current_challenge, current_question, own,
     question_card, textbook_card,
 };
 use crate::components::term::TextWithTerms;
-use crate::components::{Button, Dispatch};
 use crate::history::driver::Outcome;
 use crate::scenarios;
 use crate::state::{Action, State};
 use crate::texts::Caption as Words;
 use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 
 /// Seconds per step, to estimate the remaining time.
@@ -46,16 +46,13 @@ pub struct ScenarioText {
     pub challenge: Option<Challenge>,
 }
 
-/// Properties of [`view`].
+/// Properties of [`Caption`].
+#[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What happened and why.
     pub words: Words,
     /// The scenario's part.
     pub scenario: Option<ScenarioText>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The scenario's words at this moment.
@@ -99,54 +96,82 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
     })
 }
 
-/// The caption area. Next and Back are above the text, so that they never move.
-pub fn view(props: &Props) -> Html {
-    let Props { texts: t, words, scenario, send } = props;
+/// The caption area. Its height is constant, so that the picture keeps its size.
+#[component]
+pub fn Caption(props: &Props) -> Html {
+    let Props { words, scenario } = props;
+    let t = &use_lab().texts;
+    let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);
     html! {
-        <section class="caption">
-            if let Some(scenario) = scenario {
-                <div class="lesson">
-                    <div class="next-row">
-                        <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep}
-                            disabled={!scenario.more} title={format!("{} (PgDn)", t.t("scenario.next"))}/>
-                        <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep}
-                            title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
-                        if let Some(name) = scenario.next_lesson {
-                            <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())}/>
-                        } else {
-                            <Button label={t.t("scenario.end")} action={Action::RunToEnd} disabled={!scenario.more}/>
-                        }
-                        <span class="of" data-testid="chapter">{ of(t, scenario) }</span>
+        <section class={classes!("caption", is_over.then_some("is-over"))}>
+            <div class="caption-words">
+                // Between the passages of a lesson, its own words say enough.
+                if scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty()) {
+                    <div class="happened">
+                        <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
+                        <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
                     </div>
-                    if scenario.begins { <p class="lesson-title">{ &scenario.title }</p> }
-                    if !scenario.note.is_empty() {
-                        <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
-                    }
-                    if let Some((text, well)) = &scenario.outcome {
-                        <p class={classes!("outcome", if *well { "well" } else { "ill" })}>{ text }</p>
-                    }
-                    if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
-                    if let Some(question) = &scenario.question { { question_card(t, question) } }
-                    if let Some(hint) = &scenario.hint { <p class="hint" data-testid="hint">{ hint }</p> }
-                    if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
-                    if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge) } }
-                </div>
-            }
-            // Between the passages of a lesson, its own words say enough.
-            if scenario.as_ref().is_none_or(|s| s.note.is_empty()) {
-                <div class="happened">
-                    <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
-                    <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
-                </div>
+                }
+                if let Some(scenario) = scenario { { lesson_words(t, scenario) } }
+            </div>
+            if let Some(scenario) = scenario {
+                if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
+                if let Some(question) = &scenario.question { { question_card(t, question) } }
+                if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge) } }
             }
         </section>
     }
 }
 
+fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
+    html! {
+        <>
+            if scenario.begins { <p class="lesson-title">{ &scenario.title }</p> }
+            if !scenario.note.is_empty() {
+                <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
+            }
+            <div class="lesson-remarks">
+                if let Some((text, well)) = &scenario.outcome {
+                    <p class={classes!("outcome", if *well { "well" } else { "ill" })}>{ text }</p>
+                }
+                if let Some(hint) = &scenario.hint { <p data-testid="hint">{ hint }</p> }
+                if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
+            </div>
+        </>
+    }
+}
+
+/// Properties of [`Steps`].
+#[derive(Properties, PartialEq)]
+pub struct StepsProps {
+    pub scenario: ScenarioText,
+}
+
+/// The way through a lesson. Next is last, so that it never moves.
+#[component]
+pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
+    let t = &use_lab().texts;
+    html! {
+        <div class="next-row">
+            <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
+            if let Some(name) = scenario.next_lesson {
+                <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())}/>
+            } else {
+                <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd} disabled={!scenario.more}/>
+            }
+            <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
+            <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep} disabled={!scenario.more}
+                title={format!("{} (PgDn)", t.t("scenario.next"))}/>
+        </div>
+    }
+}
+
 /// `4 / 9 · about 2 min left`.
-fn of(t: &Texts, scenario: &ScenarioText) -> String {
+fn of(t: &Texts, scenario: &ScenarioText) -> Html {
     let (n, all) = scenario.place;
     let place = t.fill("scenario.of", &[("n", &n), ("all", &all)]);
     let minutes = (all.saturating_sub(n) * PASSAGE).div_ceil(60);
-    if scenario.more && minutes > 0 { format!("{place} · {}", t.fill("see.left", &[("n", &minutes)])) } else { place }
+    html! {
+        <>{ place } if scenario.more && minutes > 0 { <span>{ " · " }{ t.fill("see.left", &[("n", &minutes)]) }</span> }</>
+    }
 }

@@ -1,80 +1,100 @@
-//! The head of the page.
+//! The top bar. It has the same entries on every page.
 
-use crate::components::{Button, Dispatch, icons};
+use crate::components::context::{Lab, use_lab};
+use crate::components::dialogs::Help;
+use crate::components::dialogs::scenarios::Scenarios;
+use crate::components::dialogs::setup::Setup;
+use crate::components::{Button, icons};
 use crate::state::{Action, Dialog, LiveAction};
-use crate::texts::Texts;
-use std::rc::Rc;
+use crate::{browser, root, scenarios};
 use yew::prelude::*;
+use zebu_core::sim::WorldSpec;
 
-/// Properties of [`view`].
-pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
-    /// The scenario's title; none in free mode.
-    pub scenario: Option<String>,
-    /// Servers and seed in short.
-    pub setup: String,
-    /// The simulation has started from real data.
-    pub is_what_if: bool,
-    /// The run is recorded.
-    pub recording: bool,
-    /// Only the picture is shown.
-    pub stage_mode: bool,
-    /// All tools are shown beside a lesson.
-    pub tools: bool,
-    /// The system wants it dark.
-    pub system_is_dark: bool,
-    /// Where actions go.
-    pub send: Dispatch,
+/// The part of the lab that a page belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Section {
+    Welcome,
+    Lessons,
+    Comparison,
+    Free,
+    Live,
+    WhatIf,
 }
 
-/// The head of the page.
-pub fn view(props: &Props) -> Html {
-    let Props { texts: t, scenario, setup, is_what_if, recording, stage_mode, tools, system_is_dark, send } = props;
-    let has_real_data = t.is_real || *is_what_if;
-    let is_free = scenario.is_none() && !has_real_data;
-    let real_title = has_real_data.then(|| t.t(if t.is_real { "live.title" } else { "live.whatif" }));
+/// Properties of [`Header`] and [`HeaderWithDialogs`].
+#[derive(Properties, Clone, PartialEq)]
+pub struct Props {
+    pub section: Section,
+    /// What is shown.
+    pub title: String,
+    pub is_classroom: bool,
+}
+
+/// The top bar.
+#[component]
+pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
+    let Lab { texts: t, send } = use_lab();
+    let open = |dialog| Action::Open(Some(dialog));
+    let class = |own: &[Section]| if own.contains(section) { "head-entry is-current" } else { "head-entry" };
+    // The entry of the current section must not throw its run away.
+    let enter = |own: Section, action| if own == *section { Action::Open(None) } else { action };
+    let has_real_data = matches!(section, Section::Live | Section::WhatIf);
+    let language = t.lang.other();
+
     html! {
         <header class="head">
-            <h1 class="mark">{ icons::mark() }<span>{ "Zebu" }</span></h1>
-            <p class="crumb">
-                { match scenario.clone().or(real_title) {
-                    Some(title) => html! { <b>{ title }</b> },
-                    None => html! { <><b>{ t.t("app.free") }</b><span class="setup-short">{ setup }</span></> },
-                } }
-            </p>
-            <nav class="head-buttons">
-                if is_free {
-                    <Button class="ghost wide-only" label={t.t("see.record")} action={Action::Record} pressed={*recording}/>
-                }
-                if !is_free {
-                    <Button class="ghost" label={t.t("app.free")} action={Action::Leave} title={t.t("app.free.title")}/>
-                }
-                if !t.is_real {
-                    <Button class="ghost" label={t.t("live.title")} action={Action::Live(LiveAction::Open)} title={t.t("live.title.about")}/>
-                }
-                <Button class="ghost lessons" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))}/>
-                if scenario.is_some() {
-                    <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} pressed={*tools}
-                        title={t.t("head.tools.title")}/>
-                }
-                if !has_real_data {
-                    <Button class="ghost tool" label={t.t("head.setup")} action={Action::Open(Some(Dialog::Setup))}/>
-                    <Button class="ghost" label={t.t("sh.share")} action={Action::Open(Some(Dialog::Share))}/>
-                }
-                if !t.is_real {
-                    <Button class="ghost tool" label={t.t("setup.reset")} action={Action::Reset}/>
-                }
-                <Button class="icon-only classroom" label={t.t("head.stage")} action={Action::StageMode}
-                    pressed={*stage_mode} title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
-                <button type="button" class="btn" lang={t.lang.other().tag()} title={t.t("head.lang.label")}
-                    onclick={send.reform({ let lang = t.lang.other(); move |_| Action::Language(lang) })}>{ t.t("head.lang") }</button>
-                <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(*system_is_dark)}>
-                    { icons::theme() }
-                </Button>
-                <Button class="icon-only" label={t.t("head.help")} action={Action::Open(Some(Dialog::Help))}
-                    title={format!("{} (?)", t.t("head.help"))}>{ "?" }</Button>
+            <Button class="head-home" label="Zebu" title={t.t("head.home")} action={Action::Route(String::new())}>
+                { icons::mark() }<span>{ "Zebu" }</span>
+            </Button>
+            <h1 class="crumb">{ title }</h1>
+            <nav class="head-entries">
+                <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t("head.scenarios")} action={open(Dialog::Scenarios)}/>
+                <Button class={class(&[Section::Free])} label={t.t("app.free")} title={t.t("app.free.title")}
+                    action={enter(Section::Free, Action::Leave)}/>
+                <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t("live.title")} title={t.t("live.title.about")}
+                    action={Action::Live(LiveAction::Open)}/>
+                <Button class="head-entry" label={t.t("head.setup")} action={open(Dialog::Setup)} disabled={has_real_data}/>
+                <Button class="head-entry" label={t.t("sh.share")} action={open(Dialog::Share)}
+                    disabled={has_real_data || *section == Section::Comparison}/>
             </nav>
+            <Button class="ghost head-classroom" label={t.t("head.stage")} action={Action::StageMode} pressed={*is_classroom}
+                title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
+            <button type="button" class="btn ghost" lang={language.tag()} title={t.t("head.lang.label")}
+                onclick={send.reform(move |_| Action::Language(language))}>{ t.t("head.lang") }</button>
+            <button type="button" class="btn ghost icon-only" aria-label={t.t("head.theme")} title={t.t("head.theme")}
+                onclick={send.reform(|_| Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)")))}>{ icons::theme() }</button>
+            <Button class="ghost icon-only" label={t.t("head.help")} action={open(Dialog::Help)}
+                title={format!("{} (?)", t.t("head.help"))}>{ "?" }</Button>
         </header>
     }
+}
+
+/// The top bar of a page other than the lab. What is chosen in it or in its dialogs opens the lab.
+#[component]
+pub fn HeaderWithDialogs(props: &Props) -> Html {
+    let Lab { texts, send: page } = use_lab();
+    let dialog = use_state(|| None);
+    let show = dialog.setter();
+    let send = use_callback((), move |action, ()| match action {
+        Action::Open(dialog) => show.set(dialog),
+        Action::Language(_) | Action::ToggleTheme(_) | Action::StageMode => page.emit(action),
+        Action::Route(hash) => browser::go(&hash),
+        Action::Scenario(name) => browser::go(&format!("#/s/{name}")),
+        Action::Live(_) => browser::go(crate::live::ADDRESS),
+        action => root::open_lab_with(action),
+    });
+
+    let dialog = match *dialog {
+        Some(Dialog::Help) => html! { <Help/> },
+        Some(Dialog::Scenarios) => html! { <Scenarios complete={scenarios::are_complete()} current={None::<String>}/> },
+        Some(Dialog::Setup) => html! { <Setup spec={WorldSpec::default()}/> },
+        Some(Dialog::Share | Dialog::Branches) | None => html! {},
+    };
+    let close = send.clone();
+    let onkeydown = move |event: KeyboardEvent| {
+        if event.key() == "Escape" {
+            close.emit(Action::Open(None));
+        }
+    };
+    Lab { texts, send }.around(html! { <div {onkeydown}><Header ..props.clone()/>{ dialog }</div> })
 }

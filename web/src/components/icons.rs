@@ -1,5 +1,6 @@
 //! Small pictures, drawn with the colour of the text around them. All are decoration: names are on the buttons.
 
+use crate::state::Panel;
 use yew::prelude::*;
 
 fn icon(path: &'static str, filled: bool) -> Html {
@@ -74,6 +75,29 @@ pub fn theme() -> Html {
 /// Stage mode: a frame.
 pub fn frame() -> Html {
     icon("M2 5.5V2h3.5M10.5 2H14v3.5M14 10.5V14h-3.5M5.5 14H2v-3.5", false)
+}
+
+/// Out of the classroom mode.
+pub fn leave_frame() -> Html {
+    icon("M2 5.5h3.5V2M10.5 2v3.5H14M14 10.5h-3.5V14M5.5 14v-3.5H2", false)
+}
+
+/// The sign on a panel's button.
+pub fn panel(panel: Panel) -> Html {
+    let path = match panel {
+        Panel::Clients => "M2 2.5h12V11H7l-3 3v-3H2z",
+        Panel::Faults => "M9 1.5 3 9h4.5L7 14.5 13 7H8.5z",
+        Panel::Members => "M5 2v6M2 5h6M9 12h5M13 3 3 14",
+        Panel::Protocol => "M2 5h12M2 11h12M6 3v4M10 9v4",
+        Panel::Server => "M2 2.5h12v11H2zM2 8h12M4.5 5.3h1M4.5 10.8h1",
+        Panel::Logs => "M1.5 3h13v10h-13zM1.5 8h13M6 3v10M10 3v10",
+        Panel::Events => "M2 4h1M6 4h8M2 8h1M6 8h8M2 12h1M6 12h8",
+        Panel::Timeline => "M2 8a6 6 0 1 0 12 0A6 6 0 1 0 2 8M8 5v3l2 2",
+        Panel::Figures => "M3 14V9M8 14V2M13 14V6",
+        Panel::Checks => "M8 1.5 2.5 3.5V8c0 3 2.5 5.5 5.5 6.5 3-1 5.5-3.5 5.5-6.5V3.5zM6 8l1.5 1.5 3-3",
+        Panel::Display => "M1.5 2.5h13V11h-13zM8 11v3M5 14h6",
+    };
+    icon(path, false)
 }
 
 /// The zebu's head.

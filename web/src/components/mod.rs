@@ -14,6 +14,8 @@ pub mod stage;
 pub mod stage_text;
 pub mod term;
 pub mod timeline;
+pub mod view_switch;
+pub mod welcome;
 
 use crate::state::Action;
 use crate::texts::Texts;

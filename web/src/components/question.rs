@@ -7,7 +7,6 @@ use crate::scene::view_options::ViewAction;
 use crate::state::exercise::names;
 use crate::state::{Action, State};
 use crate::texts::{Lang, Texts};
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;
 use zebu_core::scenario::Text;
@@ -89,7 +88,7 @@ pub fn current_answer(state: &State) -> Option<Answer> {
 }
 
 /// The question as a card. An answer starts the passage.
-pub fn question_card(t: &Rc<Texts>, question: &Question) -> Html {
+pub fn question_card(t: &Texts, question: &Question) -> Html {
     html! {
         <section class="predict" data-testid="predict" aria-label={t.t("see.predict")}>
             <p class="question">{ &question.question }</p>
@@ -106,7 +105,7 @@ pub fn question_card(t: &Rc<Texts>, question: &Question) -> Html {
 }
 
 /// The answer as a card.
-pub fn answer_card(t: &Rc<Texts>, answer: &Answer) -> Html {
+pub fn answer_card(t: &Texts, answer: &Answer) -> Html {
     let (verdict, text) = match answer.verdict {
         Verdict::Right => ("right", t.t("see.predict.right")),
         Verdict::Wrong => ("wrong", t.t("see.predict.wrong")),
@@ -121,7 +120,7 @@ pub fn answer_card(t: &Rc<Texts>, answer: &Answer) -> Html {
 }
 
 /// What the textbook says and what the code does.
-pub fn textbook_card(t: &Rc<Texts>, says: &str, does: &str) -> Html {
+pub fn textbook_card(t: &Texts, says: &str, does: &str) -> Html {
     html! {
         <details class="textbook" data-testid="textbook">
             <summary>{ t.t("see.textbook") }</summary>
@@ -165,7 +164,7 @@ pub fn current_challenge(state: &State) -> Option<Challenge> {
 }
 
 /// The challenge as a card.
-pub fn challenge_card(t: &Rc<Texts>, challenge: &Challenge) -> Html {
+pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
     let switch = if challenge.broken { t.t("see.challenge.mend") } else { t.t("see.challenge.break") };
     let status = match (&challenge.exercise, challenge.reached) {

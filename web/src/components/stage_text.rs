@@ -1,9 +1,8 @@
 //! The stage as text: for screen readers and for tests. Hidden from the eye, not from the accessibility tree.
 
+use crate::components::context::use_lab;
 use crate::components::state_word;
-use crate::texts::Texts;
 use crate::texts::protocols;
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{DisplayState, ProtocolView, WorldView};
@@ -19,10 +18,9 @@ pub struct TwinRow {
     protocol: Option<ProtocolView>,
 }
 
-/// Properties of [`view`].
+/// Properties of [`StageText`].
+#[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Servers in order of id.
     pub rows: Vec<TwinRow>,
     /// The world's digest, while it stands still.
@@ -51,8 +49,10 @@ pub fn rows(view: &WorldView) -> Vec<TwinRow> {
 }
 
 /// The text version of the stage.
-pub fn view(props: &Props) -> Html {
-    let Props { texts: t, rows, digest, events, time, trace } = props;
+#[component]
+pub fn StageText(props: &Props) -> Html {
+    let Props { rows, digest, events, time, trace } = props;
+    let t = &use_lab().texts;
     html! {
         <section class="sr" aria-label={t.t("twin.title")}>
             <table data-testid="servers">

@@ -4,6 +4,7 @@ use crate::browser;
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
 use crate::components::context::Lab;
+use crate::components::header::{HeaderWithDialogs, Section};
 use crate::components::stage::with_messages;
 use crate::components::{Button, Dispatch, icons};
 use crate::pictures::servers::layout::LayoutCache;
@@ -175,7 +176,7 @@ impl Component for ComparePage {
         let t = &self.texts;
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class="side" data-mode={if self.stage_mode { "stage" } else { "all" }}>
-                { self.head() }
+                <HeaderWithDialogs section={Section::Comparison} title={t.t("side.title")} is_classroom={self.stage_mode}/>
                 <main class="side-main">
                     <p class="side-lead">{ t.t("side.lead") }</p>
                     <div class="side-panes">
@@ -217,28 +218,6 @@ impl ComparePage {
         for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
             let world = pane.timeline().world();
             painter.update(&world.flights(), world.now(), stage, jumped);
-        }
-    }
-
-    fn head(&self) -> Html {
-        let t = &self.texts;
-        let other = if t.lang == Lang::En { Lang::Zh } else { Lang::En };
-        html! {
-            <header class="head">
-                <a class="mark" href="#/">{ icons::mark() }<span>{ "Zebu" }</span></a>
-                <h1 class="crumb"><b>{ t.t("side.title") }</b></h1>
-                <div class="head-buttons">
-                    <a class="btn ghost" href="#/">{ t.t("side.back") }</a>
-                    <Button class="icon-only" label={t.t("head.stage")} action={Action::StageMode}
-                        pressed={self.stage_mode}>{ icons::frame() }</Button>
-                    <Button label={t.t("head.lang.label")} action={Action::Language(other)}>
-                        { t.t("head.lang") }
-                    </Button>
-                    <Button class="icon-only" label={t.t("head.theme")} action={Action::ToggleTheme(false)}>
-                        { icons::theme() }
-                    </Button>
-                </div>
-            </header>
         }
     }
 

@@ -2,56 +2,12 @@
 
 use crate::history::run_until::Goal;
 use crate::scene::view_options::ViewAction;
+use crate::state::Panel;
 use crate::texts::Lang;
 use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
-
-/// The tabs beside the stage (on a phone: below it).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tab {
-    /// The logs.
-    Ledger,
-    /// The selected server.
-    Inspect,
-    /// What happened.
-    Events,
-    /// What can be counted.
-    Figures,
-    /// Clients.
-    Clients,
-    /// Links.
-    Faults,
-    /// Znodes.
-    Tree,
-}
-
-impl Tab {
-    /// Its name in style rules.
-    pub fn name(self) -> &'static str {
-        match self {
-            Tab::Ledger => "ledger",
-            Tab::Inspect => "inspect",
-            Tab::Events => "events",
-            Tab::Figures => "figures",
-            Tab::Clients => "clients",
-            Tab::Faults => "faults",
-            Tab::Tree => "tree",
-        }
-    }
-
-    /// Where it is in the page, as a selector.
-    pub fn pane(self) -> &'static str {
-        match self {
-            Tab::Ledger => ".ledger-pane",
-            Tab::Inspect | Tab::Events | Tab::Figures => ".tabs",
-            Tab::Clients => ".clients-pane",
-            Tab::Faults => ".links-pane",
-            Tab::Tree => ".tree-pane",
-        }
-    }
-}
 
 /// Light or dark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,7 +112,7 @@ pub enum Action {
     Route(String),
     /// A scenario.
     Scenario(String),
-    /// Out of the scenario.
+    /// To free mode. The run of the first screen goes on there.
     Leave,
     /// To the scenario's next step; at once, if it is already playing towards it.
     NextScenarioStep,
@@ -170,8 +126,10 @@ pub enum Action {
     Menu(Option<Target>),
     /// Open or close a dialog.
     Open(Option<Dialog>),
-    /// Show a pane.
-    Show(Tab),
+    /// Open a panel.
+    Show(Panel),
+    /// Close a panel.
+    Hide(Panel),
     /// Kill or restart the selected server.
     KillSelected,
     /// Pause or resume the selected server.

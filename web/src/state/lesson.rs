@@ -202,7 +202,7 @@ impl State {
         caption.unwrap_or_else(|| captions::before_all(t))
     }
 
-    /// Starts the lesson of the first visit.
+    /// Starts the first lesson, which an embed without options plays by itself.
     pub(super) fn open(&mut self) {
         let Some(lesson) = scenarios::lesson(FIRST) else { return self.begin(WorldSpec::default(), None) };
         self.begin(lesson.scenario.world.clone(), Some(lesson));

@@ -73,6 +73,6 @@ mod tests {
         assert_eq!(s.timeline().moment(), end);
         s.reduce(Action::Reset);
         s.reduce(Action::Step);
-        assert_eq!((s.timeline().moment(), told(&s)), (1, String::new()));
+        assert_eq!((s.timeline().moment(), told(&s)), (6, String::new()), "five servers start, and one step");
     }
 }

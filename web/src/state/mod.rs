@@ -9,16 +9,20 @@ mod lesson;
 pub mod live;
 mod memory_limit;
 mod notice;
+mod panels;
 mod runs;
 mod scene;
 #[cfg(test)]
 mod tests;
 mod time_travel;
+mod welcome;
 
-pub use action::{Action, Dialog, Filming, LiveAction, Tab, Target, Theme, TimeAction};
+pub use action::{Action, Dialog, Filming, LiveAction, Target, Theme, TimeAction};
 use lesson::Guide;
 pub use lesson::Pause;
 pub use notice::Notice;
+pub use panels::{OpenPanels, Panel};
+pub use welcome::Situation;
 
 use crate::history::branch_diff::Comparison;
 use crate::history::driver::{Driver, Outcome};
@@ -93,8 +97,12 @@ pub struct State {
     pub menu: Option<Target>,
     /// The open dialog.
     pub dialog: Option<Dialog>,
-    /// The pane shown.
-    pub tab: Tab,
+    /// The open panels.
+    pub panels: OpenPanels,
+    /// Set on the first screen.
+    pub welcome: Option<welcome::Welcome>,
+    /// The lab is inside another page.
+    pub is_embedded: bool,
     /// Only the picture.
     pub stage_mode: bool,
     /// All tools are shown beside a lesson.
@@ -159,7 +167,9 @@ impl State {
             selected: ServerId(1),
             menu: None,
             dialog: None,
-            tab: Tab::Inspect,
+            panels: OpenPanels::default(),
+            welcome: None,
+            is_embedded: false,
             stage_mode: false,
             tools: false,
             notice: None,
@@ -238,7 +248,10 @@ impl State {
         if !goes_on {
             self.dragging = matches!(action, Action::SeekPlace(_)).then_some(0.0);
         }
+        self.welcome_action(&action);
+        let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
         match action {
+            Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
             Action::Frame(dt, limit) => return self.frame(dt, limit),
             Action::Live(action) => return has_live() && self.reduce_live(action),
             Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
@@ -342,16 +355,14 @@ impl State {
                 self.dialog = None;
                 self.go(Route { scenario: Some(name), settings: address::Settings::default() });
             }
+            Action::Leave if self.welcome.is_some() => self.leave_welcome(),
             Action::Leave => self.begin(WorldSpec::default(), None),
             Action::NextScenarioStep => self.next_scenario_step(),
             Action::Continue if self.guide == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),
             Action::PreviousScenarioStep => self.previous_scenario_step(),
             Action::RunToEnd => self.run_to_end(),
-            Action::Select(id) => {
-                self.selected = id;
-                self.tab = Tab::Inspect;
-            }
+            Action::Select(id) => self.selected = id,
             Action::Menu(target) => {
                 if let Some(Target::Server(id)) = target {
                     self.selected = id;
@@ -365,7 +376,8 @@ impl State {
                 self.dialog = dialog;
                 self.menu = None;
             }
-            Action::Show(tab) => self.tab = tab,
+            Action::Show(panel) => self.show_panel(panel),
+            Action::Hide(panel) => self.panels.close(panel),
             Action::KillSelected => {
                 let server = self.selected;
                 let down = self.shown(server).is_none_or(|(shown, _)| shown == DisplayState::Down);
@@ -395,6 +407,9 @@ impl State {
                 self.size = (w, h);
                 self.jumped = true;
             }
+        }
+        if begins_run {
+            self.start_servers();
         }
         // During playback, its next frame looks.
         if !self.player.is_playing() {
@@ -511,6 +526,7 @@ impl State {
     fn begin(&mut self, spec: WorldSpec, lesson: Option<Lesson>) {
         let (scenario, storyboard) = lesson.map(|lesson| (lesson.scenario, lesson.storyboard)).unzip();
         self.storyboard = storyboard.unwrap_or_default();
+        self.leave_welcome();
         let name = |l: &Option<Scenario>| l.as_ref().map(|l| l.name.clone());
         self.view_options.begin(name(&scenario) == name(&self.scenario) && spec == self.spec);
         (self.guide, self.read) = (Guide::Off, None);
@@ -533,10 +549,20 @@ impl State {
         self.refresh();
     }
 
+    /// Free mode doesn't open on stopped servers when it plays: they have started already.
+    fn start_servers(&mut self) {
+        if self.scenario.is_none() && self.live.is_none() && self.player.is_playing() && self.timeline.moment() == 0 {
+            while self.timeline.world().next_event_time().is_some_and(|at| at.0 == 0) && self.timeline.step().is_some()
+            {
+            }
+            self.seek(self.timeline.moment());
+        }
+    }
+
     fn route(&mut self, hash: &str) {
         // An address that asks for nothing, not even for free mode (`#/?`).
         if matches!(hash, "" | "#" | "#/" | "/") {
-            return self.open();
+            return if self.is_embedded { self.open() } else { self.open_welcome() };
         }
         if hash == crate::live::ADDRESS {
             self.reduce(Action::Live(LiveAction::Open));

@@ -10,8 +10,9 @@ fn frames(state: &mut State, seconds: f64) {
 }
 
 #[test]
-fn the_first_visit_plays_a_lesson_by_itself() {
+fn an_embed_without_options_plays_a_lesson_by_itself() {
     let mut state = State::new(Lang::En);
+    state.is_embedded = true;
     state.reduce(Action::Route(String::new()));
     assert_eq!(state.scenario().map(|l| l.name.as_str()), Some(FIRST));
     for _ in 0..200 {
@@ -31,6 +32,7 @@ fn the_first_visit_plays_a_lesson_by_itself() {
 #[test]
 fn any_action_stops_the_automatic_playback() {
     let mut state = State::new(Lang::En);
+    state.is_embedded = true;
     state.reduce(Action::Route("#/".into()));
     assert!(state.pause_to_read().is_some());
     state.reduce(Action::Pause);
@@ -43,6 +45,7 @@ fn any_action_stops_the_automatic_playback() {
     assert!(state.scenario().is_none() && state.player().is_playing());
     state.reduce(Action::Route("#/?".into()));
     assert!(state.scenario().is_none(), "free mode has an address");
+    assert!(state.view.servers.iter().all(|server| server.state != DisplayState::Down));
 }
 
 #[test]

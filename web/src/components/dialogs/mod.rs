@@ -97,6 +97,8 @@ pub fn Help() -> Html {
     html! {
         <Frame title={t.t("help.title")}>
             <p>{ t.t("help.real") }</p>
+            <h3>{ t.t("help.gestures") }</h3>
+            <p>{ t.t("help.gestures.about") }</p>
             <h3>{ t.t("help.keys") }</h3>
             <dl class="keys">
                 { for KEYS.iter().map(|(key, what)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ t.t(what) }</dd></> }) }

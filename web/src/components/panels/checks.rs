@@ -1,9 +1,8 @@
 //! The invariants that are checked after every event: the nine of Zab's specification, those of sessions, and the rest.
 
-use crate::components::{Button, Dispatch};
+use crate::components::Button;
+use crate::components::context::use_lab;
 use crate::state::Action;
-use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::sim::check::Rule;
 use zebu_core::sim::view::CheckView;
@@ -12,23 +11,22 @@ use zebu_core::sim::view::CheckView;
 const SESSIONS: [Rule; 4] =
     [Rule::SessionOrder, Rule::EphemeralsFollowSessions, Rule::WatchOnce, Rule::AnswerIsCommitted];
 
-/// Properties of [`view`].
+/// Properties of [`Checks`].
+#[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// Each with the reason if it is broken.
     pub checks: Vec<CheckView>,
     /// A replay that gave another state, in words.
     pub diverged: Option<String>,
     /// The moments at which invariants were violated.
     pub moments: Vec<(Rule, u64)>,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The invariants.
-pub fn view(props: &Props) -> Html {
-    let Props { texts: t, checks, diverged, moments, send } = props;
+#[component]
+pub fn Checks(props: &Props) -> Html {
+    let Props { checks, diverged, moments } = props;
+    let t = &use_lab().texts;
     let replay = CheckView { name: "replay".into(), broken: diverged.clone() };
     let all: Vec<&CheckView> = checks.iter().chain([&replay]).collect();
     let broken: Vec<&CheckView> = all.iter().copied().filter(|c| c.broken.is_some()).collect();
@@ -56,11 +54,11 @@ pub fn view(props: &Props) -> Html {
     };
     html! {
         <section class="checks" data-testid="checks">
-            <h2>{ if broken.is_empty() { t.t("checks.title") } else { t.t("checks.broken") } }</h2>
+            <h3>{ if broken.is_empty() { t.t("checks.title") } else { t.t("checks.broken") } }</h3>
             { for broken.iter().map(|c| {
                 let moment = moments.iter().find(|(r, _)| Some(*r) == rule(c)).map(|(_, m)| *m);
                 html! {
-                    <div class="broken-rule" role="alert" data-broken={c.name.clone()}>
+                    <div class="broken-rule" data-broken={c.name.clone()}>
                         <p><b>{ t.t(&format!("check.{}", c.name)) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
                         if let Some(moment) = moment {
                             <Button label={t.fill("events.go", &[("n", &moment)])} action={Action::Seek(moment)}/>

@@ -6,7 +6,6 @@ use crate::components::{Button, icons};
 use crate::state::Action;
 use crate::texts::Texts;
 use crate::texts::members;
-use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
@@ -87,8 +86,7 @@ pub fn Clients(props: &Props) -> Html {
         })
     };
     html! {
-        <section class="clients-pane" aria-labelledby="clients-title">
-            <h2 id="clients-title">{ t.t("client.title") }</h2>
+        <section class="clients-pane">
             <form class="ask" {onsubmit}>
                 <label>{ t.t("client.who") }
                     <select onchange={pick} aria-label={t.t("client.who")}>
@@ -142,7 +140,7 @@ fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
     }
 }
 
-fn client(t: &Rc<Texts>, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool) -> Html {
+fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool) -> Html {
     let ends = left.iter().find(|(id, ..)| Some(*id) == c.session);
     let state = if c.ended {
         t.t("client.ended")

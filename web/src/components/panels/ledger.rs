@@ -1,10 +1,10 @@
 //! The logs of all servers, aligned by zxid.
 
 use crate::components::context::{Lab, use_lab};
-use crate::components::{Button, power, state_key};
+use crate::components::{Button, icons, power, state_key};
 use crate::scene::ledger::{Cell, Column, Ledger as Model, Row};
 use crate::scene::view_options::ViewAction;
-use crate::state::Action;
+use crate::state::{Action, Panel};
 use crate::texts::Texts;
 use std::rc::Rc;
 use web_sys::Element;
@@ -52,6 +52,7 @@ pub fn Ledger(props: &Props) -> Html {
                         <li><i class={classes!("swatch", s.class())}></i>{ t.t(s.key()) }</li>
                     }) }
                 </ul>
+                <Button class="tiny ghost" label={t.t("panel.close")} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
             </div>
             <div class="ledger-scroll" ref={scroller} tabindex="0" role="group" aria-label={t.t("ledger.title")}>
                 <table class={classes!("ledger", many.then_some("many"))}>

@@ -76,8 +76,7 @@ pub fn Members(props: &Props) -> Html {
         })
     };
     html! {
-        <section class="members-pane" aria-labelledby="members-title">
-            <h2 id="members-title">{ t.t("mc.title") }</h2>
+        <section class="members-pane">
             <p data-testid="members">{ config(t, &members.committed) }</p>
             if let Some(proposed) = &members.proposed {
                 <p class="proposed" data-testid="members-proposed">{ t.fill("mc.proposed", &[("what", &config(t, proposed))]) }</p>

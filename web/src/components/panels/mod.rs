@@ -3,6 +3,7 @@
 pub mod checks;
 pub mod clients;
 pub mod data;
+pub mod display;
 pub mod events;
 pub mod figures;
 pub mod inspector;

@@ -2,7 +2,7 @@
 
 use crate::components::Dispatch;
 use crate::scene::tree::{Difference, Owner, TreeModel, TreeRow};
-use crate::state::{Action, Tab};
+use crate::state::{Action, Panel};
 use crate::texts::Texts;
 use crate::texts::recipes::short;
 use std::rc::Rc;
@@ -55,7 +55,7 @@ fn line(t: &Texts, l: &TreeRow, send: &Dispatch) -> Html {
     let owner = l.owner.map(|o| match o {
         // The way to the client whose end is the znode's end.
         Owner::Client(id) => html! {
-            <button type="button" class="v owner" data-owner={id.to_string()} onclick={send.reform(|_: MouseEvent| Action::Show(Tab::Clients))}>
+            <button type="button" class="v owner" data-owner={id.to_string()} onclick={send.reform(|_: MouseEvent| Action::Show(Panel::Clients))}>
                 { t.fill("tree.ephemeral", &[("owner", &id)]) }
             </button>
         },

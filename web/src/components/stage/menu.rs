@@ -7,7 +7,7 @@ use crate::components::{Button, icons, power};
 use crate::pictures::servers::gestures::move_to;
 use crate::pictures::servers::islands;
 use crate::scene::space::Point;
-use crate::state::{Action, Target};
+use crate::state::{Action, Panel, Target};
 use crate::texts::Texts;
 use std::rc::Rc;
 use wasm_bindgen::JsCast;
@@ -165,7 +165,7 @@ fn server_menu(t: &Texts, s: &ServerView) -> Html {
         <>
             <div class="menu-row">{ power(t, s.id, s.state, s.paused, true) }</div>
             if s.state != DisplayState::Down {
-                <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Select(s.id)}/>
+                <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
             } else if !t.is_real {
                 { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot) }
                 { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog) }

@@ -4,7 +4,6 @@ pub mod lasso;
 pub mod legend;
 pub mod menu;
 pub mod spacetime;
-pub mod views;
 mod write_form;
 
 use crate::components::context::{Lab, use_lab};

@@ -1,39 +1,35 @@
 //! Play, pause, step, speed.
 
-use crate::components::{Button, Dispatch, icons};
+use crate::components::context::use_lab;
+use crate::components::{Button, icons};
 use crate::state::Action;
 use crate::texts::Texts;
-use std::rc::Rc;
 use yew::prelude::*;
 
-/// Properties of [`view`].
+/// Properties of [`Controls`].
+#[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// It plays.
     pub playing: bool,
     /// The speed as text.
     pub speed: String,
     /// There is something before this moment.
     pub past: bool,
-    /// Where actions go.
-    pub send: Dispatch,
 }
 
 /// The playback controls.
-pub fn view(props: &Props) -> Html {
-    let Props { texts: t, playing, speed, past, send } = props;
+#[component]
+pub fn Controls(props: &Props) -> Html {
+    let Props { playing, speed, past } = props;
+    let t = &use_lab().texts;
     html! {
         <div class="transport" role="group">
+            if !t.is_real {
+                <Button class="round reset-button" label={t.t("setup.reset")} action={Action::Reset}>{ icons::restart() }</Button>
+            }
             <Button class="round" label={t.t("play.back")} action={Action::StepBack} disabled={!past}
                 title={format!("{} (←)", t.t("play.back"))}>{ icons::back() }</Button>
-            if *playing {
-                <Button class="round primary" label={t.t("play.pause")} action={Action::Pause}
-                    title={format!("{} (␣)", t.t("play.pause"))}>{ icons::pause() }</Button>
-            } else {
-                <Button class="round primary" label={t.t("play.play")} action={Action::Play}
-                    title={format!("{} (␣)", t.t("play.play"))}>{ icons::play() }</Button>
-            }
+            { play_button(t, *playing, "round play-button") }
             <Button class="round" label={t.t("play.step")} action={Action::Step}
                 title={format!("{} (→)", t.t("play.step"))}>{ icons::step() }</Button>
             <Button class="round" label={t.t("play.turn")} action={Action::NextMilestone}
@@ -47,4 +43,15 @@ pub fn view(props: &Props) -> Html {
             </span>
         </div>
     }
+}
+
+/// The button that plays or pauses.
+pub fn play_button(texts: &Texts, is_playing: bool, class: &'static str) -> Html {
+    let (label, action, icon) = if is_playing {
+        (texts.t("play.pause"), Action::Pause, icons::pause())
+    } else {
+        (texts.t("play.play"), Action::Play, icons::play())
+    };
+    let title = format!("{label} (␣)");
+    html! { <Button {class} {label} {action} {title}>{ icon }</Button> }
 }

@@ -9,7 +9,7 @@ use crate::scene::epoch_class;
 use crate::state::Action;
 use crate::state::TimeAction;
 use crate::texts::protocols;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::protocol::Stage;
@@ -113,12 +113,6 @@ pub struct Props {
     pub frontier: u64,
     /// Simulated time as text.
     pub time: String,
-    /// Highlights to jump to, newest first: moment and words.
-    pub highlights: Vec<(u64, String)>,
-    /// The list of branches under the bands.
-    pub under: Html,
-    /// What stands beside them, below the highlights.
-    pub beside: Html,
     /// The picture of the moment under the pointer.
     pub preview: Html,
 }
@@ -126,7 +120,7 @@ pub struct Props {
 /// The timeline.
 #[component]
 pub fn TimelineBar(props: &Props) -> Html {
-    let Props { model, now, frontier, time, highlights, under, beside, preview } = props;
+    let Props { model, now, frontier, time, preview } = props;
     let Lab { texts: t, send } = &use_lab();
     let hover = {
         let send = send.clone();
@@ -147,20 +141,8 @@ pub fn TimelineBar(props: &Props) -> Html {
             }
         })
     };
-    let jump = {
-        let send = send.clone();
-        Callback::from(move |e: Event| {
-            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
-                if let Ok(moment) = select.value().parse() {
-                    send.emit(Action::Seek(moment));
-                }
-                select.set_value("");
-            }
-        })
-    };
     html! {
         <div class="timeline">
-            <div class="time-column">
             <div class={classes!("bands", (model.bands.len() > THICK).then_some("thin"))} style={format!("--lanes:{}", model.bands.len())} onpointerleave={leave}>
                 <div class="lanes" aria-hidden="true">
                     { for model.bands.iter().map(|(id, stretches)| html! {
@@ -182,15 +164,6 @@ pub fn TimelineBar(props: &Props) -> Html {
                     aria-label={t.t("play.timeline")}
                     aria-valuetext={t.fill("play.timeline.value", &[("n", now), ("all", frontier), ("time", time)])}/>
                 { preview.clone() }
-            </div>
-            { under.clone() }
-            </div>
-            <div class="time-side">
-            <select class="landmarks" onchange={jump} aria-label={t.t("play.landmarks")} disabled={highlights.is_empty()}>
-                <option value="" selected=true>{ if highlights.is_empty() { t.t("play.landmarks.none") } else { t.t("play.landmarks") } }</option>
-                { for highlights.iter().map(|(moment, words)| html! { <option key={*moment} value={moment.to_string()}>{ words }</option> }) }
-            </select>
-            { beside.clone() }
             </div>
         </div>
     }

@@ -69,7 +69,7 @@ pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32) 
 pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) -> Html {
     html! {
         <div class="future" role="group" aria-label={t.t("tt.future.title")} data-testid="future">
-            <span class="future-name">{ t.t("tt.future") }</span>
+            <h3>{ t.t("tt.future") }</h3>
             <ol>
                 { for upcoming.iter().enumerate().map(|(i, coming)| {
                     let words = next_event::upcoming(t, coming, flights);
@@ -98,12 +98,14 @@ pub struct Props {
     pub epoch: Epoch,
     /// Named moments.
     pub bookmarks: Vec<Bookmark>,
+    /// Highlights to jump to, newest first: moment and words.
+    pub highlights: Vec<(u64, String)>,
 }
 
-/// The menu with “run until”, bookmarks and undo.
+/// Highlights, “run until”, bookmarks and undo.
 #[component]
 pub fn TimeMenu(props: &Props) -> Html {
-    let Props { servers, epoch, bookmarks } = props;
+    let Props { servers, epoch, bookmarks, highlights } = props;
     let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());
     let until = |key: &str, goal: Goal| {
@@ -121,35 +123,47 @@ pub fn TimeMenu(props: &Props) -> Html {
             });
         })
     };
+    let jump = {
+        let send = send.clone();
+        Callback::from(move |e: Event| {
+            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
+                if let Ok(moment) = select.value().parse() {
+                    send.emit(Action::Seek(moment));
+                }
+                select.set_value("");
+            }
+        })
+    };
     html! {
-        <details class="time-menu">
-            <summary class="btn">{ t.t("tt.until") }</summary>
-            <div class="time-panel">
-                <h2>{ t.t("tt.until") }</h2>
-                <div class="fault-buttons">
-                    { until("tt.until.leader", Goal::Leader(*epoch)) }
-                    { until("tt.until.reply", Goal::Reply) }
-                    { until("tt.until.broken", Goal::Broken) }
-                </div>
-                <form class="until-zxid" {onsubmit}>
-                    <input ref={zxid} type="text" placeholder="1:4" size="6" maxlength="24" aria-label={t.t("tt.until.zxid.label")}/>
-                    <span>{ t.t("tt.until.zxid") }</span>
-                    <select ref={server} aria-label={t.t("tt.until.server.label")}>
-                        { for servers.iter().enumerate().map(|(i, s)| html! { <option value={s.to_string()} selected={i == 0}>{ s.to_string() }</option> }) }
-                    </select>
-                    <button type="submit" class="btn small">{ t.t("tt.until.go") }</button>
-                </form>
-                <h2>{ t.t("tt.marks") }</h2>
-                if bookmarks.is_empty() { <p class="quiet small">{ t.t("tt.marks.none") }</p> }
-                <ol class="bookmarks" data-testid="bookmarks">
-                    { for bookmarks.iter().enumerate().map(|(i, mark)| bookmark(t, i, mark, send)) }
-                </ol>
-                <div class="fault-buttons">
-                    <Button class="small" label={t.t("tt.mark")} title={t.t("tt.mark.title")} action={Action::Time(TimeAction::Mark)}/>
-                    <Button class="small" label={t.t("tt.undo")} title={t.t("tt.undo.title")} action={Action::Time(TimeAction::Undo)}/>
-                </div>
+        <div class="time-panel">
+            <select class="landmarks" onchange={jump} aria-label={t.t("play.landmarks")} disabled={highlights.is_empty()}>
+                <option value="" selected=true>{ if highlights.is_empty() { t.t("play.landmarks.none") } else { t.t("play.landmarks") } }</option>
+                { for highlights.iter().map(|(moment, words)| html! { <option key={*moment} value={moment.to_string()}>{ words }</option> }) }
+            </select>
+            <h3>{ t.t("tt.until") }</h3>
+            <div class="fault-buttons">
+                { until("tt.until.leader", Goal::Leader(*epoch)) }
+                { until("tt.until.reply", Goal::Reply) }
+                { until("tt.until.broken", Goal::Broken) }
             </div>
-        </details>
+            <form class="until-zxid" {onsubmit}>
+                <input ref={zxid} type="text" placeholder="1:4" size="6" maxlength="24" aria-label={t.t("tt.until.zxid.label")}/>
+                <span>{ t.t("tt.until.zxid") }</span>
+                <select ref={server} aria-label={t.t("tt.until.server.label")}>
+                    { for servers.iter().enumerate().map(|(i, s)| html! { <option value={s.to_string()} selected={i == 0}>{ s.to_string() }</option> }) }
+                </select>
+                <button type="submit" class="btn small">{ t.t("tt.until.go") }</button>
+            </form>
+            <h3>{ t.t("tt.marks") }</h3>
+            if bookmarks.is_empty() { <p class="quiet small">{ t.t("tt.marks.none") }</p> }
+            <ol class="bookmarks" data-testid="bookmarks">
+                { for bookmarks.iter().enumerate().map(|(i, mark)| bookmark(t, i, mark, send)) }
+            </ol>
+            <div class="fault-buttons">
+                <Button class="small" label={t.t("tt.mark")} title={t.t("tt.mark.title")} action={Action::Time(TimeAction::Mark)}/>
+                <Button class="small" label={t.t("tt.undo")} title={t.t("tt.undo.title")} action={Action::Time(TimeAction::Undo)}/>
+            </div>
+        </div>
     }
 }
 
@@ -195,7 +209,7 @@ pub fn preview(t: &Texts, moment: u64, view: &WorldView, share: f32) -> Html {
     };
     let time = t.fill("time.s", &[("n", &format!("{:.2}", view.at.0 as f64 / 1e6))]);
     html! {
-        <figure class="preview" style={format!("left:{:.1}%", share.clamp(0.0, 1.0) * 100.0)} data-testid="preview">
+        <figure class="preview" style={format!("left:max(123px, {:.1}%)", share.clamp(0.0, 1.0) * 100.0)} data-testid="preview">
             <svg viewBox={format!("0 0 {} {}", SIZE.0, SIZE.1)} aria-hidden="true">
                 { for view.links.iter().filter(|l| l.cut).filter_map(|l| {
                     let (a, b) = (place(l.from)?, place(l.to)?);

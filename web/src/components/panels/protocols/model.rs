@@ -1,14 +1,13 @@
-//! The servers of a compared protocol in its own words, in the place where ZooKeeper has its znodes.
+//! The servers of a compared protocol in its own words.
 
 use crate::components::panels::protocols::raft_timeouts::RaftTimeouts;
 use crate::texts::Texts;
 use crate::texts::protocols;
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 /// Role, stage and what is known, for each server.
-pub fn view(t: &Rc<Texts>, view: &WorldView) -> Html {
+pub fn view(t: &Texts, view: &WorldView) -> Html {
     let row = |s: &ServerView| {
         let model = s.protocol.as_ref()?;
         let stage = format!("{} {}", protocols::stage(t, model), model.about);
@@ -25,8 +24,7 @@ pub fn view(t: &Rc<Texts>, view: &WorldView) -> Html {
     };
     let raft = view.servers.iter().find_map(|s| s.protocol.as_ref()?.raft);
     html! {
-        <section class="tree-pane model-pane" aria-label={t.t("md.servers")}>
-            <div class="pane-head"><h2>{ t.t("md.servers") }</h2></div>
+        <section class="model-pane" aria-label={t.t("md.servers")}>
             if let Some(options) = raft {
                 <RaftTimeouts {options} servers={view.servers.len()}/>
             }

@@ -1,0 +1,147 @@
+//! What is below the picture: the bar that belongs to it, playback, and the way through a lesson.
+
+use super::App;
+use crate::app::render_schedule::Part;
+use crate::components::caption::{ScenarioText, Steps};
+use crate::components::timeline::controls::{Controls, play_button};
+use crate::components::timeline::{self, TimelineBar, time_travel};
+use crate::components::view_switch::ViewSwitch;
+use crate::components::welcome::Invitation;
+use crate::components::{Button, icons};
+use crate::pictures::View;
+use crate::scene::view_options::ViewAction;
+use crate::state::{Action, Panel, Situation};
+use yew::prelude::*;
+use zebu_core::sim::command::Command;
+use zebu_core::sim::view::DisplayState;
+
+impl App {
+    pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
+        let state = &self.state;
+        if let Some(welcome) = &state.welcome {
+            return html! {
+                <footer class="welcome-foot">
+                    <Invitation leader={state.leader().map(|leader| leader.id)} repairs={self.repairs()} offers_ways={welcome.offers_ways}/>
+                    <div class="picture-bar">
+                        { play_button(&state.texts, state.player().is_playing(), "ghost icon-only") }
+                        { self.remarks() }
+                        if state.stage_mode { { self.leave_classroom() } }
+                    </div>
+                </footer>
+            };
+        }
+
+        let is_detailed = state.shown_panels().contains(&Panel::Timeline);
+        html! {
+            <footer class={classes!("foot", is_detailed.then_some("is-detailed"))}>
+                { self.picture_bar() }
+                { self.parts.show(Part::Foot, || self.playback()) }
+                if let Some(scenario) = scenario { <Steps {scenario}/> }
+            </footer>
+        }
+    }
+
+    fn picture_bar(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        html! {
+            <div class="picture-bar">
+                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}/>
+                if state.stage_mode {
+                    { self.leave_classroom() }
+                    <Button class="ghost notes-button" label={t.t("see.notes")} action={Action::Notes}/>
+                } else if !state.is_embedded {
+                    <Button class="ghost" label={t.t("see.legend")} action={Action::View(ViewAction::Legend)}
+                        pressed={state.view_options.legend} title={format!("{} (l)", t.t("see.legend"))}/>
+                    if state.scenario().is_some() {
+                        <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} pressed={state.tools} title={t.t("head.tools.title")}/>
+                    }
+                }
+                { self.remarks() }
+            </div>
+        }
+    }
+
+    fn leave_classroom(&self) -> Html {
+        let label = self.state.texts.t("see.stage.leave");
+        let title = format!("{label} (s)");
+        html! { <Button class="icon-only" {label} {title} action={Action::StageMode}>{ icons::leave_frame() }</Button> }
+    }
+
+    /// What needs attention, or else how to change the picture by hand.
+    fn remarks(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let broken = state.view.checks.iter().find(|check| check.broken.is_some()).map(|check| &*check.name);
+        let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
+        let has_gestures =
+            state.scenario().is_none() && state.view_options.view == View::Servers && state.takes_commands();
+
+        html! {
+            <>
+                if let Some(name) = broken {
+                    <p class="violation" role="alert">
+                        <Button label={t.fill("bar.violated", &[("rule", &t.t(&format!("check.{name}")))])} action={Action::Show(Panel::Checks)}/>
+                    </p>
+                } else if let Some(tried) = state.searching() {
+                    <p class="bar-remark" role="status">{ t.fill("see.search.running", &[("n", &tried)]) }</p>
+                } else if let Some(stopped) = time_travel::stopped(t, state.stopped_at()) {
+                    <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
+                } else if has_gestures {
+                    <p class="bar-remark gesture-hint">{ t.t("bar.gestures") }</p>
+                }
+                if self.has_cut_link() && state.takes_commands() {
+                    <Button class="repair-links" label={t.t("bar.repair")} action={Action::Command(Command::HealAll)}
+                        title={format!("{} (h)", t.t("bar.repair"))}/>
+                }
+            </>
+        }
+    }
+
+    fn has_cut_link(&self) -> bool {
+        self.state.view.links.iter().any(|link| link.cut)
+    }
+
+    /// The commands that give the ensemble of the first screen a quorum again.
+    fn repairs(&self) -> Vec<Command> {
+        if self.state.situation() != Situation::NoQuorum {
+            return Vec::new();
+        }
+        let servers = self.state.view.servers.iter().filter_map(|server| match server.state {
+            DisplayState::Down => Some(Command::Restart { server: server.id }),
+            _ => server.paused.then_some(Command::Resume { server: server.id }),
+        });
+        servers.chain(self.has_cut_link().then_some(Command::HealAll)).collect()
+    }
+
+    fn playback(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let (run, player) = (state.timeline(), state.player());
+        let (now, frontier) = (run.moment(), run.frontier());
+        let time = t.fill("time.s", &[("n", &format!("{:.2}", state.view.at.0 as f64 / 1e6))]);
+
+        let bookmarks = state.time.bookmarks.iter().filter(|mark| mark.line == run.branch());
+        let bookmarks: Vec<u64> = bookmarks.map(|mark| mark.moment).collect();
+        let is_zookeeper = state.spec().protocol.is_zookeeper();
+        let model = timeline::model(run.history(), &state.servers(), is_zookeeper, (now, frontier), &bookmarks);
+
+        html! {
+            <>
+                <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0}/>
+                <TimelineBar {model} {now} {frontier} time={time.clone()} preview={self.preview()}/>
+                <p class="run-position">
+                    { time }{ " · " }
+                    if let Some(skipped) = player.skipped() {
+                        <span data-testid="skipped">{ t.fill("bar.skipped", &[("time", &t.duration(skipped))]) }</span>
+                    } else {
+                        { t.fill("play.event", &[("n", &now), ("all", &frontier)]) }
+                    }
+                </p>
+            </>
+        }
+    }
+
+    fn preview(&self) -> Html {
+        let Some((moment, view)) = &self.state.time.preview else { return html! {} };
+        let history = self.state.timeline().history();
+        time_travel::preview(&self.state.texts, *moment, view, history.place(*moment) / history.length().max(1.0))
+    }
+}

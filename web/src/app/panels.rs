@@ -1,0 +1,262 @@
+//! The panels around the picture: what of the state each of them shows.
+
+use super::App;
+use crate::components::faults::Faults;
+use crate::components::faults::links::Links;
+use crate::components::panels::checks::Checks;
+use crate::components::panels::clients::Clients;
+use crate::components::panels::display::Display;
+use crate::components::panels::events::{EventList, SHOWN};
+use crate::components::panels::figures::{self, Figures};
+use crate::components::panels::inspector::Inspector;
+use crate::components::panels::ledger::Ledger;
+use crate::components::panels::members::Members;
+use crate::components::panels::protocols::model;
+use crate::components::stage::legend::Legend;
+use crate::components::timeline::time_travel::{self, TimeMenu};
+use crate::components::{Button, icons};
+use crate::history::event_index::Entry;
+use crate::scene::ledger::Ledger as LedgerModel;
+use crate::scene::tree::{Difference, TreeModel};
+use crate::state::{Action, Panel};
+use crate::texts::captions;
+use crate::texts::next_event;
+use std::rc::Rc;
+use yew::prelude::*;
+use zebu_core::config::MemberKind;
+use zebu_core::id::{ServerId, SessionId};
+use zebu_core::sim::check::Rule;
+use zebu_core::sim::trace::TraceEvent;
+
+/// The most highlights in the list.
+const LANDMARKS: usize = 40;
+
+impl App {
+    /// The buttons that open and close the panels.
+    pub(super) fn panel_buttons(&self) -> Html {
+        let shown = self.state.shown_panels();
+        let button = |panel: Panel| {
+            let is_open = shown.contains(&panel);
+            let onclick = self.send.reform(move |_| if is_open { Action::Hide(panel) } else { Action::Show(panel) });
+            html! {
+                <button type="button" key={panel.name()} data-opens={panel.name()} aria-expanded={is_open.to_string()} {onclick}>
+                    { icons::panel(panel) }{ self.panel_title(panel) }
+                </button>
+            }
+        };
+        html! {
+            <nav class="panel-buttons" aria-label={self.state.texts.t("head.tools")}>
+                { for Panel::ALL.into_iter().filter(|panel| self.state.offers(*panel)).map(button) }
+            </nav>
+        }
+    }
+
+    /// The open panels beside the picture.
+    pub(super) fn drawer(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let mut panels = state.shown_panels();
+        panels.retain(|panel| *panel != Panel::Logs);
+        if panels.is_empty() && !state.view_options.legend {
+            return html! {};
+        }
+
+        let framed = |panel: Panel| {
+            html! {
+                <section key={panel.name()} class="side-panel" data-panel={panel.name()}>
+                    <header>
+                        <h2>{ self.panel_title(panel) }</h2>
+                        <Button class="ghost icon-only" label={t.t("panel.close")} action={Action::Hide(panel)}>{ icons::close() }</Button>
+                    </header>
+                    { self.panel(panel) }
+                </section>
+            }
+        };
+        html! {
+            <aside class="drawer">
+                if state.view_options.legend { <Legend legend={self.legend()}/> }
+                <div>{ for panels.into_iter().map(framed) }</div>
+            </aside>
+        }
+    }
+
+    /// The table of logs is wide, so it opens below the picture.
+    pub(super) fn lower(&self) -> Html {
+        html! {
+            if self.state.shown_panels().contains(&Panel::Logs) {
+                <div class="lower" data-panel={Panel::Logs.name()}>{ self.panel(Panel::Logs) }</div>
+            }
+        }
+    }
+
+    fn panel_title(&self, panel: Panel) -> String {
+        self.state.texts.fill(&format!("panel.{}", panel.name()), &[("id", &self.state.selected)])
+    }
+
+    fn panel(&self, panel: Panel) -> Html {
+        let state = &self.state;
+        let (now, flow) = (state.timeline().moment(), state.timeline().history().flow());
+        match panel {
+            Panel::Clients => html! {
+                <Clients clients={state.view.clients.clone()} servers={state.servers()} free={state.free_client()}
+                    left={self.left_of_sessions()} recipes={state.spec().protocol.is_zookeeper() && state.live.is_none()}/>
+            },
+            Panel::Faults => self.faults(),
+            Panel::Members => self.members(),
+            Panel::Protocol => model::view(&state.texts, &state.view),
+            Panel::Server => html! {
+                if let Some(server) = state.view.servers.iter().find(|server| server.id == state.selected) {
+                    <Inspector server={server.clone()} differs={self.differs()} owners={self.owners()} now={state.view.at}/>
+                }
+            },
+            Panel::Logs => {
+                html! { <Ledger ledger={Rc::new(self.ledger())} selected={state.selected} fold={state.view_options.fold}/> }
+            }
+            Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
+            Panel::Timeline => self.timeline_details(),
+            Panel::Figures => html! { <Figures counts={flow.counts(now)} writes={figures::listed(flow.writes(now))}/> },
+            Panel::Checks => self.checks(),
+            Panel::Display => html! { <Display options={state.view_options.clone()}/> },
+        }
+    }
+
+    fn faults(&self) -> Html {
+        let state = &self.state;
+        let voters = state.view.servers.iter().filter(|server| server.kind == MemberKind::Participant);
+        let voters: Vec<ServerId> = voters.map(|server| server.id).collect();
+        html! {
+            <>
+                <Links servers={state.servers()} {voters} links={state.view.links.clone()} lasso={state.lasso}/>
+                if state.live.is_none() {
+                    <Faults servers={state.servers()} selected={state.selected} active_faults={state.time.active_faults.clone()}
+                        messages={self.messages()}/>
+                }
+            </>
+        }
+    }
+
+    fn members(&self) -> Html {
+        let state = &self.state;
+        let known =
+            state.leader().into_iter().chain(&state.view.servers).find_map(|server| server.details.members.clone());
+        html! { if let Some(members) = known { <Members servers={state.servers()} {members}/> } }
+    }
+
+    fn checks(&self) -> Html {
+        let state = &self.state;
+        let words = |moment| state.texts.fill("check.replay.broken", &[("n", &moment), ("seed", &state.spec().seed)]);
+        html! { <Checks checks={state.view.checks.clone()} diverged={state.timeline().diverged().map(words)} moments={self.violations()}/> }
+    }
+
+    fn timeline_details(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let (run, view) = (state.timeline(), &state.view);
+        let epoch =
+            view.servers.iter().filter(|server| server.serving).map(|server| server.epoch).max().unwrap_or_default();
+        let next = next_event::text(t, view).unwrap_or_else(|| t.t("play.nothing"));
+        let due = view.next.as_ref().map(|next| t.duration(next.at.0.saturating_sub(view.at.0)));
+
+        html! {
+            <div class="panel-form">
+                { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
+                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()}/>
+                if state.scenario().is_none() && !state.has_real_data() {
+                    <Button label={t.t("see.record")} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
+                }
+                if state.live.is_none() {
+                    <p class="next-event">{ t.t("play.next") }{ ": " }{ next }
+                        if let Some(due) = due { { " · " }{ t.fill("play.in", &[("time", &due)]) } }
+                    </p>
+                    if run.moment() < run.frontier() { <p class="quiet small">{ t.t("play.undone") }</p> }
+                    { time_travel::future(t, &state.time.upcoming, &view.flights, view.at.0) }
+                }
+            </div>
+        }
+    }
+
+    /// The newest highlights, with their moments.
+    fn highlights(&self) -> Vec<(u64, String)> {
+        let newest = self.state.timeline().history().highlights().rev().take(LANDMARKS);
+        let worded = newest.filter_map(|entry| {
+            let words = captions::caption(&self.state.texts, &entry.what, self.need())?;
+            Some((entry.event, format!("{:.2} · {}", entry.at.0 as f64 / 1e6, words.text)))
+        });
+        worded.collect()
+    }
+
+    /// Messages that are listed: none during playback, since nobody could press one.
+    fn messages(&self) -> Vec<zebu_core::sim::view::Flight> {
+        let s = &self.state;
+        if s.player().is_playing() {
+            return Vec::new();
+        }
+        s.view.flights.iter().filter(|f| !f.heartbeat).cloned().collect()
+    }
+
+    /// The part of the event list around this moment.
+    fn entries(&self) -> Vec<Entry> {
+        let entries = self.state.timeline().history().entries();
+        let now = self.state.timeline().moment();
+        let here = entries.partition_point(|e| e.event <= now);
+        let end = (here + 8).min(entries.len());
+        entries.get(end.saturating_sub(SHOWN)..end).unwrap_or_default().to_vec()
+    }
+
+    /// What the leader has left of each session: microseconds, and of how many.
+    fn left_of_sessions(&self) -> Vec<(SessionId, u64, u64)> {
+        let view = &self.state.view;
+        let sessions = self.state.leader().into_iter().flat_map(|s| &s.sessions);
+        let left = sessions.filter_map(|session| {
+            let left = session.expires?.since(view.at).as_micros();
+            let of = u64::try_from(session.timeout_ms).unwrap_or(0) * 1000;
+            Some((session.id, u64::try_from(left).unwrap_or(u64::MAX).min(of), of))
+        });
+        left.collect()
+    }
+
+    /// The znodes of the selected server, made once for a picture.
+    pub(super) fn tree_model(&self) -> Option<Rc<TreeModel>> {
+        let s = &self.state;
+        let mut known = self.tree.borrow_mut();
+        match &*known {
+            Some((view, id, tree)) if Rc::ptr_eq(view, &s.view) && *id == s.selected => tree.clone(),
+            _ => {
+                let compares =
+                    s.mirror().is_none_or(|mirror| mirror.servers.iter().all(|server| server.has_whole_tree()));
+                let tree =
+                    if compares { TreeModel::new(&s.view, s.selected) } else { TreeModel::alone(&s.view, s.selected) };
+                let tree = tree.map(Rc::new);
+                *known = Some((s.view.clone(), s.selected, tree.clone()));
+                tree
+            }
+        }
+    }
+
+    pub(super) fn ledger(&self) -> LedgerModel {
+        LedgerModel::new(&self.state.view, self.state.view_options.columns, self.state.view_options.fold)
+    }
+
+    /// How many znodes of the selected server differ from the leader's, and the leader.
+    fn differs(&self) -> Option<(usize, ServerId)> {
+        let tree = self.tree_model()?;
+        let different = tree.lines.iter().filter(|l| l.difference != Difference::Same).count();
+        Some((different, tree.leader?))
+    }
+
+    fn owners(&self) -> Vec<(SessionId, String)> {
+        self.state.view.clients.iter().filter_map(|c| Some((c.session?, c.id.to_string()))).collect()
+    }
+
+    /// The violated invariants with their moments, as far as played.
+    fn violations(&self) -> Vec<(Rule, u64)> {
+        if self.state.view.checks.iter().all(|c| c.broken.is_none()) {
+            return Vec::new();
+        }
+        let highlights = self.state.timeline().history().highlights();
+        highlights
+            .filter_map(|e| match &*e.what {
+                TraceEvent::Violation { rule, .. } => Some((*rule, e.event)),
+                _ => None,
+            })
+            .collect()
+    }
+}

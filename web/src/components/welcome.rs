@@ -1,0 +1,63 @@
+//! The words and buttons of the first screen.
+
+use crate::components::context::{Lab, use_lab};
+use crate::components::{Button, icons};
+use crate::scenarios::FIRST;
+use crate::state::{Action, LiveAction, Situation};
+use crate::texts::Texts;
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::Command;
+
+/// The one sentence above the picture.
+pub fn sentence(texts: &Texts, situation: Situation) -> String {
+    match situation {
+        Situation::Healthy => texts.t("welcome.healthy"),
+        Situation::Reduced(count) => texts.fill("welcome.reduced", &[("n", &count)]),
+        Situation::LeaderCutOff => texts.t("welcome.cut-off"),
+        Situation::Electing => texts.t("welcome.electing"),
+        Situation::NewLeader(id) => texts.fill("welcome.new-leader", &[("id", &id)]),
+        Situation::NoQuorum => texts.t("welcome.no-quorum"),
+    }
+}
+
+/// Properties of [`Invitation`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub leader: Option<ServerId>,
+    /// The commands that give the ensemble a quorum again. Empty while it has one.
+    pub repairs: Vec<Command>,
+    pub offers_ways: bool,
+}
+
+/// The invitation to stop the leader, and after that the three ways on.
+#[component]
+pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
+    let Lab { texts, send } = use_lab();
+    let (icon, label, commands) = if repairs.is_empty() {
+        (icons::kill(), texts.t("welcome.stop"), leader.iter().map(|&server| Command::Kill { server }).collect())
+    } else {
+        (icons::restart(), texts.t("welcome.repair"), repairs.clone())
+    };
+    // Not `disabled`, which would take the keyboard's focus away during the election.
+    let is_idle = commands.is_empty().then_some("true");
+    let onclick = move |_: MouseEvent| commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
+
+    let way = |key: &str, action: Action| {
+        html! {
+            <Button class="way-on" label={texts.t(key)} {action}>
+                <b>{ texts.t(key) }</b><span>{ texts.t(&format!("{key}.about")) }</span>
+            </Button>
+        }
+    };
+    html! {
+        <div class="invitation">
+            <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
+            if *offers_ways {
+                { way("welcome.learn", Action::Scenario(FIRST.into())) }
+                { way("welcome.explore", Action::Leave) }
+                { way("welcome.real", Action::Live(LiveAction::Open)) }
+            }
+        </div>
+    }
+}
