@@ -30,7 +30,10 @@ impl Room {
     /// Clockwise from the top, so that no link runs behind a card. Two cards stand where they have more room.
     pub fn ring(&self, count: usize) -> Vec<Point> {
         match count {
-            0..=2 => self.grid(count),
+            0..=2 => self.grid(count).into_iter().rev().collect(),
+            3 if self.centres.width() < self.card.0 * 1.35 => {
+                self.stretched(&[point(0.0, 0.0), point(1.0, 1.0), point(0.0, 2.0)])
+            }
             3 => self.stretched(&[point(1.0, 0.0), point(2.0, 1.0), point(0.0, 1.0)]),
             4 => self.stretched(&[point(0.0, 0.0), point(1.0, 0.0), point(1.0, 1.0), point(0.0, 1.0)]),
             5 => self

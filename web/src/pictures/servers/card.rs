@@ -12,14 +12,9 @@ use crate::texts::captions::phase_key;
 use crate::texts::protocols;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
-use zebu_core::protocol_event::{PhaseName, ProtocolEvent, SyncKind};
+use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{DisplayState, Place, ServerView};
-use zebu_core::status::TimerKind;
-
-/// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
-const URGENT: f64 = 0.62;
 
 impl Canvas<'_> {
     pub(super) fn servers(&mut self, islands: &[Island<'_>]) -> Group {
@@ -205,63 +200,5 @@ impl Canvas<'_> {
             );
         }
         button
-    }
-
-    /// One line below or above the card, if there is something to say and room for it.
-    fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
-        let t = self.scene.texts;
-        let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
-        let alarm = self.timeout(server).or_else(dropped).or_else(|| self.old_epoch(server, island));
-        let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
-        let words = alarm.or_else(|| self.news(server))?;
-
-        let size = self.small_type();
-        let offset = card.height() / 2.0 + size * 0.8;
-        let places =
-            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
-        let area = self.taken.take(places)?;
-        let mut note = Group::new("note", "server-note");
-        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
-        Some(note)
-    }
-
-    fn timeout(&self, server: &ServerView) -> Option<String> {
-        let timer = server.details.timers.first().filter(|_| !server.paused)?;
-        let left = timer.at.0.saturating_sub(self.scene.view.at.0);
-        let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
-        let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
-        is_urgent.then(|| self.scene.texts.fill("server.timeout", &[("time", &self.scene.texts.duration(left))]))
-    }
-
-    fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
-        let t = self.scene.texts;
-        let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
-        Some(t.fill("server.old-epoch", &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
-    }
-
-    /// What has just happened to a server and can't be seen from its state.
-    fn news(&self, server: &ServerView) -> Option<String> {
-        let earlier = self.scene.before.and_then(|view| view.servers.iter().find(|before| before.id == server.id));
-        let has_led = earlier.is_some_and(|before| is_established(before) && self.epoch_word().is_some());
-        if has_led && server.state != DisplayState::Leading {
-            return Some(self.scene.texts.t("server.has-led"));
-        }
-
-        let key = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
-            TraceEvent::Note { what: ProtocolEvent::SyncPlanned { learner, kind, sent, .. }, .. }
-                if *learner == server.id && server.serving =>
-            {
-                match kind {
-                    SyncKind::Diff => (*sent > 0).then_some("server.caught-up"),
-                    SyncKind::Trunc => Some("server.truncated"),
-                    SyncKind::Snap => Some("server.got-snapshot"),
-                }
-            }
-            TraceEvent::Started { server: started } if *started == server.id && entry.at.0 > 0 => {
-                Some("server.started")
-            }
-            _ => None,
-        })?;
-        (server.state != DisplayState::Down).then(|| self.scene.texts.t(key))
     }
 }

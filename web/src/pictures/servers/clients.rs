@@ -103,7 +103,7 @@ impl Canvas<'_> {
         group
     }
 
-    /// Up to three lines below the disc. A tap on them is a tap on the client.
+    /// Up to three lines below or above the disc. A tap on them is a tap on the client.
     fn words(&mut self, group: &mut Group, place: &ClientPlace, request: &str, result: &str, class: &'static str) {
         group.circle("touch-area", Point::default(), self.size * if place.has_words { 1.7 } else { 1.15 });
         if !place.has_words {
@@ -114,8 +114,11 @@ impl Canvas<'_> {
         let result = text::wrap(result, size, room, 2);
         let request = text::wrap(request, size, room, 3 - result.len());
         let lines = request.iter().map(|line| (line, "")).chain(result.iter().map(|line| (line, class)));
+        let (near, pitch) = (self.size * 1.75, size * 1.17);
+        let is_above = place.at.y > place.area.middle().y;
+        let first = if is_above { pitch - near - pitch * (request.len() + result.len()) as f64 } else { near };
         for (index, (line, class)) in lines.enumerate() {
-            let (at, width) = (point(0.0, self.size * 1.75 + size * 1.17 * index as f64), text::width(line, size));
+            let (at, width) = (point(0.0, first + pitch * index as f64), text::width(line, size));
             group.rect("touch-area", Area::around(at, width, size * 1.2), 0.0);
             group.text(class, at, size, Anchor::Middle, line);
             self.taken.area(Area::around(place.at.moved(0.0, at.y), width, size * 1.2));

@@ -123,7 +123,7 @@ impl Canvas<'_> {
         let details = self.scene.options.details;
         let entry = |cell: &LogCell| {
             let state = match cell.committed {
-                _ if self.is_discarded(server, cell) => EntryState::Discarded,
+                _ if find(server, cell.zxid).is_none() || self.is_void(server, cell) => EntryState::Discarded,
                 true => EntryState::Committed,
                 false => EntryState::Proposed,
             };
@@ -145,25 +145,27 @@ impl Canvas<'_> {
 
     /// A write that this server has just removed from its log.
     pub(super) fn dropped(&self, server: &ServerView) -> Option<&LogCell> {
-        let before = self.scene.before?.servers.iter().find(|before| before.id == server.id)?;
+        let before = self.earlier(server)?;
         let mut open = before.log.iter().rev().take_while(|cell| !cell.committed);
-        open.find(|cell| {
-            !is_session(&cell.label) && find(server, cell.zxid).is_none() && self.is_discarded(server, cell)
-        })
+        open.find(|cell| !is_session(&cell.label) && find(server, cell.zxid).is_none() && self.is_lost(cell))
     }
 
-    /// In Zab, a proposal is lost once a later leader is established without it.
-    fn is_discarded(&self, server: &ServerView, cell: &LogCell) -> bool {
-        if let Some(protocol) = &server.protocol {
-            return protocol.void.contains(&cell.zxid);
-        }
+    /// An aborted transaction, or a value that Paxos has replaced. It stays in the log.
+    fn is_void(&self, server: &ServerView, cell: &LogCell) -> bool {
+        self.epoch_word().is_none()
+            && server.protocol.as_ref().is_some_and(|protocol| protocol.void.contains(&cell.zxid))
+    }
+
+    /// An entry that has left a log may be in a snapshot. It is only lost if a later leader doesn't have it.
+    fn is_lost(&self, cell: &LogCell) -> bool {
         let lacks_it = |leader: &ServerView| {
-            let would_list_it = leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
+            let would_list_it =
+                leader.snapshot == Zxid::ZERO || leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
             leader.epoch > cell.zxid.epoch() && would_list_it && find(leader, cell.zxid).is_none()
         };
         let mut leaders = self.scene.view.servers.iter().filter(|leader| super::islands::is_established(leader));
         // The logs of busy real servers are reported with gaps.
-        !cell.committed && self.scene.mirror.is_none() && leaders.any(lacks_it)
+        self.scene.mirror.is_none() && leaders.any(lacks_it)
     }
 
     /// What an entry says. The card already names the subject, so its value is enough.

@@ -149,7 +149,7 @@ impl Request {
     fn solve(&self) -> Layout {
         let mut without_words = None;
         for choice in self.choices() {
-            if choice.detail < Detail::Role && without_words.is_some() {
+            if choice.detail < Detail::Value && without_words.is_some() {
                 break;
             }
             let (mut layout, fits) = self.place_servers(choice);
@@ -157,7 +157,8 @@ impl Request {
                 continue;
             }
             layout.place_clients(&self.seats);
-            if layout.clients.iter().filter(|client| client.has_words).count() >= self.seats.len().min(2) {
+            let wanted = if choice.detail == Detail::Log { 2 } else { 1 };
+            if layout.clients.iter().filter(|client| client.has_words).count() >= self.seats.len().min(wanted) {
                 return layout;
             }
             without_words.get_or_insert(layout);
@@ -183,6 +184,11 @@ impl Request {
                 }
             }
         }
+
+        // A few islands are easiest to compare in one line. A large ring leaves no room for clients in its corners.
+        let is_large_ring = count == 1 && self.islands.iter().any(|island| island.len() > 5);
+        choices.retain(|choice| count > 3 || choice.columns == 1 || choice.columns == count);
+        choices.retain(|choice| choice.has_margins || !is_large_ring || choice.detail < Detail::Log);
         choices
     }
 
@@ -205,16 +211,9 @@ impl Request {
         (Layout { size: self.size, type_size, detail, islands, servers, clients: Vec::new() }, fits)
     }
 
-    fn has_clients(&self, members: &[ServerId]) -> bool {
-        self.seats.iter().any(|(_, server)| server.is_some_and(|server| members.contains(&server)))
-    }
-
-    /// Rows of islands. Each gets room by what it contains.
+    /// Rows of islands. Each gets room by its servers, so that nothing else moves when a client does.
     fn place_islands(&self, Choice { type_size: size, columns, .. }: Choice) -> Vec<IslandPlace> {
-        let weight = |members: &Vec<ServerId>| {
-            let cards = if members.len() <= 2 { 1.5 } else { 1.0 + members.len() as f64 * 0.55 };
-            cards + if self.has_clients(members) { 0.7 } else { 0.0 }
-        };
+        let weight = |members: &Vec<ServerId>| 1.0 + members.len() as f64 * 0.8;
         let whole = Area::new(0.0, 0.0, self.size.0, self.size.1).grown(-size * 0.35);
         let rows = self.islands.chunks(columns);
         let heights = rows.clone().map(|row| row.iter().map(weight).fold(0.0, f64::max) + 1.0).collect();
@@ -238,7 +237,7 @@ impl Request {
         let margin = (CLIENT.0 + 0.8) * size;
         if choice.has_margins && self.islands.len() == 1 {
             (room.left, room.right) = (room.left + margin, room.right - margin);
-        } else if choice.has_margins && self.has_clients(&island.members) {
+        } else if choice.has_margins && island.members.len() <= 2 {
             if room.middle().x < self.size.0 / 2.0 { room.left += margin } else { room.right -= margin }
         }
 
@@ -329,12 +328,20 @@ impl Layout {
             let with_words = may_speak.then(|| self.seat_near(*server, CLIENT, &taken)).flatten();
             let Some(area) = with_words.or_else(|| self.seat_near(*server, BARE_CLIENT, &taken)) else { continue };
             taken.area(area);
-            self.clients.push(ClientPlace { id: *id, area, at: self.disc_in(area), has_words: with_words.is_some() });
+            self.clients.push(ClientPlace {
+                id: *id,
+                area,
+                at: self.disc_in(area, *server),
+                has_words: with_words.is_some(),
+            });
         }
     }
 
-    fn disc_in(&self, seat: Area) -> Point {
-        point(seat.middle().x, seat.top + self.type_size * BARE_CLIENT.1 / 2.0)
+    /// The disc is between the words and the server, so that its line doesn't cross them.
+    fn disc_in(&self, seat: Area, server: Option<ServerId>) -> Point {
+        let inset = self.type_size * BARE_CLIENT.1 / 2.0;
+        let is_above = server.and_then(|id| self.server(id)).is_some_and(|card| seat.middle().y < card.top);
+        point(seat.middle().x, if is_above { seat.bottom - inset } else { seat.top + inset })
     }
 
     /// The best free place for a client: close to its server, on no link, and with a clear line to the server.
@@ -346,7 +353,7 @@ impl Layout {
 
         let mut best: Option<(f64, Area)> = None;
         for seat in positions(island.body, width * size, height * size, size * 0.9) {
-            let disc = self.disc_in(seat);
+            let disc = self.disc_in(seat, server);
             let distance = (disc.distance(card.nearest(disc)) / size - width * 0.75).abs();
             let cost = distance + (disc.y - card.middle().y + size).abs() / size * 0.3;
             if best.is_some_and(|(best, _)| best <= cost) || !taken.is_free(&seat) {

@@ -24,7 +24,10 @@ struct Link {
 impl Canvas<'_> {
     /// The links, and the words beside them.
     pub(super) fn links(&mut self) -> (Group, Group) {
-        let (mut lines, mut notes) = (Group::new("links", ""), Group::new("link-notes", "link-notes"));
+        let (mut lines, mut notes) = (
+            Group::new("links", if self.layout.servers.len() > 5 { "many-links" } else { "" }),
+            Group::new("link-notes", "link-notes"),
+        );
         let (view, unsteady) = (self.scene.view, self.scene.world.active_faults().links);
         let mut marked = Vec::new();
         for (a, b) in self.layout.links() {

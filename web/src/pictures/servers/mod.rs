@@ -9,6 +9,7 @@ mod holdings;
 pub mod islands;
 pub mod layout;
 mod links;
+mod notes;
 mod quorum;
 #[cfg(test)]
 pub(crate) mod tests;

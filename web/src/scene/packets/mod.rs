@@ -438,7 +438,7 @@ impl Layer {
         };
         all.into_iter()
             .map(|(sprite, slot, pose)| {
-                let covered = sprite.shown == Shown::Dot && covered(pose.at);
+                let covered = sprite.shown == Shown::Dot && (covered(pose.at) || pose.stopped && pose.ink < 0.5);
                 (slot, pose, if covered { Shown::Covered } else { sprite.shown })
             })
             .collect()
