@@ -25,26 +25,27 @@ test('the picture has at least 60 % of a projector and keeps its place when capt
     const picture = await box(lab, '.stage-box');
     const share = (picture.width * picture.height) / (viewport.width * viewport.height);
     assert.ok(share >= 0.6, `${size}: the picture has ${(share * 100).toFixed(0)} %`);
+    assert.ok(picture.height >= 450, `${size}: the picture is ${picture.height} px high`);
     const next = await box(lab, '.next-row .primary');
     for (let step = 0; step < 3; step += 1) {
       await lab.press('Next');
       await painted(lab.page, 300);
       assert.deepEqual(await box(lab, '.stage-box'), picture, `${size}: step ${step} moves the picture`);
       assert.deepEqual(await box(lab, '.next-row .primary'), next, `${size}: step ${step} moves Next`);
-      const band = await lab.page.locator('.right').evaluate((element) => [element.scrollHeight, element.clientHeight]);
-      assert.ok(band[0] <= band[1] + 1, `${size}: the caption of step ${step} is cut off: ${band}`);
+      const band = await lab.page.locator('.caption > *').evaluateAll((all) => all.map((part) => part.scrollHeight - part.clientHeight));
+      assert.ok(band.every((hidden) => hidden <= 1), `${size}: the caption of step ${step} is cut off: ${band}`);
     }
   }
 });
 
 test('a lesson shows the picture and the next step, and all tools on request', async () => {
-  const lab = await fresh(on, { viewport: { width: 1366, height: 768 }, hash: '' });
+  const lab = await fresh(on, { viewport: { width: 1366, height: 768 }, hash: '#/s/one-after-the-other?paused' });
   const visible = () => lab.page.locator('button:visible, select:visible, input:visible').count();
   const few = await visible();
-  assert.ok(few <= 25, `${few} controls on the first screen`);
+  assert.ok(few <= 25, `${few} controls in a lesson`);
   const picture = await box(lab, '.stage-box');
-  assert.ok(picture.width * picture.height >= 0.55 * 1366 * 768, JSON.stringify(picture));
-  assert.equal(await lab.page.locator('.left').isVisible(), false);
+  assert.ok(picture.width * picture.height >= 0.6 * 1366 * 768, JSON.stringify(picture));
+  assert.equal(await lab.page.locator('.panel-buttons').isVisible(), false);
   await lab.page.getByRole('button', { name: 'Tools' }).click();
   await lab.page.getByText('Break something').waitFor();
   assert.ok((await visible()) > few);

@@ -130,6 +130,7 @@ test('on a phone the head of the comparison keeps its buttons', async () => {
 
 test('a compared protocol runs in free mode, with its states in the text version of the stage', async () => {
   const lab = await fresh(on, { hash: '#/?protocol=two-phase-commit&servers=4' });
+  await lab.panel('checks');
   await lab.hurry();
   await lab.send('set /x A', 1);
   const twin = lab.page.getByTestId('servers');
@@ -142,12 +143,14 @@ test('a compared protocol runs in free mode, with its states in the text version
 test('three-phase commit turns its chip red with both histories as the reason', async () => {
   const lab = await fresh(on, { hash: '#/s/3pc-splits?run=end' });
   await lab.page.getByTestId('trace-digest').first().waitFor({ state: 'attached' });
+  await lab.page.locator('.violation button').click();
   const reason = await lab.page.locator('[data-broken="atomicity"]').textContent();
   assert.match(reason, /COMMIT at servers .*ABORT at servers/);
 });
 
 test('a change of the election timeouts of Raft starts a new run with the same seed', async () => {
   const lab = await fresh(on, { hash: '#/?protocol=raft&seed=7' });
+  await lab.panel('checks', 'protocol');
   const sliders = lab.page.getByTestId('raft-timeouts').getByRole('slider');
   await lab.page.locator('[data-server="1"] [data-value="broadcast"]').first().waitFor({ state: 'attached' });
   // Equal timeouts: nobody is ever elected.

@@ -15,10 +15,11 @@ for (const options of ['commit-without-quorum', 'old-quorum-only --reconfig --mo
     const [hash, run] = /#\/r\/(\S+)/.exec(stdout);
     const moment = JSON.parse(Buffer.from(run, 'base64url')).m;
     const lab = await fresh(on, { hash });
-    const status = lab.page.locator('.status .mono', { hasText: `event ${moment} of` });
+    const status = lab.page.locator('.run-position', { hasText: `event ${moment} of` });
     await status.waitFor({ state: 'attached', timeout: 60_000 });
-    assert.equal(await lab.page.locator('[data-broken]').count(), 0);
+    assert.equal(await lab.page.locator('.violation').count(), 0);
     await lab.press('Step');
+    await lab.page.locator('.violation button').click();
     await lab.page.locator('[data-broken]', { hasText: why }).waitFor();
   });
 }

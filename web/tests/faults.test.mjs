@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { painted } from './page.mjs';
 import { ELECTED, fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -19,6 +20,8 @@ const cutSquares = (lab) => lab.page.locator('.links-pane .square.cut').count();
 
 async function elected() {
   const lab = await fresh(on, { hash: ELECTED });
+  await lab.panel('faults');
+  await painted(lab.page);
   return { lab, leader: await lab.leader() };
 }
 
@@ -35,10 +38,11 @@ async function flying(lab, name) {
 
 test('members change by buttons: a new server comes, votes, and both quorums are shown while the change is open', async () => {
   const lab = await fresh(on);
-  assert.equal(await lab.page.getByTestId('members').count(), 0, 'only where members may change');
+  assert.equal(await lab.page.locator('[data-opens="members"]').count(), 0, 'only where members may change');
   await lab.press('Ensemble');
   await lab.page.getByLabel('Allow reconfiguration').check();
   await lab.press('Start new run');
+  await lab.panel('logs', 'members');
   await lab.hurry();
   await lab.leader();
   await lab.page.getByTestId('members').filter({ hasText: /^Voters: 1, 2, 3, 4, 5\. A quorum is 3 of 5/ }).waitFor({ state: 'attached' });
@@ -203,6 +207,7 @@ test('the session of a client that is killed runs out, and its ephemeral znode g
 
 test('random faults start with a seed that is shown, and stop', async () => {
   const { lab } = await elected();
+  await lab.panel('checks');
   await open(lab, 'Random faults');
   await lab.page.getByLabel('Seed of random faults').fill('7');
   await lab.press('Start faults');

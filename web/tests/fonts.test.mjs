@@ -84,6 +84,6 @@ test('the first picture waits neither for fonts nor for the other lessons', asyn
   await page.route(/\.(woff2|txt)$/, () => {});
   await page.goto(on.host.url, { waitUntil: 'commit' });
   await page.locator('.stage-box .drawing .server').first().waitFor();
-  assert.match(await page.getByTestId('note').textContent(), /^ZooKeeper keeps/);
+  assert.match(await page.getByTestId('welcome').textContent(), /^Five servers keep/);
   await page.context().close();
 });

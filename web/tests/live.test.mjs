@@ -31,6 +31,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   await lab.button('Live').click();
   await bar(lab, 'Real servers');
   const first = await lab.leader();
+  await lab.panel('timeline', 'server');
   assert.equal(first.id, demo.leader);
   await demo.cli('create /a before', ...Array.from({ length: 999 }, (_, n) => `create /n${n} x`));
   const before = await allAt(lab, `${first.epoch}:1002`);
@@ -53,7 +54,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   await lab.page.locator(`.server[data-key="${second.id}"]`).dispatchEvent('click');
   await tree(lab, 'after');
 
-  await lab.page.locator('.time-side li button.tiny').first().dispatchEvent('click');
+  await lab.page.locator('.bookmarks li button.tiny').first().dispatchEvent('click');
   assert.deepEqual(await lab.servers(), before);
   await bar(lab, `znodes: ${znodes}`);
   await tree(lab, 'before');
@@ -110,7 +111,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await tree(lab, 'real');
   await control(lab, 'Kill', simulated.id);
   await lab.leader({ after: simulated.epoch });
-  assert.equal(await lab.page.locator('.broken-rule').count(), 0);
+  assert.equal(await lab.page.locator('.violation').count(), 0);
   await lab.press('Back to the real servers');
   assert.deepEqual(await allAt(lab, `${epoch}:3`), servers);
   await leave(lab);
@@ -160,7 +161,8 @@ test('recordings and data directories open in the lab', async (context) => {
   await bar(copy, 'Simulated copy');
   await copy.leader();
   await tree(copy, 'kept');
-  assert.doesNotMatch(await copy.page.locator('.lower').textContent(), /recorded|later/);
+  await copy.panel('logs');
+  assert.doesNotMatch(await copy.page.locator('.centre').textContent(), /recorded|later/);
   await leave(lab, copy);
 });
 

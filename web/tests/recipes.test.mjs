@@ -13,6 +13,7 @@ before(async () => {
   host = await serveDist();
   browser = await launch();
   lab = await Lab.open(browser, host.url, { synchronous: true });
+  await lab.panel('clients');
   await lab.hurry();
   await lab.leader();
 });

@@ -30,6 +30,7 @@ for (let from = 0; from < names.length; from += 10) {
     const lab = await fresh(on, { hash: '#/?paused' });
     for (const name of some) {
       await lab.go(`#/s/${name}?run=end`);
+      if (name === some[0]) await lab.panel('clients', 'checks');
       const scenario = JSON.parse(readFileSync(file(name), 'utf8'));
       await lab.page.waitForFunction(
         (title) => document.querySelector('.crumb')?.textContent.includes(title) && document.querySelector('[data-testid="trace-digest"]'),

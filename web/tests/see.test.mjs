@@ -28,19 +28,6 @@ async function passage(name, n, options = {}) {
 
 const settle = (lab) => painted(lab.page);
 
-test('opening: a newcomer sees the classroom example, narrated and playing, and Free mode leaves it', async () => {
-  const lab = await open({ hash: '' });
-  await lab.page.getByText('Five servers, one after the other').first().waitFor();
-  assert.match(await lab.text('note'), /^ZooKeeper keeps/);
-  const before = Number(await lab.text('events'));
-  await lab.page.getByTestId('caption').waitFor();
-  await lab.page.waitForFunction((n) => Number(document.querySelector('[data-testid="events"]').textContent) > n, before);
-  await lab.press('Free mode');
-  await lab.page.getByTestId('note').waitFor({ state: 'detached' });
-  await lab.hurry();
-  await lab.leader();
-});
-
 test('what a server is stands on it in words and numbers, and its phases along the timeline', async () => {
   const lab = await open({ hash: '#/s/leader-crash?run=end' });
   await lab.page.getByTestId('trace-digest').waitFor({ state: 'attached' });
@@ -56,7 +43,7 @@ test('what a server is stands on it in words and numbers, and its phases along t
     const [all, committed] = [await numbers(''), await numbers(':is(.committed, .applied)')];
     assert.deepEqual([all.at(-1), committed.at(-1)], [server.logged, server.committed].map((zxid) => zxid.split(':')[1]), `${server.id}`);
   }
-  await lab.press('Tools');
+  await lab.panel('timeline');
   await settle(lab);
   const bands = await lab.page.locator('.bands .band').evaluateAll((all) => all.map((band) => [...band.classList].join(' ')));
   for (const phase of ['looking', 'joining', 'syncing', 'leads', 'follows', 'gone']) {
@@ -94,6 +81,7 @@ test('the stage marks the server of which the caption speaks, while it stands', 
 
 test('the log of a dead server stays, and votes for it no longer count', async () => {
   const lab = await open({ hash: ELECTED });
+  await lab.panel('logs');
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
   const before = (await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
@@ -181,6 +169,7 @@ test('votes are labelled, clocks have an arc, the board names the comparison tha
 
 test('meters, stamps, watches, disks and what only a leader knows', async () => {
   const lab = await passage('leader-in-minority', 3);
+  await lab.panel('logs', 'server');
   const meter = lab.page.locator('[data-acks="2/3"]');
   for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
   await meter.first().waitFor({ state: 'attached' });
@@ -238,21 +227,9 @@ test('nothing lies on what is written on a message', async () => {
   }
 });
 
-test('on a laptop the buttons of the stage leave the server at the top alone', async () => {
-  const lab = await passage('leader-in-minority', 2, { viewport: { width: 1366, height: 768 } });
-  const on = await lab.page.evaluate(() => {
-    const meets = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-    const discs = [...document.querySelectorAll('.server .server-frame')].map((disc) => disc.getBoundingClientRect());
-    const buttons = [...document.querySelectorAll('.views > *')];
-    return buttons.filter((button) => discs.some((disc) => meets(button.getBoundingClientRect(), disc))).map((b) => b.textContent);
-  });
-  assert.deepEqual(on, []);
-});
-
 test('a change of members is told in short, with both quorums, and leaves the stage its place on a phone', async () => {
   const lab = await passage('members-change', 3, { viewport: { width: 390, height: 844 } });
-  await lab.press('Tools');
-  await lab.page.locator('.tools').evaluateAll((groups) => { for (const group of groups) group.open = true; });
+  await lab.panel('clients', 'members');
   const stage = await lab.page.locator('.stage-box').boundingBox();
   const pane = await lab.page.locator('.members-pane').boundingBox();
   assert.ok(pane.y >= stage.y + stage.height, `the pane is at ${pane.y}, the stage ends at ${stage.y + stage.height}`);
@@ -281,7 +258,7 @@ test('the space-time diagram has the same run, and an event lights its causes an
 
 test('the figures are counts of the event log', async () => {
   const lab = await open({ hash: '#/?step=400' });
-  await lab.page.getByRole('tab', { name: 'Stats' }).click();
+  await lab.panel('figures');
   const count = async (name) => Number(await lab.page.locator(`[data-count="${name}"]`).textContent());
   const sent = await count('sent');
   assert.ok(sent > 100 && (await count('delivered')) <= sent && (await count('syncs')) > 5);
@@ -303,6 +280,7 @@ test('L opens a legend of exactly what is on the screen', async () => {
 
 test('geometries, and a server that is dragged', async () => {
   const lab = await open({ hash: '#/?step=300' });
+  await lab.panel('display');
   const places = () => lab.page.locator('.server').evaluateAll((all) => all.map((s) => s.getAttribute('transform')));
   const ring = await places();
   for (const name of ['row', 'centres']) {
@@ -345,6 +323,7 @@ test('keys go from passage to passage, and Next stays where it is', async () => 
 
 test('the challenge, its broken rule, and a search that finds a short run', async () => {
   const lab = await open({ hash: '#/s/split-brain-challenge?run=end' });
+  await lab.panel('checks');
   const state = lab.page.getByTestId('challenge').locator('.state');
   assert.match(await state.textContent(), /attempt 1 · all invariants hold/);
   const chips = await lab.page.getByTestId('checks').locator('.chip').allTextContents();
@@ -393,6 +372,7 @@ test('classroom mode has words of 18 pixels and more, a black screen and a large
 
 test('the presenter has a separate window, and closing it does no harm', async () => {
   const lab = await passage('leader-in-minority', 2);
+  await lab.panel('display');
   const [notes] = await Promise.all([lab.context.waitForEvent('page'), lab.press('Presenter\'s notes')]);
   const said = notes.locator('#note').filter({ hasText: 'Client A writes' });
   for (let i = 0; i < 6 && !(await said.count()); i += 1) {
@@ -410,6 +390,7 @@ test('the presenter has a separate window, and closing it does no harm', async (
 
 test('a recorded run is a file that replays to the same state', async () => {
   const lab = await open({ hash: '#/?step=200' });
+  await lab.panel('timeline');
   await lab.press('Record');
   await lab.press('Kill server 2');
   for (let i = 0; i < 12; i += 1) await lab.press('Step');
@@ -461,6 +442,7 @@ test('everything by keyboard, the live region speaks', async () => {
 
 test('roles and stages are told apart without colour', async () => {
   const lab = await passage('leader-in-minority', 4);
+  await lab.panel('logs');
   await lab.page.addStyleTag({ content: 'html { filter: grayscale(1); }' });
   const looks = await lab.page.locator('.ledger td.cell').evaluateAll((cells) => {
     const kinds = {};
@@ -542,6 +524,25 @@ test('on a phone the stage, the words and Next are there', async () => {
   assert.ok(wide <= 391, `${wide} px wide`);
 });
 
+async function assertAccessible(lab) {
+  await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
+  await lab.page.evaluate(axe);
+  const found = await lab.page.evaluate(() => window.axe.run(document, { resultTypes: ['violations'] }));
+  const serious = found.violations.filter((v) => ['serious', 'critical'].includes(v.impact));
+  const told = serious.map((v) => `${v.id}: ${v.nodes.slice(0, 4).map((n) => `${n.target} ${n.any[0]?.message ?? ''}`).join(' | ')}`);
+  assert.deepEqual(told, []);
+}
+
+test('axe finds nothing serious: the first screen, and free mode with its panels', async () => {
+  const lab = await open({ hash: '' });
+  await lab.pause();
+  await assertAccessible(lab);
+  await lab.go(ELECTED);
+  await lab.panel('clients', 'faults', 'server', 'logs', 'events', 'timeline', 'figures', 'checks', 'display');
+  await lab.still();
+  await assertAccessible(lab);
+});
+
 for (const [name, options, act] of [
   ['light', {}, []],
   ['dark', { colorScheme: 'dark' }, []],
@@ -556,10 +557,6 @@ for (const [name, options, act] of [
     await lab.page.evaluate(() => document.activeElement?.blur());
     for (const key of act) await lab.key(key);
     await lab.still();
-    await lab.page.evaluate(axe);
-    const found = await lab.page.evaluate(() => window.axe.run(document, { resultTypes: ['violations'] }));
-    const serious = found.violations.filter((v) => ['serious', 'critical'].includes(v.impact));
-    const told = serious.map((v) => `${v.id}: ${v.nodes.slice(0, 4).map((n) => `${n.target} ${n.any[0]?.message ?? ''}`).join(' | ')}`);
-    assert.deepEqual(told, []);
+    await assertAccessible(lab);
   });
 }

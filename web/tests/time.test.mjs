@@ -11,13 +11,9 @@ const on = suite();
 
 // What a person would press before the keyboard is tried.
 const blur = (lab) => lab.page.evaluate(() => document.activeElement?.blur());
-const moment = async (lab) => Number(/event (\d+) of/.exec(await lab.page.locator('.status .mono').textContent())[1]);
+const moment = async (lab) => Number(/event (\d+) of/.exec(await lab.page.locator('.run-position').textContent())[1]);
 
 const elected = () => fresh(on, { hash: ELECTED });
-
-async function opened(lab, summary) {
-  await lab.page.locator('summary', { hasText: summary }).first().evaluate((element) => { element.parentElement.open = true; });
-}
 
 async function link(lab) {
   await lab.press('Share');
@@ -39,12 +35,13 @@ test('Space plays and pauses; paused, simulated time stands still for five secon
 
 test('a step executes exactly one event, and it was named before', async () => {
   const lab = await elected();
+  await lab.panel('timeline');
   for (let step = 0; step < 5; step += 1) {
     const before = await moment(lab);
     const named = await lab.page.locator('.next-event').textContent();
     assert.match(named, /next: \S+/);
     await lab.page.keyboard.press('ArrowRight');
-    await lab.page.waitForFunction((n) => document.querySelector('.status .mono').textContent.includes(`event ${n} `), before + 1);
+    await lab.page.waitForFunction((n) => document.querySelector('.run-position').textContent.includes(`event ${n} `), before + 1);
   }
 });
 
@@ -127,6 +124,7 @@ test('dragging over 10,000 events seeks at once', async () => {
 
 test('a command in the past starts a new branch, and the old one is one press away', async () => {
   const lab = await elected();
+  await lab.panel('timeline');
   const end = await moment(lab);
   const digest = await lab.text('digest');
   for (let i = 0; i < 30; i += 1) await lab.page.keyboard.press('ArrowLeft');
@@ -141,6 +139,7 @@ test('a command in the past starts a new branch, and the old one is one press aw
 
 test('two branches are compared from the list of branches, by keyboard; the first different event is named and one press away', async () => {
   const lab = await elected();
+  await lab.panel('timeline');
   await lab.send('create /x here', 1);
   await blur(lab);
   await lab.key('Alt+ArrowRight');
@@ -185,6 +184,7 @@ test('the pointer over the timeline shows that moment in small', async () => {
 
 test('the next events are listed with time and target; a press runs until one', async () => {
   const lab = await elected();
+  await lab.panel('timeline');
   const coming = lab.page.getByTestId('future').getByRole('button');
   const count = await coming.count();
   assert.ok(count >= 3 && count <= 8, `${count} events`);
@@ -198,7 +198,7 @@ test('the next events are listed with time and target; a press runs until one', 
 test('run until a new leader, a zxid on a server, a violated invariant', async () => {
   const lab = await elected();
   const leader = await lab.leader();
-  await opened(lab, 'Run until');
+  await lab.panel('timeline');
   await lab.press(`Kill server ${leader.id}`);
   await lab.press('a new leader');
   const second = await lab.leader({ after: leader.epoch });
@@ -224,8 +224,8 @@ test('a link opens at the same digest, with branches and bookmarks', async () =>
   const [digest, events] = [await lab.text('digest'), await lab.text('events')];
   const other = await fresh(on, { address: await link(lab) });
   assert.deepEqual([await other.text('digest'), await other.text('events')], [digest, events]);
+  await other.panel('timeline');
   assert.equal(await other.page.getByTestId('lines').locator('.line').count(), 2);
-  await opened(other, 'Run until');
   assert.equal(await other.page.getByTestId('bookmarks').locator('li').count(), 1);
 });
 
@@ -258,6 +258,7 @@ test('whatever stands in the address, there is a message and a stage', async () 
 
 test('the geometry and dragged servers are in the link', async () => {
   const lab = await elected();
+  await lab.panel('display');
   await lab.page.getByLabel('Server layout').selectOption('row');
   const box = await lab.page.locator('.server[data-key="2"] .server-frame').boundingBox();
   await lab.page.mouse.move(box.x + box.width / 2, box.y + 12);
@@ -267,6 +268,8 @@ test('the geometry and dragged servers are in the link', async () => {
   const places = (page) => page.page.locator('.server').evaluateAll((all) => all.map((s) => s.getAttribute('transform').match(/[\d.]+/g).map((n) => Math.round(Number(n) / 4))));
   const address = await link(lab);
   const other = await fresh(on, { address });
+  await other.panel('display');
+  await painted(other.page);
   assert.equal(await other.page.getByLabel('Server layout').inputValue(), 'row');
   assert.deepEqual(await places(other), await places(lab));
   const json = JSON.parse(Buffer.from(new URL(address).hash.slice(4), 'base64url'));

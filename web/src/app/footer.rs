@@ -23,7 +23,7 @@ impl App {
                 <footer class="welcome-foot">
                     <Invitation leader={state.leader().map(|leader| leader.id)} repairs={self.repairs()} offers_ways={welcome.offers_ways}/>
                     <div class="picture-bar">
-                        { play_button(&state.texts, state.player().is_playing(), "ghost icon-only") }
+                        { play_button(&state.texts, state.player().is_playing(), "round") }
                         { self.remarks() }
                         if state.stage_mode { { self.leave_classroom() } }
                     </div>

@@ -52,7 +52,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
                 <Button class={class(&[Section::Free])} label={t.t("app.free")} title={t.t("app.free.title")}
                     action={enter(Section::Free, Action::Leave)}/>
                 <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t("live.title")} title={t.t("live.title.about")}
-                    action={Action::Live(LiveAction::Open)}/>
+                    action={enter(Section::Live, Action::Live(LiveAction::Open))}/>
                 <Button class="head-entry" label={t.t("head.setup")} action={open(Dialog::Setup)} disabled={has_real_data}/>
                 <Button class="head-entry" label={t.t("sh.share")} action={open(Dialog::Share)}
                     disabled={has_real_data || *section == Section::Comparison}/>

@@ -11,6 +11,9 @@ use zebu_core::time::Instant;
 const WRITER: ClientId = ClientId(0);
 const ZNODE: &str = "/orders";
 
+/// The first value. Smaller ones could be taken for the numbers of servers.
+const FIRST_VALUE: u32 = 21;
+
 /// Seconds between a response and the next write.
 const REST: f64 = 1.2;
 
@@ -186,8 +189,10 @@ impl State {
         }
 
         let line = match leader.tree.iter().find(|znode| znode.path == ZNODE) {
-            Some(znode) => format!("set {ZNODE} {}", znode.data.parse::<u32>().unwrap_or(0).wrapping_add(1)),
-            None => format!("create {ZNODE} 1"),
+            Some(znode) => {
+                format!("set {ZNODE} {}", znode.data.parse::<u32>().map_or(FIRST_VALUE, |value| value.wrapping_add(1)))
+            }
+            None => format!("create {ZNODE} {FIRST_VALUE}"),
         };
         Some(Command::Ask { client: WRITER, line, via: None })
     }
@@ -259,9 +264,9 @@ mod tests {
     #[test]
     fn it_opens_elected_and_keeps_writing_through_a_follower() {
         let mut state = first_screen();
-        assert_eq!((state.situation(), value(&state)), (Situation::Healthy, Some("3")));
+        assert_eq!((state.situation(), value(&state)), (Situation::Healthy, Some("23")));
         assert_ne!(state.writer().unwrap().server, state.leader().map(|leader| leader.id));
-        assert!(within(&mut state, 15.0, |state| value(state) == Some("6")));
+        assert!(within(&mut state, 15.0, |state| value(state) == Some("26")));
     }
 
     #[test]
@@ -283,12 +288,12 @@ mod tests {
     fn writes_resume_after_a_partition_and_after_a_lost_quorum() {
         let mut state = first_screen();
         state.reduce(Action::Partition("1,5 | 2,3,4".into()));
-        assert!(within(&mut state, 12.0, |state| value(state) == Some("4")));
+        assert!(within(&mut state, 12.0, |state| value(state) == Some("24")));
 
         command(&mut state, Command::Kill { server: ServerId(2) });
         assert!(!within(&mut state, 120.0, |state| state.situation() != Situation::NoQuorum));
         command(&mut state, Command::HealAll);
-        assert!(within(&mut state, 15.0, |state| value(state) == Some("6")));
+        assert!(within(&mut state, 15.0, |state| value(state) == Some("26")));
     }
 
     #[test]
@@ -298,7 +303,7 @@ mod tests {
         state.reduce(Action::Ask { client: WRITER, via: None, line: "set /orders mine".into() });
         assert!(within(&mut state, 6.0, |state| value(state) == Some("mine")));
         assert!(!within(&mut state, 15.0, |state| value(state) != Some("mine")));
-        assert!(within(&mut state, 15.0, |state| value(state) == Some("1")));
+        assert!(within(&mut state, 15.0, |state| value(state) == Some("21")));
     }
 
     #[test]
@@ -314,6 +319,6 @@ mod tests {
         let mut state = first_screen();
         state.reduce(Action::Leave);
         assert!(state.has_panels());
-        assert!(!within(&mut state, 30.0, |state| value(state) != Some("3")));
+        assert!(!within(&mut state, 30.0, |state| value(state) != Some("23")));
     }
 }
