@@ -6,10 +6,11 @@ use zebu_core::sim::WorldSpec;
 use zebu_core::sim::fault::{ActiveFaults, Upcoming};
 use zebu_core::sim::label::Labels;
 use zebu_core::sim::trace::TraceRecord;
-use zebu_core::sim::view::data::ZnodeDetails;
+use zebu_core::sim::view::data::WatchDetails;
 use zebu_core::sim::view::{Flight, WorldView};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
+use zebu_core::tree::Tree;
 
 /// An ensemble at one moment. The methods are described at [`AnyWorld`].
 pub trait World {
@@ -20,8 +21,12 @@ pub trait World {
     fn leader(&self) -> Option<ServerId>;
     fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView;
     fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight>;
-    /// The znodes of a server.
-    fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails>;
+    /// The znodes of a server, while it runs.
+    fn tree(&self, server: ServerId) -> Option<&Tree>;
+    /// The watches of a server's clients on a path. Real servers don't report theirs.
+    fn watches(&self, _server: ServerId, _path: &str) -> Vec<WatchDetails> {
+        Vec::new()
+    }
     /// The number of znodes in all servers together.
     fn znode_count(&self) -> usize;
 
@@ -87,8 +92,11 @@ impl World for AnyWorld {
     fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight> {
         self.flights_from(known)
     }
-    fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
-        self.zookeeper().map(|world| world.znodes(server)).unwrap_or_default()
+    fn tree(&self, server: ServerId) -> Option<&Tree> {
+        self.zookeeper()?.tree(server)
+    }
+    fn watches(&self, server: ServerId, path: &str) -> Vec<WatchDetails> {
+        self.zookeeper().map(|world| world.watches(server, path)).unwrap_or_default()
     }
     fn znode_count(&self) -> usize {
         self.zookeeper().map_or(0, |world| world.znode_count())

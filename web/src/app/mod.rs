@@ -31,7 +31,6 @@ use crate::pictures::servers::Stage as StageModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::scenarios;
 use crate::scene::packets::Motion;
-use crate::scene::tree::TreeModel;
 use crate::scene::view_options::ViewAction;
 use crate::sharing::{export, links};
 use crate::state::TimeAction;
@@ -40,15 +39,9 @@ use crate::texts::Caption as Words;
 use crate::texts::protocols;
 use crate::texts::{Lang, Texts};
 use gloo_events::EventListener;
-use std::cell::RefCell;
 use std::rc::Rc;
 use web_sys::{Element, KeyboardEvent};
 use yew::prelude::*;
-use zebu_core::id::ServerId;
-use zebu_core::sim::view::WorldView;
-
-/// The znodes of a server in a picture, and the picture.
-type KnownTree = (Rc<WorldView>, ServerId, Option<Rc<TreeModel>>);
 
 /// A message to the page component.
 pub enum Msg {
@@ -80,7 +73,6 @@ pub struct App {
     parts: RenderSchedule,
     layout_cache: LayoutCache,
     reduced: Media,
-    tree: RefCell<Option<KnownTree>>,
     drawing: Option<f64>,
     /// The film that is being made, and whether its next picture is to be taken.
     film: Option<Film>,
@@ -137,7 +129,6 @@ impl Component for App {
             layout_cache,
             parts: RenderSchedule::default(),
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
-            tree: RefCell::default(),
             spoken: (0.0, String::new()),
             notes: None,
             timers: Timers::default(),

@@ -16,8 +16,8 @@ use crate::components::stage::legend::Legend;
 use crate::components::timeline::time_travel::{self, TimeMenu};
 use crate::components::{Button, icons};
 use crate::history::event_index::Entry;
+use crate::pictures::tree::differences;
 use crate::scene::ledger::Ledger as LedgerModel;
-use crate::scene::tree::{Difference, TreeModel};
 use crate::state::{Action, Panel};
 use crate::texts::captions;
 use crate::texts::next_event;
@@ -105,7 +105,7 @@ impl App {
             Panel::Protocol => model::view(&state.texts, &state.view),
             Panel::Server => html! {
                 if let Some(server) = state.view.servers.iter().find(|server| server.id == state.selected) {
-                    <Inspector server={server.clone()} differs={self.differs()} owners={self.owners()} now={state.view.at}/>
+                    <Inspector server={server.clone()} differs={differences(&state.scene(), state.selected)} owners={self.owners()} now={state.view.at}/>
                 }
             },
             Panel::Logs => {
@@ -213,33 +213,8 @@ impl App {
         left.collect()
     }
 
-    /// The znodes of the selected server, made once for a picture.
-    pub(super) fn tree_model(&self) -> Option<Rc<TreeModel>> {
-        let s = &self.state;
-        let mut known = self.tree.borrow_mut();
-        match &*known {
-            Some((view, id, tree)) if Rc::ptr_eq(view, &s.view) && *id == s.selected => tree.clone(),
-            _ => {
-                let compares =
-                    s.mirror().is_none_or(|mirror| mirror.servers.iter().all(|server| server.has_whole_tree()));
-                let tree =
-                    if compares { TreeModel::new(&s.view, s.selected) } else { TreeModel::alone(&s.view, s.selected) };
-                let tree = tree.map(Rc::new);
-                *known = Some((s.view.clone(), s.selected, tree.clone()));
-                tree
-            }
-        }
-    }
-
     pub(super) fn ledger(&self) -> LedgerModel {
         LedgerModel::new(&self.state.view, self.state.view_options.columns, self.state.view_options.fold)
-    }
-
-    /// How many znodes of the selected server differ from the leader's, and the leader.
-    fn differs(&self) -> Option<(usize, ServerId)> {
-        let tree = self.tree_model()?;
-        let different = tree.lines.iter().filter(|l| l.difference != Difference::Same).count();
-        Some((different, tree.leader?))
     }
 
     fn owners(&self) -> Vec<(SessionId, String)> {

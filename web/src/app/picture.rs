@@ -49,6 +49,7 @@ impl App {
             View::Servers => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
+            View::Tree => crate::components::tree::view(s, glides),
             View::SpaceTime => self.spacetime(),
             view => html! { <Picture drawing={s.scene().draw(view)} {glides}/> },
         }

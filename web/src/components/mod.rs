@@ -14,6 +14,7 @@ pub mod stage;
 pub mod stage_text;
 pub mod term;
 pub mod timeline;
+pub mod tree;
 pub mod view_switch;
 pub mod welcome;
 

@@ -12,10 +12,10 @@ use zebu_core::sim::WorldSpec;
 use zebu_core::sim::label::Labels;
 use zebu_core::sim::spec::Span;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::data::ZnodeDetails;
 use zebu_core::sim::view::{Flight, Place, WorldView};
 use zebu_core::stream::{Flights, InFlight, Item, Message, Mirror};
 use zebu_core::time::Instant;
+use zebu_core::tree::Tree;
 
 /// Playback is paced for messages that take about this long, as in a data centre.
 const LATENCY: Span = Span { min_us: 400, max_us: 400 };
@@ -191,8 +191,8 @@ impl World for CapturedWorld {
         self.flights.iter().filter_map(|flight| self.flight(flight)).take(DRAWN).collect()
     }
 
-    fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
-        self.mirror.znodes(server)
+    fn tree(&self, server: ServerId) -> Option<&Tree> {
+        self.mirror.server(server).filter(|server| server.is_running).map(|server| &*server.tree)
     }
 
     fn znode_count(&self) -> usize {

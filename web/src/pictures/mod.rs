@@ -3,6 +3,8 @@
 
 pub mod servers;
 
+pub mod tree;
+
 use crate::drawing::{Drawing, Group};
 use crate::history::event_index::Entry;
 use crate::scene::view_options::ViewOptions;
@@ -163,7 +165,7 @@ impl Scene<'_> {
     /// Draws this moment.
     pub fn draw(&self, view: View) -> Drawing {
         let root = match view {
-            View::Tree => Group::new("tree", ""),
+            View::Tree => tree::draw(self),
 
             // The space-time diagram scrolls, and has its own component.
             View::Servers | View::SpaceTime => return servers::Stage::still(self).drawing,

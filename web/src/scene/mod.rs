@@ -1,13 +1,11 @@
 //! Turns a [`WorldView`](zebu_core::sim::view::WorldView) into shapes. This is pure data, tested without a browser; the
 //! components only write it as markup.
 
-pub mod data;
 pub mod ledger;
 pub mod legend;
 pub mod packets;
 pub mod space;
 pub mod spacetime;
-pub mod tree;
 pub mod view_options;
 pub mod votes;
 

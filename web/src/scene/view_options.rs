@@ -1,5 +1,6 @@
 //! The view options: which view, what is selected, which answers were given. None of them changes the run.
 
+use crate::pictures::tree::{TreeAction, TreeOptions};
 use crate::pictures::{Highlight, View};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
@@ -59,6 +60,8 @@ pub struct Pick {
 pub enum ViewAction {
     /// What the middle shows.
     Show(View),
+    /// A choice in the tree.
+    Tree(TreeAction),
     /// Pick an event, or none.
     Pick(Option<Pick>),
     /// Columns of sessions in the logs: shown or folded.
@@ -92,6 +95,8 @@ pub struct ViewOptions {
     pub view: View,
     /// What the lesson points at.
     pub highlight: Highlight,
+    /// The choices in the tree.
+    pub tree: TreeOptions,
     /// The picked event.
     pub pick: Option<Pick>,
     /// Sessions are folded in the logs.
@@ -128,6 +133,7 @@ impl Default for ViewOptions {
         ViewOptions {
             view: View::Servers,
             highlight: Highlight::default(),
+            tree: TreeOptions::default(),
             pick: None,
             fold: false,
             columns: COLUMNS,
@@ -150,6 +156,7 @@ impl ViewOptions {
     pub fn choose(&mut self, choice: ViewAction) {
         match choice {
             ViewAction::Show(view) => self.view = view,
+            ViewAction::Tree(action) => self.tree.choose(action, &self.highlight),
             ViewAction::Pick(pick) => self.pick = pick,
             ViewAction::Fold => self.fold = !self.fold,
             ViewAction::Older => self.columns = self.columns.saturating_add(COLUMNS * 2),
@@ -210,6 +217,7 @@ impl ViewOptions {
     /// Another run begins; `again`: the same as before.
     pub fn begin(&mut self, again: bool) {
         self.pick = None;
+        self.tree = TreeOptions::default();
         self.recording = None;
         self.columns = COLUMNS;
         self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };

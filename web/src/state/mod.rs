@@ -32,6 +32,7 @@ use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
 use crate::history::timeline::Timeline;
 use crate::live::is_included as has_live;
+use crate::pictures::tree::TreeAction;
 use crate::scenarios;
 use crate::scene::view_options::{ViewAction, ViewOptions};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
@@ -362,12 +363,16 @@ impl State {
             Action::Continue => self.next_scenario_step(),
             Action::PreviousScenarioStep => self.previous_scenario_step(),
             Action::RunToEnd => self.run_to_end(),
-            Action::Select(id) => self.selected = id,
+            Action::Select(id) => {
+                self.view_options.choose(ViewAction::Tree(TreeAction::Server(id)));
+                self.selected = id;
+            }
             Action::Menu(target) => {
                 if let Some(Target::Server(id)) = target {
                     self.selected = id;
                 }
                 self.menu = target;
+                self.view_options.tree.opened = None;
             }
             Action::Open(dialog) => {
                 if dialog == Some(Dialog::Share) {

@@ -2,7 +2,6 @@
 
 pub mod checks;
 pub mod clients;
-pub mod data;
 pub mod display;
 pub mod events;
 pub mod figures;
@@ -11,5 +10,4 @@ pub mod ledger;
 pub mod members;
 pub mod protocols;
 pub mod recipes;
-pub mod tree;
 pub mod votes;

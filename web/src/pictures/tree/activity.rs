@@ -1,0 +1,182 @@
+//! What the clients have to do with znodes: what they own, watch and request, and of what they were notified.
+
+use super::names;
+use super::replicas::Replica;
+use crate::history::event_index::Entry;
+use crate::pictures::Scene;
+use zebu_core::collections::BTreeSet;
+use zebu_core::error::ZkError;
+use zebu_core::id::{SessionId, Zxid};
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::recipe::{Kind, State};
+use zebu_core::sim::command::ClientId;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::ClientView;
+use zebu_core::wire::client::{EventKind, WatchType};
+
+/// The number of past events that are searched, so that a long run costs no more than a short one.
+const SEARCHED: usize = 4_000;
+
+/// The most watched znodes of a server that are looked up.
+const WATCHED: usize = 64;
+
+/// What connects a client with a znode.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Tie {
+    Owns,
+    Watches(WatchType),
+    /// The last kind of event, and the number of recent ones.
+    Notified(EventKind, usize),
+    Requests,
+    Refused,
+}
+
+/// A client's last request.
+pub(super) struct Request<'a> {
+    pub line: &'a str,
+    /// `None` while it is pending.
+    pub answer: Option<&'a str>,
+    pub has_failed: bool,
+    pub error: Option<ZkError>,
+    pub is_recent: bool,
+    /// The answer lacks a change that was committed before the request was sent.
+    pub is_stale: bool,
+}
+
+/// One client.
+pub(super) struct Activity<'a> {
+    pub client: &'a ClientView,
+    /// `None` if its recipe says more.
+    pub request: Option<Request<'a>>,
+    /// Without [`Tie::Owns`], which depends on the server.
+    pub ties: Vec<(String, Tie)>,
+}
+
+impl<'a> Activity<'a> {
+    pub fn all(scene: &Scene<'a>, newest: &Replica<'a>) -> Vec<Activity<'a>> {
+        let mut all: Vec<_> = scene.view.clients.iter().map(|client| Activity::new(scene, newest, client)).collect();
+        for path in watched_paths(scene) {
+            for (client, kind) in watchers(scene, path) {
+                if let Some(activity) = all.iter_mut().find(|activity| activity.client.id == client) {
+                    activity.ties.push((path.into(), Tie::Watches(kind)));
+                }
+            }
+        }
+        all
+    }
+
+    fn new(scene: &Scene<'a>, newest: &Replica<'a>, client: &'a ClientView) -> Activity<'a> {
+        let request = last_request(scene, newest, client);
+        let tie = match &request {
+            Some(request) if request.is_recent => requested(request),
+            Some(_) => None,
+            None => assigned(client).map(|path| (path, Tie::Requests)),
+        };
+        Activity { client, request, ties: notification(scene, client.id).into_iter().chain(tie).collect() }
+    }
+}
+
+/// The last events, newest first.
+pub(super) fn past<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
+    scene.events.iter().rev().take(SEARCHED)
+}
+
+/// The client that has this session, or has just had it.
+pub(super) fn client_of(scene: &Scene<'_>, session: SessionId) -> Option<ClientId> {
+    let mut clients = scene.view.clients.iter().chain(scene.before.iter().flat_map(|before| &before.clients));
+    clients.find(|client| client.session == Some(session)).map(|client| client.id)
+}
+
+/// The watches on a path. Each server knows only those of its own clients.
+pub(super) fn watchers(scene: &Scene<'_>, path: &str) -> Vec<(ClientId, WatchType)> {
+    let watches = scene.view.servers.iter().flat_map(|server| scene.world.watches(server.id, path));
+    watches.filter_map(|watch| Some((client_of(scene, watch.session)?, watch.kind))).collect()
+}
+
+/// The paths that may have a watch. Those without a znode are known only from the requests.
+fn watched_paths<'a>(scene: &Scene<'a>) -> BTreeSet<&'a str> {
+    let mut paths = BTreeSet::new();
+    for server in &scene.view.servers {
+        let watched = server.tree.iter().filter(|znode| znode.watches > 0);
+        paths.extend(watched.take(WATCHED).map(|znode| znode.path.as_str()));
+    }
+
+    let asked = past(scene).filter_map(|entry| match &*entry.what {
+        TraceEvent::Asked { line, .. } => Some(line),
+        _ => None,
+    });
+    let kept = scene.view.clients.iter().flat_map(|client| &client.transcript).map(|entry| &entry.line);
+    let lines = kept.chain(asked).filter(|line| line.starts_with("stat") || line.starts_with("addWatch"));
+    paths.extend(lines.filter_map(|line| names::path_in(line)).take(WATCHED * 4));
+    paths
+}
+
+fn notification(scene: &Scene<'_>, to: ClientId) -> Option<(String, Tie)> {
+    let mut fired = scene.recent.iter().rev().filter_map(|entry| match &*entry.what {
+        TraceEvent::WatchFired { client, kind, path } if *client == to => Some((path, *kind)),
+        _ => None,
+    });
+    let last = fired.next()?;
+    Some((last.0.clone(), Tie::Notified(last.1, 1 + fired.filter(|earlier| *earlier == last).count())))
+}
+
+fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
+    // Only the answer has the name of a sequential znode.
+    let created = request.answer.filter(|_| request.line.starts_with("create") && !request.has_failed);
+    let is_refused = request.has_failed && request.error != Some(ZkError::ConnectionLoss);
+    Some((created.or(names::path_in(request.line))?.into(), if is_refused { Tie::Refused } else { Tie::Requests }))
+}
+
+/// The persistent znode that a recipe has got for its client.
+fn assigned(client: &ClientView) -> Option<String> {
+    let recipe = client.recipe.as_ref().filter(|recipe| recipe.kind == Kind::Naming)?;
+    Some(names::child(names::parent(&recipe.path)?, names::name(recipe.node.as_ref()?)))
+}
+
+fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientView) -> Option<Request<'a>> {
+    let last = client.transcript.iter().rfind(|entry| !entry.event);
+    if client.ended || is_in_recipe(scene, client) {
+        return None;
+    }
+
+    let (line, answer, has_failed) = last.map(|last| (last.line.as_str(), last.answer.as_deref(), last.failed))?;
+    let mut request = Request { line, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
+    let answered = past(scene).enumerate().find_map(|(age, entry)| match &*entry.what {
+        TraceEvent::Answered { client: to, error, zxid, .. } if *to == client.id => Some((age, *error, *zxid)),
+        _ => None,
+    });
+    if let Some((age, error, zxid)) = answered.filter(|_| answer.is_some()) {
+        (request.error, request.is_recent) = (error, age < scene.recent.len());
+        let missed = last_change(newest, &request).filter(|change| zxid.is_some_and(|seen| seen < *change));
+        request.is_stale = missed.is_some_and(|change| was_committed_before_request(scene, client.id, change));
+    }
+    Some(request)
+}
+
+/// Whether a recipe runs, or has ended and no other request has followed.
+fn is_in_recipe(scene: &Scene<'_>, client: &ClientView) -> bool {
+    let Some(recipe) = &client.recipe else { return false };
+    let is_last = |entry: &Entry| match &*entry.what {
+        TraceEvent::Recipe { client: of, .. } if *of == client.id => Some(true),
+        TraceEvent::Asked { client: of, .. } if *of == client.id => Some(false),
+        _ => None,
+    };
+    !matches!(recipe.state, State::Over | State::Failed) || past(scene).find_map(is_last).unwrap_or(true)
+}
+
+/// The last transaction that changed what a read returns.
+fn last_change(newest: &Replica<'_>, request: &Request<'_>) -> Option<Zxid> {
+    let stat = newest.tree.stat(names::path_in(request.line)?)?;
+    match (request.line.split(' ').next()?, request.error) {
+        ("get" | "stat" | "ls", Some(ZkError::NoNode)) => Some(stat.czxid),
+        ("get" | "stat", None) => Some(stat.mzxid),
+        ("ls", None) => Some(stat.pzxid),
+        _ => None,
+    }
+}
+
+fn was_committed_before_request(scene: &Scene<'_>, of: ClientId, change: Zxid) -> bool {
+    past(scene)
+        .skip_while(|entry| !matches!(&*entry.what, TraceEvent::Asked { client, .. } if *client == of))
+        .any(|entry| matches!(&*entry.what, TraceEvent::Note { what: ProtocolEvent::Committed { zxid }, .. } if *zxid == change))
+}

@@ -1,0 +1,130 @@
+//! What is written below a client: its trouble, its recipe or request, and its session.
+
+use super::activity::{self, Activity, Request};
+use super::{Facts, Line, names, recipes};
+use crate::texts::Texts;
+use zebu_core::error::ZkError;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::ClientView;
+
+/// The lines below a client, the most important first.
+pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
+    let (scene, client) = (&facts.scene, activity.client);
+    let troubles: Vec<_> = troubles(facts, client).into_iter().flatten().map(|key| scene.texts.t(key)).collect();
+    let mut lines = Vec::new();
+    if !troubles.is_empty() {
+        lines.push(Line::new("alarm-text", troubles.join(&scene.texts.t("list.comma"))));
+    }
+
+    match (&activity.request, &client.recipe) {
+        (Some(request), _) => lines.extend(request_lines(scene.texts, request)),
+        (None, Some(recipe)) if !client.ended => lines.extend(recipes::doing(scene, facts.newest.tree, client, recipe)),
+        (None, _) => {}
+    }
+    let reconnection = reconnection(facts, client);
+    let is_placed = reconnection.is_some() || client.recipe.is_some() || !client.connected;
+    lines.extend(reconnection);
+
+    if let Some((seconds, _)) = session_left(facts, client) {
+        let [usual, urgent, short] = ["znodes.session.left", "znodes.session.expires", "time.s"]
+            .map(|key| scene.texts.fill(key, &[("n", &format!("{seconds:.1}"))]));
+        lines.push(
+            if troubles.is_empty() { Line::new("soft-text", usual).minor() } else { Line::new("alarm-text", urgent) }
+                .or(short),
+        );
+    }
+    if let Some(server) = client.server.filter(|_| !is_placed) {
+        lines.push(Line::new("soft-text", scene.texts.fill("znodes.client.at", &[("id", &server)])).minor());
+    }
+    lines
+}
+
+/// The seconds and the share that are left of a session with ephemeral znodes. Only a leader knows them.
+pub(super) fn session_left(facts: &Facts<'_>, client: &ClientView) -> Option<(f64, f64)> {
+    let session = facts.newest.server.sessions.iter().find(|session| Some(session.id) == client.session)?;
+    facts.newest.tree.ephemerals_of(session.id).next()?;
+
+    let seconds = session.expires?.since(facts.scene.view.at).as_secs_f64();
+    Some((seconds, seconds * 1000.0 / f64::from(session.timeout_ms.max(1))))
+}
+
+/// The texts for what is wrong with the client, and with its session.
+fn troubles(facts: &Facts<'_>, client: &ClientView) -> [Option<&'static str>; 2] {
+    let is_over =
+        facts.newest.is_whole && client.session.is_some_and(|id| !facts.newest.tree.sessions().contains_key(&id));
+    let ending = || {
+        activity::past(&facts.scene).find_map(|entry| match &*entry.what {
+            TraceEvent::Note { what: ProtocolEvent::SessionExpired { session }, .. }
+                if Some(*session) == client.session =>
+            {
+                Some("znodes.session.expired")
+            }
+            TraceEvent::Session { session, what: SessionChange::Closed, .. } if Some(*session) == client.session => {
+                Some("znodes.session.closed")
+            }
+            _ => None,
+        })
+    };
+    let session = is_over.then(|| ending().unwrap_or("znodes.session.ended"));
+
+    let own = match client {
+        ClientView { ended: true, .. } if is_over => None,
+        ClientView { ended: true, .. } => Some("znodes.client.stopped"),
+        ClientView { paused: true, .. } => Some("znodes.client.paused"),
+        ClientView { cut: true, .. } => Some("znodes.client.cut"),
+        ClientView { connected: false, session: Some(_), .. } => Some("znodes.client.disconnected"),
+        ClientView { .. } => None,
+    };
+    [own, session]
+}
+
+/// That the client has just continued its session, or replaced an expired one.
+fn reconnection(facts: &Facts<'_>, client: &ClientView) -> Option<Line> {
+    let texts = facts.scene.texts;
+    let text = facts.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+        TraceEvent::Session { client: of, what, .. } if *of == client.id && client.connected => match what {
+            SessionChange::Resumed { server } => Some(texts.fill("znodes.session.resumed", &[("id", server)])),
+            SessionChange::Expired => Some(texts.t("znodes.session.new")),
+            SessionChange::Opened | SessionChange::Disconnected | SessionChange::Closed => None,
+        },
+        _ => None,
+    })?;
+    Some(Line::new("tree-news-text", text))
+}
+
+fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
+    let operation = request.line.split(' ').next().unwrap_or_default();
+    let (class, result) = match (request.answer, request.error) {
+        (None, _) => ("soft-text", texts.t("znodes.result.pending")),
+        (Some(_), Some(ZkError::NoAuth)) => ("alarm-text", texts.t("znodes.result.no-permission")),
+        (Some(answer), error) if request.has_failed => {
+            let key = error.map(|error| format!("zk.{error:?}")).filter(|key| texts.has(key));
+            ("alarm-text", key.map_or_else(|| answer.into(), |key| texts.t(&key)))
+        }
+        (Some(answer), _) => ("good-text", success(texts, operation, answer)),
+    };
+
+    let short = format!(
+        "{operation} {}",
+        names::path_in(request.line).map_or(String::new(), |path| names::shortened(names::name(path), 7.0))
+    );
+    let asked = Line::new("", request.line.into()).or(short);
+    if request.is_stale {
+        return [asked, Line::new("tree-news-text", texts.fill("znodes.result.stale", &[("result", &result)]))];
+    }
+    [asked, Line::new(class, result)]
+        .map(|line| if request.is_recent { line } else { Line { class: "soft-text", ..line } })
+}
+
+fn success(texts: &Texts, operation: &str, answer: &str) -> String {
+    match operation {
+        "get" | "ls" => {
+            let value = answer.rsplit_once(" (version").map_or(answer, |(value, _)| value);
+            texts.fill("znodes.result.read", &[("value", &value)])
+        }
+        "stat" => texts.t("znodes.result.exists"),
+        "getAcl" | "getAllChildrenNumber" | "getEphemerals" | "multi" | "multiRead" | "whoami" => answer.into(),
+        _ => texts.t("znodes.result.done"),
+    }
+}

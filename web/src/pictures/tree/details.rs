@@ -1,0 +1,66 @@
+//! All that a server knows about one znode, for its popover.
+
+use super::{activity, names, ties, znode};
+use crate::pictures::Scene;
+use zebu_core::tree::{Node, NodeKind, Tree};
+
+/// The most characters of a value that are shown.
+const LONGEST_VALUE: usize = 400;
+
+/// The znode whose popover is open.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Details {
+    pub path: String,
+    pub exists: bool,
+    pub has_children: bool,
+    /// Its value, if a text field can hold it unchanged.
+    pub editable: String,
+    /// The key of each fact's name, and the fact.
+    pub facts: Vec<(&'static str, String)>,
+}
+
+impl Details {
+    /// `None` if no popover is open, or its server is down.
+    pub fn opened(scene: &Scene<'_>) -> Option<Details> {
+        let (server, path) = scene.options.tree.opened.as_ref()?;
+        let (tree, texts) = (scene.world.tree(*server)?, scene.texts);
+        let node = tree.get(path);
+        let value = node.map(|node| names::value(texts, node, LONGEST_VALUE)).unwrap_or_default();
+
+        let watchers = activity::watchers(scene, path).into_iter();
+        let watchers: Vec<_> =
+            watchers.map(|(client, kind)| format!("{client} ({})", texts.t(ties::watch_text(kind)))).collect();
+        let mut facts = vec![("znodes.fact.value", value.clone())];
+        facts.extend(node.into_iter().flat_map(|node| properties(scene, tree, path, node)));
+        facts.push(("znodes.fact.watchers", watchers.join(&texts.t("list.comma"))));
+        facts.retain(|(_, fact)| !fact.is_empty());
+
+        Some(Details {
+            path: path.clone(),
+            exists: node.is_some(),
+            has_children: node.is_some_and(|node| !node.children().is_empty()),
+            editable: if node.and_then(Node::data_slice) == Some(value.as_bytes()) { value } else { String::new() },
+            facts,
+        })
+    }
+}
+
+fn properties(scene: &Scene<'_>, tree: &Tree, path: &str, node: &Node) -> [(&'static str, String); 4] {
+    let (texts, stat) = (scene.texts, node.stat());
+    let mut kind = vec![znode::kind_name(texts, node.kind())];
+    kind.extend(names::sequence(path).map(|_| texts.t("znodes.kind.sequential")));
+    if let NodeKind::Ephemeral(session) = node.kind() {
+        let owner =
+            activity::client_of(scene, session).map_or_else(|| session.to_string(), |client| client.to_string());
+        kind.push(texts.fill("znodes.owner", &[("id", &owner)]));
+    }
+
+    let acl =
+        znode::restricted_acl(tree, node).map_or_else(|| texts.t("znodes.acl.open"), |entries| entries.join(", "));
+    [
+        ("znodes.fact.kind", kind.join(&texts.t("list.comma"))),
+        ("znodes.fact.version", stat.version.to_string()),
+        ("znodes.fact.zxids", texts.fill("znodes.zxids", &[("created", &stat.czxid), ("changed", &stat.mzxid)])),
+        ("znodes.fact.acl", acl),
+    ]
+}

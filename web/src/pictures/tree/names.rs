@@ -1,0 +1,82 @@
+//! Paths, names and values of znodes: their order, and their short forms.
+
+use crate::drawing::text;
+use crate::texts::Texts;
+use std::cmp::Ordering;
+use zebu_core::client::command_line;
+use zebu_core::collections::order;
+use zebu_core::tree::{Node, Tree, path};
+
+/// The last part of a path.
+pub(super) fn name(of: &str) -> &str {
+    of.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or(path::ROOT)
+}
+
+pub(super) fn parent(of: &str) -> Option<&str> {
+    path::with_ancestors(of).nth(1)
+}
+
+pub(super) fn child(parent: &str, name: &str) -> String {
+    format!("{}/{name}", parent.trim_end_matches('/'))
+}
+
+/// Whether a path is `branch` or lies below it.
+pub(super) fn is_in(path: &str, branch: &str) -> bool {
+    path.strip_prefix(branch.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The counter at the end of a sequential znode's name.
+pub(super) fn sequence(name: &str) -> Option<u32> {
+    let digits = name.get(name.len().checked_sub(10)?..)?;
+    digits.bytes().all(|byte| byte.is_ascii_digit()).then(|| digits.parse().ok())?
+}
+
+/// Parents before their children, and sequential siblings by their counters.
+pub(super) fn compare(one: &str, other: &str) -> Ordering {
+    let rank = |name| (sequence(name), name);
+    one.split('/').map(rank).cmp(other.split('/').map(rank))
+}
+
+/// The names of a znode's children, in the order of [`compare`].
+pub(super) fn children<'a>(tree: &'a Tree, path: &str) -> Vec<&'a str> {
+    let Some(node) = tree.get(path) else { return Vec::new() };
+    let mut ranked: Vec<_> = node.children().iter().map(|name| (sequence(name), name)).collect();
+    if !ranked.is_sorted() {
+        order::sort(&mut ranked);
+    }
+    ranked.into_iter().map(|(_, name)| name).collect()
+}
+
+/// A name in `room` type sizes. It keeps its end, where siblings usually differ.
+pub(super) fn shortened(name: &str, room: f64) -> String {
+    if let Some(number) = sequence(name) {
+        let prefix = name.get(..name.len() - 10).and_then(|start| start.split_inclusive('-').next()).unwrap_or("");
+        let word = prefix.trim_end_matches('-');
+        let forms = [&format!("{prefix}…{number}"), &format!("{word}…{number}"), &format!("…{number}")];
+        return text::first_fitting(&forms.map(String::as_str), 1.0, room.max(text::width(forms[2], 1.0)));
+    }
+    if text::width(name, 1.0) <= room {
+        return name.into();
+    }
+
+    let end: String = name.chars().skip(name.chars().count().saturating_sub(if room < 6.0 { 2 } else { 4 })).collect();
+    text::fit(name, 1.0, room - text::width(&end, 1.0)) + &end
+}
+
+/// The first characters of a znode's value, or its size if it isn't text.
+pub(super) fn value(texts: &Texts, node: &Node, characters: usize) -> String {
+    let data = node.data_slice().unwrap_or_default();
+    let start = data.get(..=characters * 4).unwrap_or(data);
+    let text = command_line::text(start, characters);
+    if start.contains(&0) || text.contains(char::REPLACEMENT_CHARACTER) {
+        return texts.fill("znodes.binary", &[("n", &data.len())]);
+    }
+    text
+}
+
+/// The path in a request line.
+pub(super) fn path_in(line: &str) -> Option<&str> {
+    let (before, rest) = line.split_at(line.find('/')?);
+    let path = rest.split(if before.ends_with('"') { '"' } else { ' ' }).next()?;
+    path::validate(path).is_ok().then_some(path)
+}

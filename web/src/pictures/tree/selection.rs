@@ -1,0 +1,164 @@
+//! Chooses the znodes that are worth drawing, the most important first. The work depends little on the size of the tree.
+
+use super::activity::Tie;
+use super::replicas::{self, Replica};
+use super::znode::Znode;
+use super::{Facts, names, recipes};
+use crate::pictures::Scene;
+use zebu_core::collections::{BTreeSet, order};
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::tree::{Tree, path};
+use zebu_core::wire::client::EventKind;
+
+/// The most znodes that are chosen for one reason, without zoom.
+const MOST: f64 = 24.0;
+
+/// The most znodes that are chosen because they have changed, or differ.
+const MOST_CHANGES: usize = 10;
+
+/// The bytes of a value that are searched.
+const SEARCHED_BYTES: usize = 256;
+
+/// The znodes that may be drawn.
+pub(super) struct Selection {
+    /// With all their ancestors, parents before children.
+    pub znodes: Vec<Znode>,
+    /// Positions in `znodes`, the most important first.
+    pub wanted: Vec<usize>,
+    /// The number of znodes that the search has found.
+    pub found: Option<usize>,
+}
+
+impl Selection {
+    pub fn new(facts: &Facts<'_>, replica: &Replica<'_>) -> Selection {
+        let options = &facts.scene.options.tree;
+        let most = (MOST * options.zoom) as usize;
+        let changed = changed(facts, replica);
+        let found = options.query().map(|query| search(replica.tree, query));
+        let mut paths = match &found {
+            Some(found) => found.iter().take(most).map(|path| String::from(*path)).collect(),
+            None => interesting(facts, replica, &changed, most),
+        };
+        paths.insert(0, path::ROOT.into());
+
+        let all: BTreeSet<&str> = paths.iter().flat_map(|wanted| path::with_ancestors(wanted)).collect();
+        let mut all: Vec<&str> = all.into_iter().collect();
+        order::sort_by(&mut all, |one, other| names::compare(one, other));
+        let position = |path: &str| all.binary_search_by(|other| names::compare(other, path)).ok();
+
+        let znodes = all.iter().map(|path| Znode {
+            parent: names::parent(path).and_then(position),
+            is_found: found.iter().flatten().take(most).any(|found| found == path),
+            ..Znode::new(facts, replica, path, changed.iter().any(|changed| changed == path))
+        });
+        Selection {
+            znodes: znodes.collect(),
+            wanted: paths.iter().filter_map(|path| position(path)).collect(),
+            found: found.map(|found| found.len()),
+        }
+    }
+}
+
+/// The znodes with this text in their names or values. A text with a slash is looked for in their paths.
+fn search<'a>(tree: &'a Tree, query: &str) -> Vec<&'a str> {
+    let has_query =
+        |text: &[u8]| text.windows(query.len().max(1)).any(|part| part.eq_ignore_ascii_case(query.as_bytes()));
+    let found = tree.walk().filter(|(path, node)| {
+        let (name, data) =
+            (if query.contains('/') { path } else { names::name(path) }, node.data_slice().unwrap_or_default());
+        has_query(name.as_bytes()) || has_query(data.get(..SEARCHED_BYTES).unwrap_or(data))
+    });
+    found.map(|(path, _)| path).collect()
+}
+
+fn interesting(facts: &Facts<'_>, replica: &Replica<'_>, changed: &[String], most: usize) -> Vec<String> {
+    let (scene, tree) = (&facts.scene, replica.tree);
+    let options = &scene.options.tree;
+    let mut paths: Vec<String> = options.opened.iter().map(|(_, path)| path.clone()).collect();
+    if let Some((parent, from)) = &options.unfolded {
+        let children = names::children(tree, parent);
+        let page = children.iter().cycle().skip(*from).take(most.min(children.len()));
+        paths.extend(page.map(|name| names::child(parent, name)));
+        paths.extend(branch(tree, parent, most));
+    }
+
+    paths.extend(scene.highlight.znodes.iter().filter(|path| tree.exists(path)).cloned());
+    paths.extend(used(facts, replica, most));
+    paths.extend_from_slice(changed);
+    for highlighted in &scene.highlight.znodes {
+        paths.extend(branch(tree, highlighted, most));
+    }
+    paths.extend(branch(tree, path::ROOT, most));
+
+    // The servers' own branch would take room from every lesson.
+    if paths.is_empty() && tree.exists(path::ZOOKEEPER) {
+        paths.push(path::ZOOKEEPER.into());
+    }
+    paths.iter().map(|path| outermost_fold(scene, path).unwrap_or(path).into()).collect()
+}
+
+fn outermost_fold<'a>(scene: &Scene<'a>, path: &str) -> Option<&'a str> {
+    let folds = scene.options.tree.folded.iter().filter(|folded| names::is_in(path, folded));
+    folds.map(String::as_str).min_by_key(|folded| folded.len())
+}
+
+/// The znodes that clients hold, own, watch or request.
+fn used(facts: &Facts<'_>, replica: &Replica<'_>, most: usize) -> Vec<String> {
+    let mut paths: Vec<&str> = Vec::new();
+    for activity in &facts.activities {
+        let owned = activity.client.session.into_iter().flat_map(|session| replica.tree.ephemerals_of(session));
+        paths.extend(owned.take(4).map(|path| &**path));
+
+        let ties = activity
+            .ties
+            .iter()
+            .filter(|(path, tie)| replica.tree.exists(path) || replica.is_whole && *tie != Tie::Requests);
+        paths.extend(ties.map(|(path, _)| path.as_str()));
+    }
+    order::sort_by(&mut paths, |one, other| names::compare(one, other));
+    paths.dedup();
+
+    let held = facts.scene.view.clients.iter().filter_map(recipes::held);
+    held.chain(paths.into_iter().map(String::from)).take(most).collect()
+}
+
+/// The znodes that were just created, changed or deleted, or that differ between servers.
+fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
+    if !replica.is_whole {
+        return Vec::new();
+    }
+    let mut paths = replica.differences(&facts.newest, MOST_CHANGES);
+    paths.extend(&facts.lagging);
+    if let Some(before) = facts.before(replica) {
+        paths.extend(replicas::unequal(&before.tree, &replica.server.tree).into_iter().take(MOST_CHANGES));
+    }
+
+    // A znode that came and went in the meantime is known only from the events.
+    let deleted = facts.scene.recent.iter().rev().filter_map(|entry| match &*entry.what {
+        TraceEvent::WatchFired { kind: EventKind::Deleted, path, .. }
+        | TraceEvent::Note { what: ProtocolEvent::ContainerRemoved { path }, .. } => Some(path.as_str()),
+        TraceEvent::Answered { line, error: None, .. } if line.starts_with("delete") => names::path_in(line),
+        _ => None,
+    });
+    paths.extend(deleted.take(MOST_CHANGES));
+    paths.into_iter().map(String::from).collect()
+}
+
+/// Znodes below `root`. Parents take turns, so that one with many children doesn't hide the others.
+fn branch(tree: &Tree, root: &str, most: usize) -> Vec<String> {
+    let mut parents = vec![(root.to_string(), names::children(tree, root).into_iter())];
+    let mut paths = Vec::new();
+    while paths.len() < most && !parents.is_empty() {
+        let start = paths.len();
+        for (parent, children) in &mut parents {
+            paths
+                .extend(children.take(3).map(|name| names::child(parent, name)).filter(|path| path != path::ZOOKEEPER));
+        }
+        paths.truncate(most);
+
+        parents.extend(paths.iter().skip(start).map(|path| (path.clone(), names::children(tree, path).into_iter())));
+        parents.retain(|(_, children)| children.len() > 0);
+    }
+    paths
+}

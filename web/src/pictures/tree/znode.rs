@@ -1,0 +1,281 @@
+//! One znode: what is written in it, and its shape.
+
+use super::replicas::{self, Replica};
+use super::{Facts, LINE, Line, activity, names, recipes};
+use crate::drawing::{Anchor, Group, point, text};
+use crate::pictures::Scene;
+use crate::scene::space::{Area, Point};
+use crate::texts::Texts;
+use zebu_core::client::access;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::command::ClientId;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::tree::{Node, NodeKind, Tree};
+
+/// The characters of a value that a view of the world has, so that old and new values can be compared.
+const VALUE: usize = 40;
+
+/// Whether a server has a znode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Presence {
+    Present,
+    /// It was just created.
+    New,
+    /// It was just deleted.
+    Deleted,
+    /// The leader has it.
+    Missing,
+    /// A client watches or requests its path.
+    Absent,
+}
+
+/// How much is written in a znode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Detail {
+    Full,
+    /// Without the names of kinds.
+    Plain,
+    /// Also with shorter texts.
+    Narrow,
+}
+
+/// A znode as one server has it.
+pub(super) struct Znode {
+    pub path: String,
+    /// Its position in the selection.
+    pub parent: Option<usize>,
+    pub presence: Presence,
+    pub kind: NodeKind,
+    pub owner: Option<ClientId>,
+    pub children: usize,
+    /// What stands below its name.
+    pub lines: Vec<Line>,
+    pub is_held: bool,
+    pub is_found: bool,
+    pub differs: bool,
+}
+
+impl Znode {
+    pub fn new(facts: &Facts<'_>, replica: &Replica<'_>, path: &str, has_changed: bool) -> Znode {
+        let (scene, node) = (&facts.scene, replica.tree.get(path));
+        let before = facts.before(replica);
+        let old = before.and_then(|before| replicas::listed(&before.tree, path));
+        let differs = replica.differs(&facts.newest, path);
+        let presence = match node {
+            Some(node) if before.is_some_and(|before| node.stat().czxid > before.committed) => Presence::New,
+            Some(_) => Presence::Present,
+            None if differs => Presence::Missing,
+            None if has_changed || old.is_some() => Presence::Deleted,
+            None => Presence::Absent,
+        };
+
+        let old_kind = old.and_then(|old| old.owner).map_or(NodeKind::Persistent, NodeKind::Ephemeral);
+        let kind = node.map_or(old_kind, Node::kind);
+        let owner = if let NodeKind::Ephemeral(session) = kind { activity::client_of(scene, session) } else { None };
+        let holder = scene.view.clients.iter().find(|client| Some(client.id) == owner && node.is_some());
+        let is_held = holder.and_then(recipes::held).is_some_and(|held| held == path);
+        let children = node.map_or(0, |node| node.children().len());
+        let mut znode = Znode {
+            path: path.into(),
+            parent: None,
+            presence,
+            kind,
+            owner,
+            children,
+            lines: Vec::new(),
+            is_held,
+            is_found: false,
+            differs,
+        };
+
+        znode.add_value(scene.texts, node, old.map(|old| old.data.as_str()));
+        znode.add_presence(facts);
+        let purpose = recipes::purpose(scene, replica.tree, path);
+        if let Some(node) = node {
+            znode.lines.extend(permissions(scene.texts, replica.tree, node));
+            znode.add_kind(scene, node, purpose.is_some());
+        }
+        znode.lines.extend(purpose);
+        znode
+    }
+
+    pub fn exists(&self) -> bool {
+        matches!(self.presence, Presence::Present | Presence::New)
+    }
+
+    fn add_value(&mut self, texts: &Texts, node: Option<&Node>, old: Option<&str>) {
+        let old = old.filter(|old| !old.is_empty() && !old.contains([char::REPLACEMENT_CHARACTER, '·']));
+        let value = node.map_or_else(|| old.unwrap_or_default().into(), |node| names::value(texts, node, VALUE));
+        let replaced = old.filter(|old| *old != value && self.presence == Presence::Present);
+
+        // Recipes write their client's name, which the line to the client already says.
+        if !value.is_empty() && self.owner.is_none_or(|owner| owner.to_string() != value) {
+            self.lines.push(Line::new("znode-value", format!("= {value}")).or(value));
+        }
+        self.lines
+            .extend(replaced.map(|old| Line::new("tree-news-text", texts.fill("znodes.was", &[("value", &old)]))));
+    }
+
+    fn add_presence(&mut self, facts: &Facts<'_>) {
+        let (class, key) = match self.presence {
+            Presence::Deleted => ("alarm-text", "znodes.deleted"),
+            Presence::Missing => ("tree-news-text", "znodes.missing"),
+            Presence::Absent => ("soft-text", "znodes.absent"),
+            Presence::Present | Presence::New if !self.differs => return,
+            Presence::Present | Presence::New if facts.newest.tree.exists(&self.path) => {
+                ("tree-news-text", "znodes.outdated")
+            }
+            Presence::Present | Presence::New => ("tree-news-text", "znodes.extra"),
+        };
+        self.lines.push(Line::new(class, facts.scene.texts.t(key)));
+    }
+
+    fn add_kind(&mut self, scene: &Scene<'_>, node: &Node, has_purpose: bool) {
+        // The usual kind is named only at the ends of branches.
+        if self.kind == NodeKind::Persistent && (self.children > 0 || has_purpose) {
+            return;
+        }
+        let sequential = names::sequence(&self.path).map(|_| scene.texts.t("znodes.kind.sequential"));
+        let words = [kind_name(scene.texts, self.kind)].into_iter().chain(sequential).chain(time_left(scene, node));
+        self.lines.extend(words.map(|words| Line::new("soft-text", words).minor()));
+    }
+
+    /// Its name after `prefix`, and the lines below it.
+    pub fn texts(&self, detail: Detail, prefix: &str) -> Vec<(&'static str, String)> {
+        let (name_room, room) = match detail {
+            Detail::Full => (9.0, 11.0),
+            Detail::Plain => (7.0, 8.0),
+            Detail::Narrow if self.children > 0 => (7.0, 8.0),
+            Detail::Narrow => (3.9, 4.2),
+        };
+        let name = format!("{prefix}{}", names::shortened(names::name(&self.path), name_room));
+        let lines = self.lines.iter().filter(|line| detail == Detail::Full || !line.is_minor);
+        [("znode-name", name)].into_iter().chain(lines.map(|line| (line.class, line.fit(1.0, room)))).collect()
+    }
+
+    /// Width and height, in type sizes.
+    pub fn measure(&self, detail: Detail) -> (f64, f64) {
+        let texts = self.texts(detail, "");
+        let widest = texts.iter().map(|(_, line)| text::width(line, 1.0)).fold(1.4, f64::max);
+        let margin = match self.kind {
+            NodeKind::Ttl(_) | NodeKind::Container => 1.8,
+            NodeKind::Persistent | NodeKind::Ephemeral(_) if detail == Detail::Narrow => 0.6,
+            NodeKind::Persistent | NodeKind::Ephemeral(_) => 1.1,
+        };
+        (widest + margin, texts.len() as f64 * LINE + 0.55)
+    }
+
+    /// All that is written in it, for screen readers.
+    pub fn label(&self, texts: &Texts) -> String {
+        let lines = self.lines.iter().map(|line| line.text.clone());
+        let owner = self.owner.map(|owner| texts.fill("znodes.owner", &[("id", &owner)]));
+        [self.path.clone()].into_iter().chain(lines).chain(owner).collect::<Vec<_>>().join(", ")
+    }
+
+    pub fn draw(&self, area: Area, size: f64, texts: &[(&'static str, String)]) -> Group {
+        let class = match self.presence {
+            Presence::Present => "tree-znode is-present",
+            Presence::New => "tree-znode is-present is-new",
+            Presence::Deleted => "tree-znode is-deleted",
+            Presence::Missing => "tree-znode is-missing",
+            Presence::Absent => "tree-znode is-absent",
+        };
+        let mut group = Group::new(&self.path, class)
+            .at(area.middle())
+            .class_if(self.is_held, "is-held")
+            .class_if(self.differs, "is-different")
+            .class_if(self.is_found, "is-found");
+        let frame = Area::around(Point::default(), area.width(), area.height());
+        outline(&mut group, self.kind, frame, size);
+
+        let first = point(0.0, (1.0 - texts.len() as f64) * LINE * size / 2.0);
+        for (row, (class, line)) in texts.iter().enumerate() {
+            group.text(class, first.moved(0.0, row as f64 * LINE * size), size, Anchor::Middle, line);
+        }
+        if let (Presence::Deleted, Some((_, name))) = (self.presence, texts.first()) {
+            let half = text::width(name, size) / 2.0 + size * 0.15;
+            group.line("znode-strike", &[first.moved(-half, size * 0.05), first.moved(half, size * 0.05)]);
+        }
+        if self.presence == Presence::New {
+            group.add(new_mark(size).at(point(frame.right - size * 0.15, frame.top + size * 0.05)));
+        }
+        group
+    }
+}
+
+/// Each kind has its own shape, so that none depends on colour.
+fn outline(group: &mut Group, kind: NodeKind, frame: Area, size: f64) {
+    match kind {
+        NodeKind::Persistent => group.rect("znode-box", frame, size * 0.2),
+        NodeKind::Ephemeral(_) => group.rect("znode-box is-ephemeral", frame, size * 0.85),
+        NodeKind::Container => {
+            group.rect("znode-box", frame.grown(size * 0.14), size * 0.3);
+            group.rect("znode-box", frame.grown(-size * 0.1), size * 0.1);
+        }
+        NodeKind::Ttl(_) => {
+            let (tip, x, y) = (frame.right, frame.right - size * 0.8, frame.bottom);
+            let corners = [(-tip, 0.0), (-x, -y), (x, -y), (tip, 0.0), (x, y), (-x, y), (-tip, 0.0)];
+            group.line("znode-box", &corners.map(|(x, y)| point(x, y)));
+        }
+    }
+}
+
+fn new_mark(size: f64) -> Group {
+    let (mut mark, arm) = (Group::new("new", "znode-new"), size * 0.2);
+    mark.circle("", Point::default(), size * 0.4);
+    mark.line("", &[point(-arm, 0.0), point(arm, 0.0)]);
+    mark.line("", &[point(0.0, -arm), point(0.0, arm)]);
+    mark
+}
+
+pub(super) fn kind_name(texts: &Texts, kind: NodeKind) -> String {
+    match kind {
+        NodeKind::Persistent => texts.t("znodes.kind.persistent"),
+        NodeKind::Ephemeral(_) => texts.t("znodes.kind.ephemeral"),
+        NodeKind::Container => texts.t("znodes.kind.container"),
+        NodeKind::Ttl(millis) => {
+            texts.fill("znodes.kind.ttl", &[("time", &texts.duration(millis.unsigned_abs().saturating_mul(1000)))])
+        }
+    }
+}
+
+/// What is left of a time to live, which counts from the last change.
+fn time_left(scene: &Scene<'_>, node: &Node) -> Option<String> {
+    let (NodeKind::Ttl(millis), true) = (node.kind(), node.children().is_empty()) else { return None };
+    let changed = node.stat().mzxid;
+    let proposal = activity::past(scene).find(|entry| matches!(&*entry.what, TraceEvent::Note { what: ProtocolEvent::Proposed { zxid, .. }, .. } if *zxid == changed))?;
+
+    let left = millis.unsigned_abs().saturating_mul(1000).saturating_sub(scene.view.at.0.saturating_sub(proposal.at.0));
+    Some(scene.texts.fill("znodes.time-left", &[("seconds", &format!("{:.1}", left as f64 / 1e6))]))
+}
+
+/// The entries of a znode's ACL as `scheme:id:permissions`. `None` if anyone may do anything.
+pub(super) fn restricted_acl(tree: &Tree, node: &Node) -> Option<Vec<String>> {
+    let entries: Vec<String> = tree.acl_of(node)?.iter().map(access::text).collect();
+    (entries != ["world:anyone:cdrwa"]).then_some(entries)
+}
+
+/// The start of an ACL in words.
+fn permissions(texts: &Texts, tree: &Tree, node: &Node) -> Vec<Line> {
+    let entries = restricted_acl(tree, node).unwrap_or_default();
+    let in_words = |entry: &String| {
+        let (identity, letters) = entry.rsplit_once(':')?;
+        let who = match identity.split_once(':')? {
+            ("world", _) => texts.t("znodes.acl.anyone"),
+            ("digest", user) => user.split(':').next()?.into(),
+            (_, id) => id.into(),
+        };
+        let key = match letters {
+            "cdrwa" if entries.len() == 1 => "znodes.acl.only",
+            "cdrwa" => "znodes.acl.all",
+            "r" => "znodes.acl.read",
+            _ => "znodes.acl.some",
+        };
+        Some(texts.fill(key, &[("letters", &letters), ("who", &who)]))
+    };
+
+    if entries.len() > 2 {
+        return vec![Line::new("", texts.fill("znodes.acl.many", &[("n", &entries.len())])).minor()];
+    }
+    entries.iter().filter_map(in_words).map(|words| Line::new("", words).minor()).collect()
+}
