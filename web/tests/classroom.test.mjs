@@ -60,7 +60,7 @@ test('the classroom mode never makes the servers smaller', async () => {
         const svg = document.querySelector('.stage-box .drawing');
         return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2;
       });
-      return Number(await lab.page.locator('.server .server-frame').first().getAttribute('r'));
+      return Number(await lab.page.locator('.server .server-frame').first().getAttribute('width'));
     };
     const before = await radius();
     await lab.page.keyboard.press('s');

@@ -68,17 +68,17 @@ test('every word on the small stages of the comparison can be read', async () =>
     await side.page.getByRole('button', { name: 'To the end' }).click();
     await painted(side.page, 500);
     const small = await side.page.evaluate((least) => {
-      const texts = document.querySelectorAll('.side-stage :is(.label, .server) text');
+      const texts = document.querySelectorAll('.side-stage :is(.island, .server) text');
       const size = (e) => parseFloat(getComputedStyle(e).fontSize) * e.getScreenCTM().a;
       return [texts.length, ...[...texts].map((e) => [size(e), e.textContent]).filter(([size]) => size < least)];
     }, least);
     assert.ok(small[0] > 50 && small.length === 1, JSON.stringify(small));
-    // No two badges meet.
+    // No two servers meet.
     const meet = await side.page.evaluate(() =>
       [...document.querySelectorAll('.side-stage')].flatMap((stage) => {
-        const badges = [...stage.querySelectorAll('.badge')].map((e) => [e.getBoundingClientRect(), e.textContent]);
-        return badges.flatMap(([a, one], i) =>
-          badges
+        const cards = [...stage.querySelectorAll('.server-frame')].map((e) => [e.getBoundingClientRect(), e.textContent]);
+        return cards.flatMap(([a, one], i) =>
+          cards
             .slice(i + 1)
             .filter(([b]) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)
             .map(([, other]) => `${one} and ${other}`),
@@ -88,7 +88,7 @@ test('every word on the small stages of the comparison can be read', async () =>
     assert.deepEqual(meet, []);
     // Nor do a server's words reach out of its pane.
     const out = await side.page.evaluate(() =>
-      [...document.querySelectorAll('.side-stage .label text')]
+      [...document.querySelectorAll('.side-stage .server text')]
         .filter((e) => {
           const [own, pane] = [e.getBoundingClientRect(), e.closest('.side-pane').getBoundingClientRect()];
           return own.left < pane.left || own.right > pane.right;
@@ -113,7 +113,7 @@ test('in classroom mode every word of the comparison has 24 pixels', async () =>
       .filter(([size]) => size < 23.5),
   );
   assert.deepEqual(small, []);
-  assert.ok((await side.page.locator('.badge:visible').allTextContents()).includes('prepared'), 'the participants wait for a decision');
+  assert.ok((await side.page.locator('.server-value:visible').allTextContents()).includes('prepared'), 'the participants wait for a decision');
   await side.close();
 });
 

@@ -125,8 +125,8 @@ export function painted(page, ms = 0) {
 
 // One page of the lab.
 export class Lab {
-  static async open(browser, url, { viewport = { width: 1600, height: 1000 }, colorScheme = 'light', hash = '#/?', reducedMotion = 'no-preference', synchronous, before } = {}) {
-    const page = await newPage(browser, { viewport, colorScheme, reducedMotion, synchronous });
+  static async open(browser, url, { viewport = { width: 1600, height: 1000 }, colorScheme = 'light', hash = '#/?', reducedMotion = 'no-preference', hasTouch, synchronous, before } = {}) {
+    const page = await newPage(browser, { viewport, colorScheme, reducedMotion, hasTouch, synchronous });
     if (before) await page.addInitScript(before);
     const lab = new Lab(page.context(), page);
     page.on('console', (message) => {

@@ -23,7 +23,7 @@ const lessons = readdirSync(new URL('../../static/scenarios', import.meta.url)).
 
 // Runs in the page: what is wrong with the texts of the picture now, and how many there are.
 function faults(least) {
-  const svg = document.querySelector('.stage-box .drawing');
+  const svg = document.querySelector('.stage-box :is(.drawing, [data-testid="spacetime"] svg)');
   const frame = svg.getBoundingClientRect();
   const scale = svg.getScreenCTM().a;
   const found = [];
@@ -32,29 +32,22 @@ function faults(least) {
     if (!text.textContent.trim() || !text.checkVisibility({ checkVisibilityCSS: true })) continue;
     const box = text.getBoundingClientRect();
     if (!box.width) continue;
-    if (least >= 18 && text.closest('.label, .server') && /.…$/.test(text.textContent)) found.push(`"${text.textContent}" is shortened`);
+    if (least >= 18 && text.closest('.server') && /.…$/.test(text.textContent)) found.push(`"${text.textContent}" is shortened`);
     // A line's box is higher than its letters.
     const spare = box.height * 0.14;
     const said = text.textContent.trim();
-    texts.push({ said, of: text.closest('.server')?.dataset.id, left: box.left + 1, right: box.right - 1, top: box.top + spare, bottom: box.bottom - spare });
+    texts.push({ said, of: text.closest('.server')?.dataset.key, left: box.left + 1, right: box.right - 1, top: box.top + spare, bottom: box.bottom - spare });
     const size = Number.parseFloat(getComputedStyle(text).fontSize) * scale;
     if (size < least - 0.05) found.push(`"${said}" has ${size.toFixed(1)} px`);
   }
-  const discs = [...svg.querySelectorAll('.server')].map((server) => {
-    const box = server.querySelector('.ring').getBoundingClientRect();
-    return { id: server.dataset.key, x: box.left + box.width / 2, y: box.top + box.height / 2, r: box.width / 2 };
-  });
+  const cards = [...svg.querySelectorAll('.server')].map((server) => [server.dataset.key, server.querySelector('.server-frame').getBoundingClientRect()]);
   const meet = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
   for (const [index, a] of texts.entries()) {
     if (a.left < frame.left - 1 || a.right > frame.right + 1 || a.top < frame.top - 1 || a.bottom > frame.bottom + 1) found.push(`"${a.said}" leaves the picture`);
     for (const b of texts.slice(index + 1)) if (meet(a, b)) found.push(`"${a.said}" and "${b.said}" overlap`);
-    for (const disc of discs) {
-      const x = Math.max(a.left - disc.x, disc.x - a.right, 0);
-      const y = Math.max(a.top - disc.y, disc.y - a.bottom, 0);
-      if (disc.id !== a.of && Math.hypot(x, y) < disc.r - 1) found.push(`"${a.said}" covers server ${disc.id}`);
-    }
+    for (const [id, card] of cards) if (id !== a.of && meet(a, card)) found.push(`"${a.said}" covers server ${id}`);
   }
-  for (const part of document.querySelectorAll('[data-mode="stage"] :is(.right, .predict, .challenge)')) {
+  for (const part of document.querySelectorAll('[data-mode="stage"] :is(.caption > *, .predict, .challenge)')) {
     if (part.scrollHeight > part.clientHeight + 3) found.push(`"${part.textContent}" is cut off`);
   }
   return { found, count: texts.length };
@@ -64,7 +57,7 @@ async function look(lab, size, least) {
   await inTime(`${lab.page.url()} at ${size.width}×${size.height}`, lab.page.setViewportSize(size));
   // The picture is laid out for its size soon after that has changed.
   await lab.page.waitForFunction(() => {
-    const svg = document.querySelector('.stage-box .drawing');
+    const svg = document.querySelector('.stage-box :is(.drawing, [data-testid="spacetime"] svg)');
     return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2 && Math.abs(svg.viewBox.baseVal.height - svg.clientHeight) < 2;
   });
   await painted(lab.page);
@@ -78,7 +71,8 @@ const share = Number(process.env.LESSONS ?? 1);
 for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
   const chosen = lessons.filter((_, index) => index % (part * share) === 0);
   test(`in the ${mode}, the texts of ${chosen.length} lessons can be read`, async () => {
-    const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${process.env.LAB_LANGUAGE ?? 'en'}')` });
+    // A text that fades out may lie under the one that replaces it, so nothing fades here.
+    const lab = await fresh(on, { hash: '#/?paused', reducedMotion: 'reduce', before: `localStorage.setItem('zebu-language', '${process.env.LAB_LANGUAGE ?? 'en'}')` });
     // The lowest speed, so that a slow machine doesn't play on to other pictures than a fast one.
     for (let i = 0; i < 6; i += 1) await lab.key('[');
     if (mode === 'classroom') await lab.page.keyboard.press('s');
@@ -112,7 +106,7 @@ const challenges = lessons.filter((name) => JSON.parse(readFileSync(new URL(`../
 for (const [language, showSolution] of [['en', 'Show the solution'], ['zh-CN', '查看解答']]) {
   test(`in the classroom, each challenge and its solution fit in all sizes (${language})`, async () => {
     assert.ok(challenges.includes('split-brain-challenge'));
-    const lab = await fresh(on, { hash: '#/?paused', before: `localStorage.setItem('zebu-language', '${language}')` });
+    const lab = await fresh(on, { hash: '#/?paused', reducedMotion: 'reduce', before: `localStorage.setItem('zebu-language', '${language}')` });
     for (let i = 0; i < 6; i += 1) await lab.key('[');
     await lab.key('s');
     const next = lab.page.locator('.next-row .primary');

@@ -33,15 +33,17 @@ test('what a server is stands on it in words and numbers, and its phases along t
   await lab.page.getByTestId('trace-digest').waitFor({ state: 'attached' });
   const leader = (await lab.servers()).find((server) => server.state === 'leading');
   const name = await lab.page.locator(`.server[data-key="${leader.id}"]`).getAttribute('aria-label');
-  assert.match(name, /leading/i);
+  assert.match(name, /leader/);
   const words = await lab.page.locator('.server-role').allTextContents();
-  assert.equal(words.filter((word) => word === 'LEADING').length, 1, `${words}`);
+  assert.equal(words.filter((word) => word === 'leader').length, 1, `${words}`);
   assert.deepEqual(await lab.page.locator('.server-number').allTextContents(), ['1', '2', '3', '4', '5']);
-  // Its log stands beside it: the numbers of the newest transactions, the committed ones solid.
+  // On request, its log has the zxids of the newest transactions. The committed ones are solid.
+  await lab.panel('display');
+  await lab.press('Zxids and phases');
+  await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
   for (const server of await lab.servers()) {
-    const numbers = (blocks) => lab.page.locator(`[data-log="${server.id}"] .block${blocks} text`).allTextContents();
-    const [all, committed] = [await numbers(''), await numbers(':is(.committed, .applied)')];
-    assert.deepEqual([all.at(-1), committed.at(-1)], [server.logged, server.committed].map((zxid) => zxid.split(':')[1]), `${server.id}`);
+    const last = (entries) => lab.page.locator(`.server[data-key="${server.id}"] ${entries} text`).last().textContent();
+    assert.deepEqual([await last('.entry'), await last('.is-committed')], [server.logged, server.committed], `${server.id}`);
   }
   await lab.panel('timeline');
   await settle(lab);
@@ -150,15 +152,15 @@ test('what happens is said in words, with the reason', async () => {
   assert.ok([...said.values()].some((why) => /same epoch, same zxid, larger id \(\d against \d\)/.test(why)), `${[...said.values()].join(' | ')}`);
 });
 
-test('votes are labelled, clocks have an arc, the board names the comparison that wins', async () => {
+test('votes are labelled, a meter counts them, the board names the comparison that wins', async () => {
   const lab = await open({ hash: '#/?paused' });
   for (let i = 0; i < 40 && !(await lab.page.getByTestId('decided').count()); i += 1) await lab.press('Step');
   assert.match(await lab.text('decided'), /is best: same epoch, same zxid, larger id \(\d against \d\)/);
   const rows = await lab.page.getByTestId('ballots').first().locator('tbody tr').count();
   assert.ok(rows >= 2, `${rows} ballots`);
-  assert.ok(await lab.page.locator('[data-clock]').count(), 'an arc is drawn');
+  assert.ok(await lab.page.locator('.quorum-answer').count(), 'a vote is in the meter');
   let labels = [];
-  const votes = () => labels.some((label) => /^VOTE \d \(\d+:\d+\)$/.test(label));
+  const votes = () => labels.some((label) => /^VOTE \d$/.test(label));
   for (let i = 0; i < 40 && !votes(); i += 1) {
     await lab.press('Step');
     await settle(lab);
@@ -233,9 +235,12 @@ test('a change of members is told in short, with both quorums, and leaves the st
   const stage = await lab.page.locator('.stage-box').boundingBox();
   const pane = await lab.page.locator('.members-pane').boundingBox();
   assert.ok(pane.y >= stage.y + stage.height, `the pane is at ${pane.y}, the stage ends at ${stage.y + stage.height}`);
-  const words = () => lab.page.locator('.label').allTextContents();
-  for (let i = 0; i < 60 && !(await words()).some((word) => /old \d/.test(word)); i += 1) await lab.press('Next');
-  assert.ok((await words()).some((word) => /old \d\/2\s*new \d\/3/.test(word)), JSON.stringify(await words()));
+  const meters = async () => {
+    await lab.view('servers');
+    return lab.page.locator('.quorum').first().textContent();
+  };
+  for (let i = 0; i < 200 && !/old voters/.test(await meters()); i += 1) await lab.press('Step');
+  assert.match(await meters(), /old voters: \d, needs 2.*new voters: \d, needs 3/);
   const asked = lab.page.locator('.talk .brief').first();
   assert.equal(await asked.locator('summary').textContent(), 'reconfig Joining: 4, 5');
   assert.match(await asked.locator('p').textContent(), /^reconfig server\.4=.*server\.5=/);
@@ -253,7 +258,7 @@ test('the space-time diagram has the same run, and an event lights its causes an
   const [, causes, effects] = picked.match(/causes: (\d+), effects: (\d+)/).map(Number);
   assert.ok(causes > 0 && effects > 0, picked);
   await lab.press('Stage');
-  assert.ok(await lab.page.locator('.lit-ring').count(), 'the same selection on the stage');
+  assert.ok(await lab.page.locator('.server.lit').count(), 'the same selection on the stage');
 });
 
 test('the figures are counts of the event log', async () => {
@@ -272,7 +277,7 @@ test('L opens a legend of exactly what is on the screen', async () => {
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press('l');
   const glyphs = await lab.page.getByTestId('legend').locator('[data-glyph]').evaluateAll((all) => all.map((g) => g.dataset.glyph));
-  for (const sign of ['leader', 'follower', 'cut', 'epoch', 'client']) assert.ok(glyphs.includes(sign), `${sign} in ${glyphs}`);
+  for (const sign of ['leader', 'follower', 'island', 'epoch', 'client']) assert.ok(glyphs.includes(sign), `${sign} in ${glyphs}`);
   for (const sign of ['down', 'looking', 'observer', 'slow']) assert.ok(!glyphs.includes(sign), `${sign} is not on the screen`);
   await lab.page.keyboard.press('l');
   await lab.page.getByTestId('legend').waitFor({ state: 'detached' });
@@ -281,11 +286,12 @@ test('L opens a legend of exactly what is on the screen', async () => {
 test('geometries, and a server that is dragged', async () => {
   const lab = await open({ hash: '#/?step=300' });
   await lab.panel('display');
-  const places = () => lab.page.locator('.server').evaluateAll((all) => all.map((s) => s.getAttribute('transform')));
+  const places = () => lab.page.locator('.server-place').evaluateAll((all) => all.map((s) => s.getAttribute('transform')));
   const ring = await places();
   for (const name of ['row', 'centres']) {
     await lab.page.getByLabel('Server layout').selectOption(name);
     await settle(lab);
+    await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
     assert.notDeepEqual(await places(), ring);
   }
   const box = await lab.page.locator('.server[data-key="2"] .server-frame').boundingBox();
@@ -455,7 +461,7 @@ test('roles and stages are told apart without colour', async () => {
   });
   assert.equal(new Set(Object.values(looks)).size, Object.keys(looks).length, JSON.stringify(looks));
   const words = await lab.page.locator('.server-role').allTextContents();
-  assert.ok(words.includes('LEADING') && words.some((w) => /follows/.test(w)));
+  assert.ok(words.includes('leader') && words.some((w) => /follows/.test(w)));
 });
 
 test('with reduced motion a message stands in at most three places', async () => {

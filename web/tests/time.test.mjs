@@ -260,12 +260,15 @@ test('the geometry and dragged servers are in the link', async () => {
   const lab = await elected();
   await lab.panel('display');
   await lab.page.getByLabel('Server layout').selectOption('row');
+  await painted(lab.page);
+  await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
   const box = await lab.page.locator('.server[data-key="2"] .server-frame').boundingBox();
   await lab.page.mouse.move(box.x + box.width / 2, box.y + 12);
   await lab.page.mouse.down();
   await lab.page.mouse.move(box.x + box.width / 2 + 60, box.y - 60, { steps: 4 });
   await lab.page.mouse.up();
-  const places = (page) => page.page.locator('.server').evaluateAll((all) => all.map((s) => s.getAttribute('transform').match(/[\d.]+/g).map((n) => Math.round(Number(n) / 4))));
+  await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
+  const places = (page) => page.page.locator('.server-place').evaluateAll((all) => all.map((s) => s.getAttribute('transform').match(/[\d.]+/g).map((n) => Math.round(Number(n) / 4))));
   const address = await link(lab);
   const other = await fresh(on, { address });
   await other.panel('display');

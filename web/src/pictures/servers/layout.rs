@@ -16,6 +16,9 @@ use zebu_core::sim::view::Place;
 pub(super) const TITLE: f64 = 2.2;
 pub(super) const METER: f64 = 2.5;
 
+/// The room for the words at each end of a title.
+const TITLE_WIDTH: f64 = 14.5;
+
 /// The distance between two islands.
 pub(super) const CHANNEL: f64 = 1.8;
 
@@ -323,6 +326,12 @@ impl Layout {
         let mut taken = Taken::new(self.size.0, self.size.1);
         self.servers.iter().for_each(|(_, card)| taken.area(card.grown(self.type_size * 0.6)));
 
+        for IslandPlace { area, body, .. } in &self.islands {
+            let (title, width) = (Area { bottom: body.top, ..*area }, (TITLE_WIDTH * self.type_size).min(area.width()));
+            taken.area(Area { right: title.left + width, ..title });
+            taken.area(Area { left: title.right - width, ..title });
+        }
+
         for (index, (id, server)) in seats.iter().enumerate() {
             let may_speak = seats.len() <= FEW_CLIENTS || index < 2;
             let with_words = may_speak.then(|| self.seat_near(*server, CLIENT, &taken)).flatten();
@@ -340,7 +349,8 @@ impl Layout {
     /// The disc is between the words and the server, so that its line doesn't cross them.
     fn disc_in(&self, seat: Area, server: Option<ServerId>) -> Point {
         let inset = self.type_size * BARE_CLIENT.1 / 2.0;
-        let is_above = server.and_then(|id| self.server(id)).is_some_and(|card| seat.middle().y < card.top);
+        let is_above =
+            server.and_then(|id| self.server(id)).is_some_and(|card| seat.middle().y < card.top + inset / 2.0);
         point(seat.middle().x, if is_above { seat.bottom - inset } else { seat.top + inset })
     }
 
@@ -351,19 +361,27 @@ impl Layout {
         let card = server.and_then(|id| self.server(id)).unwrap_or(Area::new(0.0, 0.0, 0.0, 0.0));
         let centres: Vec<Point> = island.members.iter().filter_map(|id| Some(self.server(*id)?.middle())).collect();
 
+        let mean = |part: fn(&Point) -> f64| centres.iter().map(part).sum::<f64>() / centres.len() as f64;
+        let middle = point(mean(|at| at.x), mean(|at| at.y));
+
         let mut best: Option<(f64, Area)> = None;
-        for seat in positions(island.body, width * size, height * size, size * 0.9) {
+        for seat in positions(
+            Area { top: island.area.top + size * 0.2, ..island.body },
+            width * size,
+            height * size,
+            size * 0.9,
+        ) {
             let disc = self.disc_in(seat, server);
-            let distance = (disc.distance(card.nearest(disc)) / size - width * 0.75).abs();
+            let distance = (disc.distance(card.nearest(disc)) / size - width * 0.65).abs();
             let cost = distance + (disc.y - card.middle().y + size).abs() / size * 0.3;
             if best.is_some_and(|(best, _)| best <= cost) || !taken.is_free(&seat) {
                 continue;
             }
 
-            let is_on_link = centres.iter().any(|a| centres.iter().any(|b| seat.is_crossed(*a, *b)));
+            let is_on_link = centres.iter().any(|a| centres.iter().chain([&middle]).any(|b| seat.is_crossed(*a, *b)));
             let is_behind =
                 self.servers.iter().any(|(_, other)| *other != card && other.is_crossed(disc, card.middle()));
-            let cost = cost + if is_on_link { 14.0 } else { 0.0 } + if is_behind { 20.0 } else { 0.0 };
+            let cost = cost + if is_on_link { 10.0 } else { 0.0 } + if is_behind { 20.0 } else { 0.0 };
             if best.is_none_or(|(best, _)| cost < best) {
                 best = Some((cost, seat));
             }

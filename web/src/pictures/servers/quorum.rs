@@ -60,11 +60,13 @@ impl Canvas<'_> {
                 [("have", &tally.names.len()), ("need", &tally.need), ("about", &about)];
             self.scene.texts.fill(&format!("quorum.{}{form}", tally.kind), &values)
         });
+        let needs = self.scene.texts.fill("quorum.needs", &[("need", &tally.need)]);
         let meter = parts::meter_width(tally.slots, size) + size * 0.5;
         let choices = [
             (meter, &long, self.size),
             (meter, &long, size),
             (meter, &short, size),
+            (meter, if tally.names.len() < tally.need { &needs } else { &short }, size),
             (0.0, &long, size),
             (0.0, &short, size),
         ];

@@ -438,7 +438,8 @@ impl Layer {
         };
         all.into_iter()
             .map(|(sprite, slot, pose)| {
-                let covered = sprite.shown == Shown::Dot && (covered(pose.at) || pose.stopped && pose.ink < 0.5);
+                let covered = sprite.shown == Shown::Dot
+                    && (covered(pose.at) || pose.stopped && (pose.ink < 0.5 || sprite.look == Look::Tick));
                 (slot, pose, if covered { Shown::Covered } else { sprite.shown })
             })
             .collect()
