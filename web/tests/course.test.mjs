@@ -49,7 +49,7 @@ test('pasted into a page, the lesson says its sentence, at every size and in the
 
 test('an embedded run shows the moment and the commands that were shared', async (context) => {
   const lab = await fresh(on, { hash: '#/s/leader-crash?step=200' });
-  await lab.press('Kill server 1');
+  await lab.press('Stop server 1');
   const servers = await lab.servers();
   assert.equal(servers[0].state, 'down');
   await lab.press('Share');
@@ -80,8 +80,8 @@ test('the QR code fills the screen; a run that is too long for one offers its le
   await screen.click();
   await screen.waitFor({ state: 'detached' });
   await lab.press('Close');
-  await lab.press('Kill server 1');
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 1');
+  await lab.press('Stop server 2');
   await lab.press('Share');
   assert.match(await lab.text('qr-note'), /too long/);
   await lab.button('Enlarge').last().dispatchEvent('click');
@@ -132,7 +132,7 @@ test('ten seconds of film are exported', { timeout: 300_000 }, async (context) =
 test('an exercise refuses other faults, notices that it is solved, and the list remembers it', async () => {
   const lab = await fresh(on, { hash: '#/s/exercise-leader-steps-down?run=end' });
   await lab.leader();
-  await lab.press('Kill server 5');
+  await lab.press('Stop server 5');
   await lab.page.getByTestId('notice').filter({ hasText: 'cutting links' }).waitFor();
   await lab.cut([1, 2, 3], [5]);
   await lab.play();

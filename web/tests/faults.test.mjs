@@ -77,6 +77,7 @@ test('kill, restart and freeze from the menu and by key', async () => {
   await is(3, 'up');
   await lab.page.keyboard.press('4');
   await lab.page.keyboard.press('f');
+  await lab.panel('server');
   await lab.button('Resume server 4').first().waitFor({ state: 'attached' });
 });
 

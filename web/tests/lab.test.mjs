@@ -25,11 +25,11 @@ test('five servers elect a leader by themselves', async () => {
 test('after the leader is killed another leads in a higher epoch, and the dead one comes back as a follower', async () => {
   await lab.hurry();
   const first = await lab.leader();
-  await lab.press(`Kill server ${first.id}`);
+  await lab.press(`Stop server ${first.id}`);
   await lab.until('the killed one is down', (servers) => servers[first.id - 1].state === 'down');
   const second = await lab.leader({ after: first.epoch });
   assert.notEqual(second.id, first.id);
-  await lab.press(`Restart server ${first.id}`);
+  await lab.press(`Start server ${first.id}`);
   await lab.until('it follows again, in the new epoch', (all) => {
     const back = all[first.id - 1];
     return back.state === 'following' && back.epoch === second.epoch;

@@ -87,7 +87,7 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
   const before = (await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
-  await lab.press(`Kill server ${leader.id}`);
+  await lab.press(`Stop server ${leader.id}`);
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
@@ -398,7 +398,7 @@ test('a recorded run is a file that replays to the same state', async () => {
   const lab = await open({ hash: '#/?step=200' });
   await lab.panel('timeline');
   await lab.press('Record');
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 2');
   for (let i = 0; i < 12; i += 1) await lab.press('Step');
   await settle(lab);
   const servers = JSON.stringify(await lab.servers());
@@ -440,7 +440,7 @@ test('everything by keyboard, the live region speaks', async () => {
   const live = lab.page.getByTestId('live');
   assert.equal(await live.getAttribute('aria-live'), 'polite');
   const before = await live.textContent();
-  await lab.press('Kill server 3');
+  await lab.press('Stop server 3');
   await lab.press('Step');
   await settle(lab);
   assert.notEqual(await live.textContent(), before);

@@ -128,7 +128,7 @@ test('a command in the past starts a new branch, and the old one is one press aw
   const end = await moment(lab);
   const digest = await lab.text('digest');
   for (let i = 0; i < 30; i += 1) await lab.page.keyboard.press('ArrowLeft');
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 2');
   const lines = lab.page.getByTestId('lines').locator('.line');
   assert.equal(await lines.count(), 2);
   assert.match(await lines.nth(1).getAttribute('aria-label'), new RegExp(`Branch 2, starts at event ${end - 30}, .*Server 2|kill`, 'i'));
@@ -145,7 +145,7 @@ test('two branches are compared from the list of branches, by keyboard; the firs
   await lab.key('Alt+ArrowRight');
   for (let i = 0; i < 40; i += 1) await lab.page.keyboard.press('ArrowLeft');
   const parting = await moment(lab);
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 2');
   await blur(lab);
   for (let i = 0; i < 30; i += 1) await lab.page.keyboard.press('ArrowRight');
   const compare = lab.button('Compare with branch 1').first();
@@ -199,7 +199,7 @@ test('run until a new leader, a zxid on a server, a violated invariant', async (
   const lab = await elected();
   const leader = await lab.leader();
   await lab.panel('timeline');
-  await lab.press(`Kill server ${leader.id}`);
+  await lab.press(`Stop server ${leader.id}`);
   await lab.press('a new leader');
   const second = await lab.leader({ after: leader.epoch });
   await lab.pause();
@@ -218,7 +218,7 @@ test('a link opens at the same digest, with branches and bookmarks', async () =>
   const lab = await elected();
   await lab.page.keyboard.press('b');
   for (let i = 0; i < 20; i += 1) await lab.page.keyboard.press('ArrowLeft');
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 2');
   await blur(lab);
   for (let i = 0; i < 15; i += 1) await lab.page.keyboard.press('ArrowRight');
   const [digest, events] = [await lab.text('digest'), await lab.text('events')];
@@ -285,7 +285,7 @@ test('the geometry and dragged servers are in the link', async () => {
 
 test('a trace is saved and opened again as the same; ShiViz, Mermaid and pictures are saved', async () => {
   const lab = await elected();
-  await lab.press('Kill server 2');
+  await lab.press('Stop server 2');
   await blur(lab);
   for (let i = 0; i < 9; i += 1) await lab.page.keyboard.press('ArrowRight');
   const digest = await lab.text('digest');

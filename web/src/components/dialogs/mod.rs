@@ -80,16 +80,6 @@ const KEYS: [(&str, &str); 23] = [
     ("Esc", "help.escape"),
 ];
 
-const SIGNS: [&str; 7] = [
-    "help.sign.leader",
-    "help.sign.epoch",
-    "help.sign.request",
-    "help.sign.tick",
-    "help.sign.cut",
-    "help.sign.observer",
-    "help.sign.down",
-];
-
 /// The help dialog with keys and signs.
 #[component]
 pub fn Help() -> Html {
@@ -104,9 +94,7 @@ pub fn Help() -> Html {
                 { for KEYS.iter().map(|(key, what)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ t.t(what) }</dd></> }) }
             </dl>
             <h3>{ t.t("help.signs") }</h3>
-            <ul class="signs">
-                { for SIGNS.iter().map(|sign| html! { <li>{ t.t(sign) }</li> }) }
-            </ul>
+            <p>{ t.t("help.signs.about") }</p>
         </Frame>
     }
 }
@@ -117,9 +105,9 @@ mod tests {
     use crate::texts::{Lang, Texts};
 
     #[test]
-    fn every_key_and_sign_has_its_words() {
+    fn every_key_has_its_words() {
         let t = Texts::load(Lang::En);
-        for key in KEYS.iter().map(|(_, k)| *k).chain(SIGNS) {
+        for key in KEYS.iter().map(|(_, k)| *k) {
             assert!(t.has(key), "{key}");
         }
     }
