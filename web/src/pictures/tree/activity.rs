@@ -1,7 +1,7 @@
 //! What the clients have to do with znodes: what they own, watch and request, and of what they were notified.
 
-use super::names;
 use super::replicas::Replica;
+use super::{names, recipes};
 use crate::history::event_index::Entry;
 use crate::pictures::Scene;
 use zebu_core::collections::BTreeSet;
@@ -62,6 +62,10 @@ impl<'a> Activity<'a> {
                 }
             }
         }
+
+        for Activity { client, ties, .. } in &mut all {
+            recipes::drop_incidental(scene, client, ties);
+        }
         all
     }
 
@@ -120,10 +124,15 @@ fn notification(scene: &Scene<'_>, to: ClientId) -> Option<(String, Tie)> {
     Some((last.0.clone(), Tie::Notified(last.1, 1 + fired.filter(|earlier| *earlier == last).count())))
 }
 
+/// Whether an error means that a server didn't allow a request.
+pub(super) fn is_refusal(error: ZkError) -> bool {
+    !matches!(error, ZkError::ConnectionLoss | ZkError::NoNode)
+}
+
 fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
     // Only the answer has the name of a sequential znode.
     let created = request.answer.filter(|_| request.line.starts_with("create") && !request.has_failed);
-    let is_refused = request.has_failed && request.error != Some(ZkError::ConnectionLoss);
+    let is_refused = request.has_failed && request.error.is_none_or(is_refusal);
     Some((created.or(names::path_in(request.line))?.into(), if is_refused { Tie::Refused } else { Tie::Requests }))
 }
 
@@ -176,7 +185,10 @@ fn last_change(newest: &Replica<'_>, request: &Request<'_>) -> Option<Zxid> {
 }
 
 fn was_committed_before_request(scene: &Scene<'_>, of: ClientId, change: Zxid) -> bool {
-    past(scene)
-        .skip_while(|entry| !matches!(&*entry.what, TraceEvent::Asked { client, .. } if *client == of))
-        .any(|entry| matches!(&*entry.what, TraceEvent::Note { what: ProtocolEvent::Committed { zxid }, .. } if *zxid == change))
+    past(scene).skip_while(|entry| !matches!(&*entry.what, TraceEvent::Asked { client, .. } if *client == of)).any(
+        |entry| match &*entry.what {
+            TraceEvent::Note { what: ProtocolEvent::Committed { zxid }, .. } => *zxid == change,
+            _ => false,
+        },
+    )
 }

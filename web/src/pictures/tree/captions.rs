@@ -22,6 +22,7 @@ pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
         (None, Some(recipe)) if !client.ended => lines.extend(recipes::doing(scene, facts.newest.tree, client, recipe)),
         (None, _) => {}
     }
+    lines.extend(refusals(facts, client).filter(|_| activity.request.as_ref().is_some_and(|last| last.has_failed)));
     let reconnection = reconnection(facts, client);
     let is_placed = reconnection.is_some() || client.recipe.is_some() || !client.connected;
     lines.extend(reconnection);
@@ -91,6 +92,16 @@ fn reconnection(facts: &Facts<'_>, client: &ClientView) -> Option<Line> {
         _ => None,
     })?;
     Some(Line::new("tree-news-text", text))
+}
+
+/// That several requests were just refused.
+fn refusals(facts: &Facts<'_>, of: &ClientView) -> Option<Line> {
+    let errors = facts.scene.recent.iter().filter_map(|entry| match &*entry.what {
+        TraceEvent::Answered { client, error, .. } if *client == of.id => *error,
+        _ => None,
+    });
+    let count = errors.filter(|error| activity::is_refusal(*error)).count();
+    (count > 1).then(|| Line::new("", facts.scene.texts.fill("znodes.result.failures", &[("n", &count)])))
 }
 
 fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {

@@ -7,6 +7,7 @@ use crate::scene::space::{Area, Point};
 use crate::state::{Action, Target};
 use zebu_core::collections::order;
 use zebu_core::recipe::{Kind, State};
+use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::ClientView;
 
 /// Widths in type sizes: of a disc with its margin, and of the narrowest, a usual and the widest caption.
@@ -81,12 +82,9 @@ impl<'a> Row<'a> {
     }
 
     /// Moves each client as close to its `wish` as its neighbours allow.
-    pub fn place(&mut self, area: Area, size: f64, wish: &dyn Fn(&Activity<'_>) -> f64) {
-        for cluster in &mut self.clusters {
-            cluster.x = cluster.members.first().map_or(0.0, |(activity, _)| wish(activity).round());
-        }
-        let id = |cluster: &Cluster<'_>| cluster.members.first().map(|(activity, _)| activity.client.id);
-        order::sort_by(&mut self.clusters, |one, other| one.x.total_cmp(&other.x).then(id(one).cmp(&id(other))));
+    pub fn place(&mut self, area: Area, size: f64, wish: &dyn Fn(&Activity<'_>) -> Option<f64>) {
+        self.set_wishes(area, size, wish);
+        order::sort_by(&mut self.clusters, |one, other| one.x.total_cmp(&other.x).then(one.id().cmp(&other.id())));
 
         // Without the widths of those before them, the places must only ascend. Runs that don't, share their mean.
         let (mut runs, mut used) = (Vec::<(f64, usize)>::new(), 0.0);
@@ -102,6 +100,20 @@ impl<'a> Row<'a> {
         let shifts = runs.into_iter().flat_map(|(sum, count)| std::iter::repeat_n(sum / count as f64, count));
         for (cluster, shift) in self.clusters.iter_mut().zip(shifts) {
             cluster.x += shift.min(area.right - used).max(area.left);
+        }
+    }
+
+    /// A client without a wish stands aside, unless all others wish for the same place.
+    fn set_wishes(&mut self, area: Area, size: f64, wish: &dyn Fn(&Activity<'_>) -> Option<f64>) {
+        let wishes: Vec<_> =
+            self.clusters.iter().map(|cluster| Some(wish(cluster.members.first()?.0)?.round())).collect();
+        let [left, right] =
+            [f64::min, f64::max].map(|outer| wishes.iter().flatten().copied().reduce(outer).unwrap_or(area.middle().x));
+        let first = self.clusters.iter().zip(&wishes).filter_map(|(cluster, wish)| wish.and(cluster.id())).min();
+
+        let aside = if left < right { size * (USUAL + 3.0) } else { 0.0 };
+        for (cluster, wish) in self.clusters.iter_mut().zip(wishes) {
+            cluster.x = wish.unwrap_or(if cluster.id() < first { left - aside } else { right + aside });
         }
     }
 
@@ -130,6 +142,10 @@ impl<'a> Row<'a> {
 }
 
 impl Cluster<'_> {
+    fn id(&self) -> Option<ClientId> {
+        self.members.first().map(|(activity, _)| activity.client.id)
+    }
+
     fn lines(&self) -> impl Iterator<Item = &Line> {
         let lines = self.members.iter().take(1).flat_map(|(_, lines)| lines);
         lines.filter(|line| self.members.len() == 1 || !line.is_minor)
@@ -137,7 +153,12 @@ impl Cluster<'_> {
 
     /// How much wider it would like to be.
     fn lack(&self) -> f64 {
-        let widest = self.lines().map(|line| text::width(&line.text, 1.0) + 1.2).fold(USUAL + 1.0, f64::max);
+        let least = match self.members.first() {
+            Some((Activity { request: Some(_), .. }, _)) => USUAL * 1.7,
+            Some((Activity { ties, .. }, _)) if !ties.is_empty() => USUAL * 1.2,
+            Some(_) | None => NARROWEST,
+        };
+        let widest = self.lines().map(|line| text::width(&line.text, 1.0) + 1.2).fold(least, f64::max);
         (widest.min(WIDEST) - self.width).max(0.0)
     }
 

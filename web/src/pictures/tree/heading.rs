@@ -67,9 +67,11 @@ pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, drawn: &Drawn) -> Vec<
     notes
 }
 
-/// The number of notifications in this run, while one is drawn.
+/// The number of notifications in this run, while several are drawn.
 fn notifications(facts: &Facts<'_>) -> Option<Line> {
-    facts.activities.iter().flat_map(|activity| &activity.ties).find(|(_, tie)| matches!(tie, Tie::Notified(..)))?;
+    let ties = facts.activities.iter().flat_map(|activity| &activity.ties);
+    ties.filter(|(_, tie)| matches!(tie, Tie::Notified(..))).nth(1)?;
+
     let count = facts.scene.events.iter().filter(|entry| matches!(*entry.what, TraceEvent::WatchFired { .. })).count();
     Some(Line::new("tree-news-text", facts.scene.texts.fill("znodes.notifications", &[("n", &count)])))
 }

@@ -240,3 +240,6 @@ impl Line {
         text::first_fitting(&[&self.text, self.short.as_ref().unwrap_or(&self.text)], size, room)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -105,7 +105,7 @@ impl<'a> Panel<'a> {
         let (mut row, mut clients) =
             (Row::new(self.facts, &self.members, area.width() / fit.size), Group::new("clients", ""));
         let top = area.bottom - fit.clients * fit.size;
-        row.place(area, fit.size, &|activity| ties::best_place(&shown, activity, fit.size).unwrap_or(area.middle().x));
+        row.place(area, fit.size, &|activity| ties::best_place(&shown, activity, fit.size));
         let places = row.draw(self.facts, &mut clients, top, fit.size);
 
         let lowest = shown.iter().map(|shown| shown.area.bottom).fold(window.top, f64::max);

@@ -18,6 +18,15 @@ pub(super) struct Ties<'a> {
     pub size: f64,
 }
 
+/// The label of a line, before it has a place.
+struct Label {
+    group: Group,
+    is_watch: bool,
+    /// The longest text first.
+    words: Vec<String>,
+    curve: [Point; 4],
+}
+
 /// The ties of a client to the drawn znodes, the strongest first.
 fn of<'a>(znodes: &'a [Shown<'a>], activity: &Activity<'_>) -> Vec<(&'a Shown<'a>, Tie)> {
     let owned = znodes.iter().filter(|shown| shown.znode.owner == Some(activity.client.id));
@@ -58,7 +67,15 @@ impl Ties<'_> {
                 let parallel = ties.iter().take(position).filter(|(other, _)| other.znode.path == shown.znode.path);
                 let [upper, lower] = self.route(shown, *at, parallel.count() as f64);
                 let mut line = self.group(activity, shown, *tie);
-                unlabelled.push((line.clone(), *tie, lower));
+                if !self.fades(activity, shown) {
+                    let words = label_texts(self.scene.texts, *tie, is_brief(clients, shown, *tie));
+                    unlabelled.push(Label {
+                        group: line.clone(),
+                        is_watch: matches!(tie, Tie::Watches(_)),
+                        words,
+                        curve: lower,
+                    });
+                }
 
                 line.curve("tie-line", upper);
                 line.line("tie-line", &[upper[3], lower[0]]);
@@ -71,17 +88,19 @@ impl Ties<'_> {
         }
 
         // What has just happened gets its label first.
-        let (states, news): (Vec<_>, Vec<_>) =
-            unlabelled.into_iter().partition(|(_, tie, _)| matches!(tie, Tie::Watches(_) | Tie::Owns));
+        let (states, news): (Vec<_>, Vec<_>) = unlabelled.into_iter().partition(|label| label.is_watch);
         let (mut labels, mut taken) = (Group::new("labels", ""), Vec::new());
-        let placed =
-            news.into_iter().chain(states).filter_map(|(group, tie, curve)| self.label(group, tie, curve, &mut taken));
+        let placed = news.into_iter().chain(states).filter_map(|label| self.label(label, &mut taken));
         placed.for_each(|label| labels.add(label));
         [lines, labels]
     }
 
+    fn fades(&self, activity: &Activity<'_>, shown: &Shown<'_>) -> bool {
+        self.scene.highlight.fades_client(activity.client.id) || self.scene.highlight.fades_znode(&shown.znode.path)
+    }
+
     fn group(&self, activity: &Activity<'_>, shown: &Shown<'_>, tie: Tie) -> Group {
-        let (client, znode, highlight) = (activity.client.id, shown.znode, self.scene.highlight);
+        let (client, znode) = (activity.client.id, shown.znode);
         let class = match tie {
             Tie::Owns if !znode.exists() => "tie-owned",
             Tie::Owns if znode.is_held => "tie-holds",
@@ -93,8 +112,7 @@ impl Ties<'_> {
             Tie::Refused => "tie-refused",
         };
         let name = if let Tie::Watches(kind) = tie { watch_text(kind) } else { class };
-        Group::new(format!("{name} {client} {}", znode.path), class)
-            .class_if(highlight.fades_client(client) || highlight.fades_znode(&znode.path), "is-faded")
+        Group::new(format!("{name} {client} {}", znode.path), class).class_if(self.fades(activity, shown), "is-faded")
     }
 
     /// From the znode to a free lane, and from the end of the lane to the client. `parallel` lines came before it.
@@ -120,21 +138,35 @@ impl Ties<'_> {
     /// The place nearest to `wish` where a line can go down without crossing a znode.
     fn lane(&self, from: &Shown<'_>, wish: f64) -> f64 {
         let margin = self.size * COLUMN_GAP / 2.0;
-        let lower = || self.znodes.iter().filter(|shown| shown.placed.row > from.placed.row).map(|shown| shown.area);
+        let others =
+            || self.znodes.iter().filter(|shown| shown.placed.row >= from.placed.row && shown.area != from.area);
+        let lower = || others().map(|shown| shown.area);
+        let is_reachable = |x: &f64| {
+            let way = Area { left: x.min(from.area.left), right: x.max(from.area.right), ..from.area };
+            lower().all(|area| !area.meets(&way))
+        };
+
         let sides = lower().flat_map(|area| [area.left - margin, area.right + margin]);
         let is_free = |x: &f64| lower().all(|area| *x < area.left - margin * 0.9 || *x > area.right + margin * 0.9);
-        let free = sides.chain([wish]).filter(|x| (self.band.left..=self.band.right).contains(x)).filter(is_free);
+        let free = sides
+            .chain([wish])
+            .filter(|x| (self.band.left..=self.band.right).contains(x))
+            .filter(is_free)
+            .filter(is_reachable);
         free.min_by(|one, other| (one - wish).abs().total_cmp(&(other - wish).abs())).unwrap_or(wish)
     }
 
-    fn label(&self, group: Group, tie: Tie, curve: [Point; 4], taken: &mut Vec<Area>) -> Option<Group> {
+    fn label(&self, Label { group, is_watch, words, curve }: Label, taken: &mut Vec<Area>) -> Option<Group> {
         let size = (self.size * 0.85).max(self.scene.smallest_type);
-        let (words, area) = label_texts(self.scene.texts, tie).into_iter().find_map(|words| {
+        let (words, area) = words.into_iter().find_map(|words| {
             let width = text::width(&words, size) + size * 0.7;
             let areas = [0.5, 0.62, 0.36, 0.76, 0.22].map(|share| Area::around(along(curve, share), width, size * 1.3));
             let is_free =
                 |area: &Area| super::contains(self.band, *area) && taken.iter().all(|other| !other.meets(area));
-            Some((words, areas.into_iter().find(is_free)?))
+            let beside = areas.iter().filter(|_| !is_watch).flat_map(|area| {
+                [-0.4, 0.4].map(|share| Area::around(area.middle().moved(share * width, 0.0), width, area.height()))
+            });
+            Some((words, areas.into_iter().chain(beside).find(is_free)?))
         })?;
         taken.push(area.grown(size * 0.1));
 
@@ -145,8 +177,15 @@ impl Ties<'_> {
     }
 }
 
+/// Whether the label of a notification leaves out its kind: if many got it, or if the deleted znode exists again.
+fn is_brief(clients: &[(&Activity<'_>, Point)], shown: &Shown<'_>, tie: Tie) -> bool {
+    let all = clients.iter().flat_map(|(activity, _)| &activity.ties);
+    let count = all.filter(|(path, tie)| matches!(tie, Tie::Notified(..)) && *path == shown.znode.path).count();
+    count > 2 || matches!(tie, Tie::Notified(EventKind::Deleted, _)) && shown.znode.exists()
+}
+
 /// The labels of a tie, the longest first.
-fn label_texts(texts: &Texts, tie: Tie) -> Vec<String> {
+fn label_texts(texts: &Texts, tie: Tie, is_brief: bool) -> Vec<String> {
     match tie {
         Tie::Owns | Tie::Requests => Vec::new(),
         Tie::Refused => vec![texts.t("znodes.refused")],
@@ -154,6 +193,7 @@ fn label_texts(texts: &Texts, tie: Tie) -> Vec<String> {
         Tie::Notified(_, count @ 2..) => {
             vec![texts.fill("znodes.notified.times", &[("n", &count)]), format!("{count}×")]
         }
+        Tie::Notified(..) if is_brief => vec![texts.t("znodes.notified")],
         Tie::Notified(kind, _) => {
             let key = match kind {
                 EventKind::Created => "znodes.notified.created",

@@ -6,11 +6,13 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};
 use crate::texts::Texts;
-use zebu_core::client::access;
+use zebu_core::client::{access, command_line};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::ZnodeView;
 use zebu_core::tree::{Node, NodeKind, Tree};
+use zebu_core::wire::client::Request;
 
 /// The characters of a value that a view of the world has, so that old and new values can be compared.
 const VALUE: usize = 40;
@@ -88,8 +90,9 @@ impl Znode {
             differs,
         };
 
-        znode.add_value(scene.texts, node, old.map(|old| old.data.as_str()));
+        znode.add_value(scene.texts, node, old);
         znode.add_presence(facts);
+        znode.add_past(scene, old);
         let purpose = recipes::purpose(scene, replica.tree, path);
         if let Some(node) = node {
             znode.lines.extend(permissions(scene.texts, replica.tree, node));
@@ -103,7 +106,9 @@ impl Znode {
         matches!(self.presence, Presence::Present | Presence::New)
     }
 
-    fn add_value(&mut self, texts: &Texts, node: Option<&Node>, old: Option<&str>) {
+    fn add_value(&mut self, texts: &Texts, node: Option<&Node>, old: Option<&ZnodeView>) {
+        let changes = node.zip(old).map_or(0, |(node, old)| node.stat().version.wrapping_sub(old.version));
+        let old = old.map(|old| old.data.as_str());
         let old = old.filter(|old| !old.is_empty() && !old.contains([char::REPLACEMENT_CHARACTER, '·']));
         let value = node.map_or_else(|| old.unwrap_or_default().into(), |node| names::value(texts, node, VALUE));
         let replaced = old.filter(|old| *old != value && self.presence == Presence::Present);
@@ -112,8 +117,30 @@ impl Znode {
         if !value.is_empty() && self.owner.is_none_or(|owner| owner.to_string() != value) {
             self.lines.push(Line::new("znode-value", format!("= {value}")).or(value));
         }
-        self.lines
-            .extend(replaced.map(|old| Line::new("tree-news-text", texts.fill("znodes.was", &[("value", &old)]))));
+        if let Some(old) = replaced {
+            let keys = [if changes > 1 { "znodes.was.changes" } else { "znodes.was" }, "znodes.was"];
+            let [long, short] = keys.map(|key| texts.fill(key, &[("n", &changes), ("value", &old)]));
+            self.lines.push(Line::new("tree-news-text", long).or(short));
+        }
+    }
+
+    /// Whose znode it replaces, or why it was deleted.
+    fn add_past(&mut self, scene: &Scene<'_>, old: Option<&ZnodeView>) {
+        let line = match (self.presence, self.kind) {
+            (Presence::New, _) => {
+                let former = old
+                    .and_then(|old| activity::client_of(scene, old.owner?))
+                    .filter(|former| Some(*former) != self.owner);
+                former
+                    .map(|former| Line::new("tree-news-text", scene.texts.fill("znodes.was.owner", &[("id", &former)])))
+            }
+            (Presence::Deleted, NodeKind::Ephemeral(_)) => {
+                Some(Line::new("soft-text", kind_name(scene.texts, self.kind)))
+            }
+            (Presence::Deleted, _) => removal(scene, &self.path).map(|key| Line::new("alarm-text", scene.texts.t(key))),
+            (Presence::Present | Presence::Missing | Presence::Absent, _) => None,
+        };
+        self.lines.extend(line.map(Line::minor));
     }
 
     fn add_presence(&mut self, facts: &Facts<'_>) {
@@ -132,7 +159,7 @@ impl Znode {
 
     fn add_kind(&mut self, scene: &Scene<'_>, node: &Node, has_purpose: bool) {
         // The usual kind is named only at the ends of branches.
-        if self.kind == NodeKind::Persistent && (self.children > 0 || has_purpose) {
+        if self.kind == NodeKind::Persistent && (self.children > 0 || node.stat().cversion > 0 || has_purpose) {
             return;
         }
         let sequential = names::sequence(&self.path).map(|_| scene.texts.t("znodes.kind.sequential"));
@@ -239,11 +266,32 @@ pub(super) fn kind_name(texts: &Texts, kind: NodeKind) -> String {
     }
 }
 
+/// The text for why the leader has just deleted a znode. Only the request that created it still shows its kind.
+fn removal(scene: &Scene<'_>, of: &str) -> Option<&'static str> {
+    scene.recent.iter().find(|entry| match &*entry.what {
+        TraceEvent::Note { what: ProtocolEvent::ContainerRemoved { path }, .. } => path == of,
+        _ => false,
+    })?;
+
+    let reason = activity::past(scene).find_map(|entry| match &*entry.what {
+        TraceEvent::Answered { line, answer, .. } if answer == of => match command_line::parse(line) {
+            Ok(Request::CreateTtl { .. }) => Some("znodes.removed.ttl"),
+            Ok(Request::Create { .. }) => Some("znodes.removed.container"),
+            _ => None,
+        },
+        _ => None,
+    });
+    Some(reason.unwrap_or("znodes.removed"))
+}
+
 /// What is left of a time to live, which counts from the last change.
 fn time_left(scene: &Scene<'_>, node: &Node) -> Option<String> {
     let (NodeKind::Ttl(millis), true) = (node.kind(), node.children().is_empty()) else { return None };
     let changed = node.stat().mzxid;
-    let proposal = activity::past(scene).find(|entry| matches!(&*entry.what, TraceEvent::Note { what: ProtocolEvent::Proposed { zxid, .. }, .. } if *zxid == changed))?;
+    let proposal = activity::past(scene).find(|entry| match &*entry.what {
+        TraceEvent::Note { what: ProtocolEvent::Proposed { zxid, .. }, .. } => *zxid == changed,
+        _ => false,
+    })?;
 
     let left = millis.unsigned_abs().saturating_mul(1000).saturating_sub(scene.view.at.0.saturating_sub(proposal.at.0));
     Some(scene.texts.fill("znodes.time-left", &[("seconds", &format!("{:.1}", left as f64 / 1e6))]))

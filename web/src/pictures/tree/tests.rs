@@ -1,0 +1,187 @@
+//! What the tree says in the lessons, and with data that has no room.
+
+use super::*;
+use crate::drawing::{Drawing, check};
+use crate::pictures::{CLASS_TYPE, SMALL_TYPE};
+use crate::scene::view_options::ViewAction;
+use crate::state::{Action, State};
+use crate::texts::Lang;
+use std::time::Duration;
+use zebu_core::compare::AnyWorld;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::WorldView;
+use zebu_core::sim::{World, WorldSpec};
+
+fn after(lesson: &str, passages: usize) -> State {
+    let mut state = State::at_start_of(lesson, Lang::En);
+    state.reduce(Action::Resize(1280.0, 500.0));
+    (0..passages).for_each(|_| assert!(state.finish_passage()));
+    state
+}
+
+fn groups(group: &Group) -> Vec<&Group> {
+    [group].into_iter().chain(group.groups.iter().flat_map(|inner| groups(inner))).collect()
+}
+
+fn ties(state: &State) -> Vec<String> {
+    let drawing = state.scene().draw(View::Tree);
+    let layers = groups(&drawing.root).into_iter().filter(|group| group.key == "ties");
+    layers.flat_map(|layer| &layer.groups).map(|tie| tie.key.clone()).collect()
+}
+
+#[track_caller]
+fn assert_says(drawing: &Drawing, expected: &[&str]) {
+    let words = check::words(drawing).replace('|', " ");
+    assert!(expected.iter().all(|part| words.contains(part)), "not all of {expected:?} are in {words}");
+}
+
+/// A world without a page, and the choices of a viewer.
+struct Run {
+    world: AnyWorld,
+    view: WorldView,
+    state: State,
+}
+
+impl Run {
+    /// The clients take turns to send the requests.
+    fn new(spec: WorldSpec, clients: u32, lines: &[String]) -> Run {
+        let mut world = World::new(spec);
+        while !world.is_agreed() {
+            assert!(world.step().is_some());
+        }
+        let connects = (0..clients).map(|id| Command::Connect { client: ClientId(id), server: ServerId(1) });
+        let asks = lines.iter().zip((0..clients).cycle()).map(|(line, id)| Command::Ask {
+            client: ClientId(id),
+            line: line.clone(),
+            via: None,
+        });
+        for command in connects.chain(asks) {
+            world.command(&command).unwrap();
+            world.run_until(world.now() + Duration::from_millis(150));
+        }
+        Run { view: world.view(), world: AnyWorld::ZooKeeper(Box::new(world)), state: State::new(Lang::En) }
+    }
+
+    fn small(lines: &[&str]) -> Run {
+        Run::new(WorldSpec::default(), 1, &lines.iter().map(|line| String::from(*line)).collect::<Vec<_>>())
+    }
+
+    fn scene(&self) -> Scene<'_> {
+        Scene { world: &self.world, view: &self.view, before: None, ..self.state.scene() }
+    }
+
+    /// The picture after an action. It must also be legible in the smallest rooms.
+    #[track_caller]
+    fn draw(&mut self, action: TreeAction) -> Drawing {
+        self.state.reduce(action.into());
+        for (size, smallest_type) in
+            [((1024.0, 450.0), CLASS_TYPE), ((390.0, 400.0), SMALL_TYPE), ((320.0, 240.0), SMALL_TYPE)]
+        {
+            let drawing = Scene { size, smallest_type, ..self.scene() }.draw(View::Tree);
+            assert_eq!(check::faults(&drawing, smallest_type), [""; 0], "{size:?}");
+        }
+        self.scene().draw(View::Tree)
+    }
+}
+
+#[test]
+fn the_lessons_show_their_subjects() {
+    for (lesson, passage, expected) in [
+        ("znode-kinds", 1, &["online = x ephemeral", "order-…2 = x persistent sequential"][..]),
+        ("znode-kinds", 2, &["online = x deleted", "session closed"]),
+        ("containers-and-ttl", 2, &["tasks container", "deleted time to live ran out"]),
+        ("containers-and-ttl", 3, &["tasks deleted empty container"]),
+        ("access-lists", 2, &["only alice", "the ACL forbids it", "3 requests refused"]),
+        ("majority-in-order", 2, &["c = 3", "3 changes behind", "c not here yet", "stale read"]),
+        ("lock-queue", 1, &["holds the lock", "waits for A", "waits for E"]),
+        ("lock-herd", 3, &["notifications so far: 15", "lock is free"]),
+        ("master-election", 3, &["paused, session expired still thinks it is master token", "replaces C's"]),
+        ("queue", 1, &["= a taken by B", "= c free"]),
+        ("barriers", 1, &["barrier closed"]),
+        ("config-push", 2, &["no server uses 10.0.0.1", "uses 10.0.0.2"]),
+    ] {
+        assert_says(&after(lesson, passage).scene().draw(View::Tree), expected);
+    }
+}
+
+#[test]
+fn only_a_persistent_watch_stays_after_it_has_fired() {
+    let (once, persistent) = ("znodes.watch.data A /config", "znodes.watch.persistent B /config");
+    assert_eq!(ties(&after("persistent-watch", 1)), [once, persistent]);
+    let fired = ["tie-notified A /config", persistent, "tie-notified B /config", "tie-request C /config"];
+    assert_eq!(ties(&after("persistent-watch", 2)), fired);
+}
+
+#[test]
+fn a_read_before_a_change_is_not_stale() {
+    assert_says(&after("one-shot-watch", 2).scene().draw(View::Tree), &["= v3", "get -w /config got \"v1\""]);
+}
+
+#[test]
+fn a_server_that_is_down_is_replaced_and_not_compared() {
+    let mut state = after("majority-in-order", 2);
+    let counts = |state: &State| [1, 3, 5].map(|id| differences(&state.scene(), ServerId(id)).map(|(count, _)| count));
+    assert_eq!(counts(&state), [Some(0), None, Some(3)]);
+
+    state.reduce(Action::Command(Command::Kill { server: ServerId(5) }));
+    state.reduce(Action::Select(ServerId(5)));
+    assert_eq!(counts(&state), [Some(0), None, None]);
+    assert_says(&state.scene().draw(View::Tree), &["Znodes on server 3", "server 5 is down"]);
+}
+
+#[test]
+fn sequential_znodes_stand_in_order_and_a_watch_needs_no_znode() {
+    let mut run = Run::small(&["create /q", "create -s /q/z-", "create -s /q/a-", "stat -w /later"]);
+    let drawing = run.draw(TreeAction::Reset);
+    let left = |name: &str| check::texts(&drawing).iter().find(|placed| placed.text == name).unwrap().area.left;
+    assert!(left("z-…0") < left("a-…1"));
+    assert_says(&drawing, &["later doesn't exist", "watch"]);
+
+    let folded = check::words(&run.draw(TreeAction::Fold("/q".into())));
+    assert!(folded.contains("q|+2") && !folded.contains("z-…0"), "{folded}");
+    assert_eq!(run.draw(TreeAction::Unfold("/q".into(), 0)), drawing);
+}
+
+#[test]
+fn the_details_have_the_acl_and_offer_no_binary_value_for_editing() {
+    let mut run = Run::small(&["create -e /a x\0y world:anyone:r", "get -w /a"]);
+    run.draw(TreeAction::Open(Some((ServerId(2), "/a".into()))));
+    let Details { facts, editable, .. } = Details::opened(&run.scene()).unwrap();
+    let facts: Vec<_> = facts.iter().map(|(_, fact)| fact).collect();
+    assert_eq!(
+        facts,
+        ["3 bytes, binary", "ephemeral, owned by A", "0", "created 1:2, changed 1:2", "world:anyone:r", "A (watch)"]
+    );
+    assert_eq!(editable, "");
+}
+
+#[test]
+fn a_crowd_and_a_deep_tree_with_odd_names_are_summarised() {
+    let mut lines: Vec<_> = (1..=30).map(|depth| format!("create {} level{depth}", "/d".repeat(depth))).collect();
+    let names = ["W".repeat(300), "很长的名字".repeat(20), "<script>".into(), "值0000000007".into()];
+    lines.extend((0..20).map(|id| format!("create -e /{id}{0} {0}", names[id % 4])));
+    let mut run = Run::new(WorldSpec { servers: 9, observers: 2, ..WorldSpec::default() }, 20, &lines);
+
+    assert_says(&run.draw(TreeAction::Reset), &["of 54 znodes", "of 20 clients"]);
+    assert_says(&run.draw(TreeAction::Search(Some("LEVEL30".into()))), &["1 of 1 matches", "…/d = level30"]);
+    assert_says(&run.draw(TreeAction::Search(Some("nowhere".into()))), &["no znode matches"]);
+    assert_says(&run.draw(TreeAction::Unfold("/d".repeat(20), 0)), &["= level21"]);
+    assert_ne!(run.draw(TreeAction::Zoom(3.0, point(0.2, 0.1))), run.draw(TreeAction::Pan(point(9.0, -9.0))));
+}
+
+#[test]
+fn ten_thousand_znodes_can_be_paged_and_searched() {
+    let mut lines = vec![format!("multi {}", "create -s /q/n- ; ".repeat(1000)); 10];
+    lines.insert(0, "create /q".into());
+    let mut run = Run::new(WorldSpec { servers: 3, ..WorldSpec::default() }, 1, &lines);
+
+    let first = run.draw(TreeAction::Reset);
+    assert_says(&first, &["of 10005 znodes", "n-…0 n-…1"]);
+    assert!(groups(&first.root).len() < 200);
+
+    let shown = check::words(&first).matches("|n-…").count();
+    let more = groups(&first.root).into_iter().find(|group| group.key == "more /q").unwrap();
+    let Some(Action::View(ViewAction::Tree(next))) = more.action.clone() else { panic!("{more:?}") };
+    assert_says(&run.draw(next), &[&format!("n-…{shown} n-…{}", shown + 1)]);
+    assert_says(&run.draw(TreeAction::Search(Some("9876".into()))), &["1 of 1 matches", "n-…9876"]);
+}
