@@ -92,11 +92,11 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
   assert.equal(await lab.page.locator('.ledger tr.down td.cell.applied').count(), 2, 'its transactions are still shown as committed');
-  for (let i = 0; i < 60 && !(await lab.page.getByTestId('void').count()); i += 1) await lab.press('Step');
-  assert.match(await lab.text('void'), new RegExp(`name server ${leader.id} as leader`));
-  const board = lab.page.locator('.ballot-pane');
-  assert.equal(await board.locator('tr.void.best').count(), 0);
-  assert.ok(await board.locator('tr.void').count(), 'they are crossed out');
+  await lab.view('votes');
+  const old = lab.page.locator('.diagram .alarm-text', { hasText: `old vote for ${leader.id}` });
+  for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('Step');
+  assert.ok(await old.count(), 'the votes for it are marked');
+  assert.match(await lab.page.locator('.diagram-verdict').textContent(), /needs 3 votes and has 1/);
 });
 
 test('the data view shows kinds, access lists and watches, and who waits for whom', async () => {
@@ -154,10 +154,11 @@ test('what happens is said in words, with the reason', async () => {
 
 test('votes are labelled, a meter counts them, the board names the comparison that wins', async () => {
   const lab = await open({ hash: '#/?paused' });
-  for (let i = 0; i < 40 && !(await lab.page.getByTestId('decided').count()); i += 1) await lab.press('Step');
-  assert.match(await lab.text('decided'), /is best: same epoch, same zxid, larger id \(\d against \d\)/);
-  const rows = await lab.page.getByTestId('ballots').first().locator('tbody tr').count();
-  assert.ok(rows >= 2, `${rows} ballots`);
+  await lab.view('votes');
+  const deciding = lab.page.locator('.diagram g:has(> .vote-deciding) > text');
+  for (let i = 0; i < 40 && !(await deciding.count()); i += 1) await lab.press('Step');
+  assert.match((await deciding.allTextContents()).join(' '), /^3\. id \d \d > decides$/);
+  await lab.view('servers');
   assert.ok(await lab.page.locator('.quorum-answer').count(), 'a vote is in the meter');
   let labels = [];
   const votes = () => labels.some((label) => /^VOTE \d$/.test(label));
@@ -249,15 +250,16 @@ test('a change of members is told in short, with both quorums, and leaves the st
 test('the space-time diagram has the same run, and an event lights its causes and effects', async () => {
   const lab = await passage('leader-in-minority', 3);
   for (let i = 0; i < 3; i += 1) await lab.press('Step');
-  await lab.press('Space–time');
+  await lab.view('space-time');
   await lab.page.getByTestId('spacetime').waitFor();
-  assert.ok(await lab.page.locator('.st-line[data-fate="held"]').count(), 'messages held by the cut');
-  const dots = lab.page.locator('.st-dot');
+  assert.ok(await lab.page.locator('.space-time-message[data-fate="held"]').count(), 'messages held by the cut');
+  assert.match(await lab.page.locator('.space-time-clock').first().textContent(), /^\d+\.\d{3} s$/);
+  const dots = lab.page.locator('.space-time-event');
   await dots.nth(Math.floor((await dots.count()) / 2)).dispatchEvent('click');
   const picked = await lab.text('picked');
   const [, causes, effects] = picked.match(/causes: (\d+), effects: (\d+)/).map(Number);
   assert.ok(causes > 0 && effects > 0, picked);
-  await lab.press('Stage');
+  await lab.view('servers');
   assert.ok(await lab.page.locator('.server.lit').count(), 'the same selection on the stage');
 });
 

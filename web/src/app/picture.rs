@@ -137,10 +137,10 @@ impl App {
             width if width > 1000.0 => TEXT * 1.25,
             _ => TEXT,
         };
-        let window = (s.size.1 - 92.0, text);
+        let window = (s.size.1, text);
         let diagram = Diagram::new(&s.view, history.flow(), history.entries(), now, window, light.as_ref());
         html! {
-            <SpaceTime texts={s.texts.clone()} diagram={Rc::new(diagram)} pick={s.view_options.pick} need={self.need()} send={self.send.clone()}/>
+            <SpaceTime diagram={Rc::new(diagram)} width={s.size.0} pick={s.view_options.pick} need={self.need()}/>
         }
     }
 }

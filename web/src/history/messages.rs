@@ -315,6 +315,7 @@ pub fn place_of(event: &TraceEvent) -> Option<Place> {
         | TraceEvent::Paused { server }
         | TraceEvent::Resumed { server }
         | TraceEvent::Note { server, .. }
+        | TraceEvent::ProtocolStep { server, .. }
         | TraceEvent::Synced { server, .. }
         | TraceEvent::Compacted { server, .. }
         | TraceEvent::Serving { server, .. } => Place::Server(*server),

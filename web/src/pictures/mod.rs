@@ -3,9 +3,10 @@
 
 pub mod servers;
 
+mod diagrams;
 pub mod tree;
 
-use crate::drawing::{Drawing, Group};
+use crate::drawing::Drawing;
 use crate::history::event_index::Entry;
 use crate::scene::view_options::ViewOptions;
 use crate::texts::Texts;
@@ -170,14 +171,14 @@ impl Scene<'_> {
             // The space-time diagram scrolls, and has its own component.
             View::Servers | View::SpaceTime => return servers::Stage::still(self).drawing,
 
-            View::Logs
-            | View::Votes
-            | View::Timers
-            | View::Disk
-            | View::Zxid
-            | View::Majorities
-            | View::Participants
-            | View::Promises => Group::new(view.name(), ""),
+            View::Logs => diagrams::logs::draw(self),
+            View::Votes => diagrams::votes::draw(self),
+            View::Timers => diagrams::timers::draw(self),
+            View::Disk => diagrams::disk::draw(self),
+            View::Zxid => diagrams::zxid::draw(self),
+            View::Majorities => diagrams::majorities::draw(self),
+            View::Participants => diagrams::participants::draw(self),
+            View::Promises => diagrams::promises::draw(self),
         };
         let root = if root.label.is_some() { root } else { root.label(view.title(self.texts)) };
         Drawing { size: self.size, root: Rc::new(root) }

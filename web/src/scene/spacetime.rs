@@ -1,5 +1,5 @@
 //! The space–time diagram: a lane for each server and client, and a line for each message. Time runs to the right, in
-//! equal steps from event to event.
+//! equal steps from event to event. A scale gives the times, and long waits are shaded.
 
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
@@ -13,6 +13,7 @@ use zebu_core::collections::{BTreeMap, BTreeSet};
 use zebu_core::id::Epoch;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::time::Instant;
 
 /// Size of the texts at the lines.
 pub const TEXT: f64 = 12.0;
@@ -22,6 +23,25 @@ const STEP: f64 = 2.5;
 
 /// The newest moments that are drawn.
 pub const MOMENTS: usize = 180;
+
+/// The room below the diagram, for its scroll bar and a line of text.
+const FOOTER: f64 = 62.0;
+
+/// The least distance between two times on the scale, in sizes of text.
+const TICK_DISTANCE: f64 = 7.0;
+
+/// Microseconds. A longer time between two events is shaded, because equal steps would hide it.
+const LONG_WAIT: u64 = 100_000;
+
+/// A long time between two listed events.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Wait {
+    pub left: f64,
+    pub right: f64,
+    pub micros: u64,
+    /// Whether there is room to write its length.
+    pub has_label: bool,
+}
 
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +129,10 @@ pub struct Diagram {
     pub lines: Vec<MessageEdge>,
     /// Important events.
     pub dots: Vec<Dot>,
+    /// The time scale: places with their times, newest first.
+    pub ticks: Vec<(f64, Instant)>,
+    /// Long waits, newest first.
+    pub waits: Vec<Wait>,
     /// Where this moment is.
     pub now: f64,
     /// Causes and effects of what is picked, over all that was drawn.
@@ -134,9 +158,10 @@ impl Diagram {
             .map(|s| Place::Server(s.id))
             .chain(view.clients.iter().map(|c| Place::Client(c.id)))
             .collect();
-        let gap = ((height - 40.0) / places.len().max(1) as f64).clamp(28.0, 110.0);
+        let top = text * 3.2;
+        let gap = ((height - FOOTER - top) / places.len().max(1) as f64).max(text * 1.3).max(24.0);
         let lanes: Vec<Lane> =
-            places.iter().enumerate().map(|(i, p)| Lane { place: *p, y: 22.0 + gap * (i as f64 + 0.5) }).collect();
+            places.iter().enumerate().map(|(i, p)| Lane { place: *p, y: top + gap * (i as f64 + 0.5) }).collect();
         let y: BTreeMap<Place, f64> = lanes.iter().map(|l| (l.place, l.y)).collect();
 
         let upto = entries.partition_point(|e| e.event <= now);
@@ -161,7 +186,7 @@ impl Diagram {
         let moments: Vec<u64> = moments.into_iter().collect();
         let moments = moments.get(moments.len().saturating_sub(MOMENTS)..).unwrap_or_default();
         let first = moments.first().copied().unwrap_or(0);
-        let x = |moment: u64| 14.0 + moments.partition_point(|m| *m < moment) as f64 * step;
+        let x = |moment: u64| step + moments.partition_point(|m| *m < moment) as f64 * step;
 
         let held: BTreeSet<u64> = view.flights.iter().filter(|f| f.lost).map(|f| f.id).collect();
         let mut written: BTreeSet<(Place, u64, Rc<str>)> = BTreeSet::new();
@@ -187,9 +212,7 @@ impl Diagram {
                     from,
                     to,
                     fate,
-                    text: format!("{} {}", crate::history::messages::short_kind(&m.kind), m.label)
-                        .trim_end()
-                        .to_string(),
+                    text: format!("{} {}", m.kind, m.label).trim_end().to_string(),
                     tag: told.then(|| half(from, to)),
                     colour: epoch_in(&m.label),
                     lit,
@@ -224,9 +247,30 @@ impl Diagram {
         };
         let counted = (count(Side::Cause), count(Side::Effect));
         let width = x(now) + step * 3.0;
-        let height = lanes.last().map_or(60.0, |l| l.y + 26.0).max(height - 4.0);
-        Diagram { width, height, lanes, lines, dots, now: x(now), counted, text }
+        let height = top + gap * lanes.len() as f64;
+
+        let timed = told.iter().rev().take_while(|(entry, _)| entry.event >= first);
+        let times = [(x(now), view.at)].into_iter().chain(timed.map(|(entry, _)| (x(entry.event), entry.at)));
+        let (ticks, waits) = time_scale(times.collect(), text);
+        Diagram { width, height, lanes, lines, dots, ticks, waits, now: x(now), counted, text }
     }
+}
+
+/// The ticks that have room and the long waits, from places with known times, newest first.
+fn time_scale(mut times: Vec<(f64, Instant)>, text: f64) -> (Vec<(f64, Instant)>, Vec<Wait>) {
+    let mut waits = Vec::new();
+    let mut last_label = f64::INFINITY;
+    for (&(right, end), &(left, start)) in times.iter().zip(times.iter().skip(1)) {
+        let (micros, middle) = (end.0.saturating_sub(start.0), (left + right) / 2.0);
+        if micros >= LONG_WAIT && left < right {
+            let has_label = last_label - middle >= text * 5.0;
+            last_label = if has_label { middle } else { last_label };
+            waits.push(Wait { left, right, micros, has_label });
+        }
+    }
+
+    times.dedup_by(|older, kept| kept.0 - older.0 < text * TICK_DISTANCE);
+    (times, waits)
 }
 
 /// Where a text may stand along its line, the best place first.
@@ -310,6 +354,16 @@ mod tests {
             assert!(line.lit.is_none());
         }
         assert!(d.lines.iter().any(|l| l.fate == Fate::Flying || l.fate == Fate::Arrived));
+    }
+
+    #[test]
+    fn the_scale_ends_now_and_shades_the_wait_for_a_better_vote() {
+        let t = run(160);
+        let d = diagram(&t, None);
+        assert_eq!(d.ticks[0], (d.now, t.world().now()));
+        assert!(d.ticks.len() > 5);
+        assert!(d.ticks.windows(2).all(|pair| pair[0].0 - pair[1].0 >= TEXT * TICK_DISTANCE && pair[0].1 >= pair[1].1));
+        assert!(d.waits.iter().any(|wait| (150_000..=200_000).contains(&wait.micros)), "{:?}", d.waits);
     }
 
     #[test]

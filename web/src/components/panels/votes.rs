@@ -1,4 +1,4 @@
-//! The votes of an election, and the comparison that decides it.
+//! The votes that one server has received, for its panel.
 
 use crate::scene::votes::Board;
 use crate::texts::Texts;
@@ -16,7 +16,7 @@ pub fn table(t: &Texts, board: &Board) -> Html {
                 </tr></thead>
                 <tbody>
                     { for board.ballots.iter().map(|b| html! {
-                        <tr key={b.voter.0} class={classes!(b.best.then_some("best"), b.settled.then_some("settled"), b.void.then_some("void"))}>
+                        <tr key={b.voter.0} class={classes!(b.best.then_some("best"))}>
                             <th scope="row">{ b.voter.to_string() }</th><td>{ b.vote.epoch.to_string() }</td>
                             <td>{ b.vote.zxid.to_string() }</td>
                             <td>{ b.vote.leader.to_string() }{ if b.best { " ✓" } else { "" } }</td>
@@ -28,9 +28,6 @@ pub fn table(t: &Texts, board: &Board) -> Html {
                 <p class="because" data-testid="decided">
                     { t.fill("see.ballots.wins", &[("id", &best.leader), ("why", &decided(t, *by, best, other))]) }
                 </p>
-            }
-            if let Some(gone) = board.ballots.iter().find(|b| b.void) {
-                <p class="because" data-testid="void">{ t.fill("see.ballots.void", &[("id", &gone.vote.leader)]) }</p>
             }
             <p class="because">{ t.fill("see.ballots.have", &[("have", &board.have), ("need", &board.need)]) }</p>
         </div>

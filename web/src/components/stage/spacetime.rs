@@ -1,5 +1,6 @@
 //! The space-time diagram: the same run as on the stage, as lanes over time, with the same selection.
 
+use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch};
 use crate::scene::spacetime::{Diagram, Dot, Fate, MessageEdge};
 use crate::scene::view_options::{Pick, ViewAction};
@@ -14,65 +15,133 @@ use yew::prelude::*;
 /// Properties of [`SpaceTime`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Texts.
-    pub texts: Rc<Texts>,
     /// What to draw.
     pub diagram: Rc<Diagram>,
     /// What is picked.
     pub pick: Option<Pick>,
     /// Acknowledgements that commit.
     pub need: usize,
-    /// Where actions go.
-    pub send: Dispatch,
+    /// The width of the picture's box.
+    pub width: f64,
 }
 
-/// The diagram.
+/// The width of the names of the lanes, in sizes of text.
+const NAMES: f64 = 5.8;
+
+/// The diagram. Its picture is only as wide as the box and moves its contents, so an export has what is on the screen.
 #[component]
 pub fn SpaceTime(props: &Props) -> Html {
-    let Props { texts: t, diagram: d, pick, need, send } = props;
+    let Props { diagram: d, pick, need, width } = props;
+    let Lab { texts: t, send } = &use_lab();
+    let (width, names) = (width.floor(), d.text * NAMES);
+    let overflow = (names + d.width - width).max(0.0).ceil();
+
     let scroller = use_node_ref();
-    {
+    let scroll_to = {
         let scroller = scroller.clone();
-        use_effect_with(d.now as i64, move |_| {
+        Callback::from(move |left: f64| {
             if let Some(element) = scroller.cast::<Element>() {
-                element.set_scroll_left(element.scroll_width());
+                element.set_scroll_left(left as i32);
             }
-        });
-    }
-    let lit = pick.is_some();
+        })
+    };
+    let follow = scroll_to.clone();
+    use_effect_with(overflow, move |end| follow.emit(*end));
+
+    // Measured from the end, so that a growing diagram shows its newest part at once.
+    let from_end = use_state_eq(|| 0.0_f64);
+    let scrolled = (overflow - *from_end).max(0.0);
+    let onscroll = Callback::from(move |event: Event| {
+        if let Some(element) = event.target_dyn_into::<Element>() {
+            from_end.set((overflow - f64::from(element.scroll_left())).max(0.0));
+        }
+    });
+    let reveal = |x: f64| {
+        let is_hidden = x < scrolled || x > scrolled + width - names;
+        is_hidden.then(|| scroll_to.reform(move |_: FocusEvent| x - width / 2.0))
+    };
+
     html! {
-        <section class={classes!("spacetime", lit.then_some("lit"))} data-testid="spacetime" aria-label={t.t("see.spacetime")}>
-            <div class="lane-names" aria-hidden="true" style={format!("height:{:.0}px", d.height)}>
-                { for d.lanes.iter().map(|l| html! { <span style={format!("top:{:.0}px", l.y)}>{ place_name(t, l.place) }</span> }) }
-            </div>
-            <div class="lane-scroll" ref={scroller} tabindex="0" role="group" aria-label={t.t("see.spacetime")}>
-                <svg width={format!("{:.0}", d.width)} height={format!("{:.0}", d.height)} viewBox={format!("0 0 {:.0} {:.0}", d.width, d.height)}>
-                    { for d.lanes.iter().map(|l| html! { <path class="lane" d={format!("M0 {0:.0}H{1:.0}", l.y, d.width)}/> }) }
-                    <path class="now-line" d={format!("M{:.0} 8V{:.0}", d.now, d.height - 6.0)}/>
-                    { for d.lines.iter().map(|l| line(t, l, *pick, send)) }
-                    // Texts last: no line crosses one.
-                    { for d.lines.iter().filter_map(|l| {
-                        let (x, y) = l.tag?;
-                        Some(html! {
-                            <text key={format!("t{}", l.id)} class={classes!("st-tag", l.fate.class(), l.lit.map(|s| s.class()))} text-anchor="middle"
-                                x={format!("{x:.1}")} y={format!("{:.1}", y + d.text * 0.35)} font-size={d.text.to_string()}>{ &l.text }</text>
-                        })
-                    }) }
-                    { for d.dots.iter().map(|dot_| dot(t, dot_, *need, *pick, send)) }
-                </svg>
+        <section class="space-time" data-testid="spacetime" aria-label={t.t("view.space-time")}>
+            <div class="space-time-scroller" ref={scroller} {onscroll} tabindex="0" role="group" aria-label={t.t("view.space-time")}>
+                <div style={format!("width:{:.0}px", width + overflow)}>
+                    <svg class="space-time-picture" data-view="space-time" width={format!("{width:.0}")}
+                        height={format!("{:.0}", d.height)} viewBox={format!("0 0 {width:.0} {:.0}", d.height)}>
+                        <g class={classes!(pick.map(|_| "has-pick"))} transform={format!("translate({:.0} 0)", names - scrolled)}>
+                            { background(t, d, width) }
+                            <g>{ for d.lines.iter().map(|l| line(t, l, *pick, send)) }</g>
+                            // Texts last: no line crosses one.
+                            <g>{ for d.lines.iter().filter_map(|l| label(d, l)) }</g>
+                            <g>{ for d.dots.iter().map(|event| dot(t, event, *need, *pick, send, reveal(event.at.0))) }</g>
+                        </g>
+                        { lane_names(t, d) }
+                    </svg>
+                </div>
             </div>
             if let Some(pick) = pick {
-                <div class="picked" role="status">
+                <div class="space-time-footer" role="status">
                     <p data-testid="picked">{ picked(t, d, *pick, *need) }{ " · " }
                         { t.fill("see.lit", &[("causes", &d.counted.0), ("effects", &d.counted.1)]) }</p>
                     <Button label={t.t("see.goto")} action={Action::Seek(pick.moment)}/>
                     <Button label={t.t("see.unpick")} action={Action::View(ViewAction::Pick(None))}/>
                 </div>
             } else {
-                <p class="picked quiet">{ t.t("see.pick.hint") }</p>
+                <p class="space-time-footer">{ t.t("see.pick.hint") }</p>
             }
         </section>
     }
+}
+
+fn text(class: Classes, (x, y): (f64, f64), size: f64, anchor: &'static str, content: String) -> Html {
+    html! {
+        <text {class} x={format!("{x:.1}")} y={format!("{:.1}", y + size * 0.35)} font-size={format!("{size:.1}")}
+            text-anchor={anchor}>{ content }</text>
+    }
+}
+
+/// The time scale, the long waits and the lanes.
+fn background(t: &Texts, d: &Diagram, width: f64) -> Html {
+    let top = d.text * 1.8;
+    let rule = |class: &'static str, data: String| html! { <path {class} d={data}/> };
+    let mut parts = Vec::new();
+    for wait in &d.waits {
+        parts.push(rule(
+            "space-time-wait",
+            format!("M{:.0} {top:.0}V{:.0}H{:.0}V{top:.0}z", wait.left, d.height, wait.right),
+        ));
+    }
+    for (x, at) in &d.ticks {
+        let time = t.fill("time.s", &[("n", &format!("{:.3}", at.0 as f64 / 1e6))]);
+        parts.push(rule("space-time-tick", format!("M{x:.0} {top:.0}V{:.0}", d.height)));
+        parts.push(text("space-time-clock".into(), (*x, d.text), d.text, "middle", time));
+    }
+
+    for y in d.lanes.iter().map(|lane| lane.y) {
+        parts.push(rule("space-time-lane", format!("M0 {y:.0}H{:.0}", d.width.max(width))));
+    }
+    parts.push(rule("space-time-now", format!("M{:.0} {top:.0}V{:.0}", d.now, d.height)));
+    for wait in d.waits.iter().filter(|wait| wait.has_label) {
+        let at = ((wait.left + wait.right) / 2.0, d.text * 2.6);
+        parts.push(text("space-time-name".into(), at, d.text, "middle", format!("+{}", t.duration(wait.micros))));
+    }
+    Html::from_iter(parts)
+}
+
+/// The names cover what has scrolled out of the picture.
+fn lane_names(t: &Texts, d: &Diagram) -> Html {
+    let name = |class: &'static str, y, name| text(class.into(), (d.text * 0.7, y), d.text, "start", name);
+    html! {
+        <g>
+            <path class="space-time-margin" d={format!("M0 0H{:.0}V{:.0}H0z", d.text * NAMES, d.height)}/>
+            { name("space-time-clock", d.text, t.t("space-time.time")) }
+            { for d.lanes.iter().map(|lane| name("space-time-name", lane.y, place_name(t, lane.place))) }
+        </g>
+    }
+}
+
+fn label(d: &Diagram, message: &MessageEdge) -> Option<Html> {
+    let class = classes!("space-time-label", message.fate.class(), message.lit.map(|side| side.class()));
+    Some(text(class, message.tag?, d.text, "middle", message.text.clone()))
 }
 
 /// What is picked, in words.
@@ -110,32 +179,39 @@ fn line(t: &Texts, l: &MessageEdge, pick: Option<Pick>, send: &Dispatch) -> Html
     let onclick = pressed.reform(|_: MouseEvent| ());
     let d = format!("M{:.1} {:.1}L{:.1} {:.1}", l.from.0, l.from.1, l.to.0, l.to.1);
     html! {
-        <g key={format!("m{}", l.id)} class={classes!("st-line", l.colour, l.fate.class(), l.lit.map(|s| s.class()))} {onclick}
+        <g key={format!("m{}", l.id)} class={classes!("space-time-message", l.colour, l.fate.class(), l.lit.map(|s| s.class()))} {onclick}
             data-fate={l.fate.class()}>
             <title>{ format!("{} · {fate}", l.text) }</title>
-            <path class="hit" d={d.clone()}/>
-            <path class="line" {d}/>
+            <path class="space-time-target" d={d.clone()}/>
+            <path class="space-time-line" {d}/>
             if l.fate == Fate::Arrived {
-                <path class="tip-end" transform={format!("translate({:.1} {:.1}) rotate({angle:.1})", l.to.0, l.to.1)} d="M-9 -4.5L0 0L-9 4.5z"/>
+                <path class="space-time-tip" transform={format!("translate({:.1} {:.1}) rotate({angle:.1})", l.to.0, l.to.1)} d="M-9 -4.5L0 0L-9 4.5z"/>
             }
             if l.fate == Fate::Lost {
-                <path class="x" d={format!("M{:.1} {:.1}l10 10m0 -10l-10 10", l.to.0 - 5.0, l.to.1 - 5.0)}/>
+                <path class="space-time-line" d={format!("M{:.1} {:.1}l10 10m0 -10l-10 10", l.to.0 - 5.0, l.to.1 - 5.0)}/>
             }
         </g>
     }
 }
 
-fn dot(t: &Texts, dot: &Dot, need: usize, pick: Option<Pick>, send: &Dispatch) -> Html {
+fn dot(
+    t: &Texts,
+    dot: &Dot,
+    need: usize,
+    pick: Option<Pick>,
+    send: &Dispatch,
+    onfocus: Option<Callback<FocusEvent>>,
+) -> Html {
     let text = caption(t, &dot.what, need).map(|c| c.text).unwrap_or_default();
     let pressed = choose(send, dot.pick, pick == Some(dot.pick));
     let onclick = pressed.reform(|_: MouseEvent| ());
     html! {
-        <g key={format!("d{:?}", dot.pick)} class={classes!("st-dot", dot.highlight.then_some("landmark"), dot.lit.map(|s| s.class()))}
+        <g key={format!("d{:?}", dot.pick)} class={classes!("space-time-event", dot.lit.map(|s| s.class()))}
             role="button" tabindex="0" aria-label={text.clone()} aria-pressed={(pick == Some(dot.pick)).to_string()}
-            transform={format!("translate({:.1} {:.1})", dot.at.0, dot.at.1)} {onclick} onkeydown={keys(pressed)}>
+            transform={format!("translate({:.1} {:.1})", dot.at.0, dot.at.1)} {onclick} {onfocus} onkeydown={keys(pressed)}>
             <title>{ text }</title>
-            <circle class="hit" r="11"/>
-            if dot.highlight { <path d="M0 -8L8 0L0 8L-8 0z"/> } else { <circle r="5"/> }
+            <circle class="space-time-target" r="11"/>
+            if dot.highlight { <path class="space-time-dot" d="M0 -8L8 0L0 8L-8 0z"/> } else { <circle class="space-time-dot" r="5"/> }
         </g>
     }
 }

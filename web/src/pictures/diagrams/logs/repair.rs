@@ -1,0 +1,93 @@
+//! How a server's log was just brought up to date.
+
+use super::grid;
+use crate::pictures::Scene;
+use crate::pictures::diagrams::events;
+use std::ops::RangeInclusive;
+use zebu_core::id::Zxid;
+use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
+use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::sim::view::{DisplayState, ServerView};
+
+/// A frame around entries of a log, and the words beside it.
+pub struct Remark {
+    pub title: String,
+    pub detail: String,
+    pub entries: RangeInclusive<Zxid>,
+    /// Otherwise it only explains the repairs of other logs.
+    pub is_repair: bool,
+}
+
+pub fn remark(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
+    match (server.state, &server.protocol) {
+        (DisplayState::Down, _) => None,
+        (DisplayState::Leading, None) => memory(scene, server),
+        (_, None) => synchronisation(scene, server),
+        (_, Some(_)) if grid::is_raft(scene) => replacement(scene, server),
+        (_, Some(_)) => copied_history(scene, server),
+    }
+}
+
+fn repair(title: String, detail: String, after: Zxid, last: Zxid) -> Remark {
+    Remark { title, detail, entries: Zxid(after.0.saturating_add(1))..=last, is_repair: true }
+}
+
+/// What a leader can still send as a DIFF, if that isn't everything.
+fn memory(scene: &Scene<'_>, leader: &ServerView) -> Option<Remark> {
+    let first = leader.log.first().filter(|first| first.zxid.counter() > 1 && scene.mirror.is_none())?;
+    Some(Remark {
+        title: scene.texts.t("logs.memory"),
+        detail: scene.texts.fill("logs.memory.size", &[("n", &leader.log.len())]),
+        entries: first.zxid..=leader.logged,
+        is_repair: false,
+    })
+}
+
+fn synchronisation(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
+    let texts = scene.texts;
+    let own = || events::notes(scene.recent).filter(|(at, _)| *at == server.id).map(|(_, note)| note);
+    let (kind, target) = own().find_map(|note| match note {
+        ProtocolEvent::Syncing { kind, zxid } => Some((*kind, *zxid)),
+        _ => None,
+    })?;
+    let plan = events::notes(scene.events).find_map(|(_, note)| match note {
+        ProtocolEvent::SyncPlanned { learner, learner_last, committed, .. } if *learner == server.id => {
+            Some((*learner_last, *committed))
+        }
+        ProtocolEvent::SyncsFromDisk { learner, learner_last, .. } if *learner == server.id => {
+            Some((*learner_last, target))
+        }
+        _ => None,
+    });
+    let (had, sent) = plan.unwrap_or((target, target));
+
+    match kind {
+        SyncKind::Diff if had >= sent => None,
+        SyncKind::Diff => Some(repair("DIFF".into(), texts.t("logs.diff"), had, sent)),
+        SyncKind::Trunc => {
+            Some(repair("TRUNC".into(), texts.fill("logs.trunc", &[("zxid", &target)]), target, had.max(sent)))
+        }
+        SyncKind::Snap => Some(repair("SNAP".into(), texts.t("logs.snap"), Zxid::ZERO, target)),
+    }
+}
+
+fn replacement(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
+    let index = grid::removed_by_raft(scene, server.id).first()?.0.counter();
+    let first = server.log.iter().find(|cell| cell.zxid.counter() == index)?;
+    Some(Remark {
+        title: scene.texts.t("logs.replaced"),
+        detail: scene.texts.fill("logs.replaced.from", &[("n", &index)]),
+        entries: first.zxid..=server.logged,
+        is_repair: true,
+    })
+}
+
+/// In the paper's Zab, whole histories are sent, also to the leader.
+fn copied_history(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
+    let (_, step) = events::steps(scene.recent).find(|(at, step)| {
+        *at == server.id && matches!(step.kind, StepKind::TakesHistory | StepKind::AcceptsHistory)
+    })?;
+    let last = events::parse_zxid(&step.value).filter(|last| *last > Zxid::ZERO)?;
+    let detail = scene.texts.fill("logs.copied.from", &[("id", step.by.first()?)]);
+    Some(repair(scene.texts.t("logs.copied"), detail, Zxid::ZERO, last))
+}

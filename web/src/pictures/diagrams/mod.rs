@@ -1,0 +1,17 @@
+//! The pictures of single subjects, such as logs, votes and timers. All are laid out on a `Sheet`, and show the servers
+//! through `roster`, so that they look and work alike.
+
+pub(super) mod disk;
+mod events;
+pub(super) mod logs;
+pub(super) mod majorities;
+pub(super) mod participants;
+pub(super) mod promises;
+mod quorums;
+mod roster;
+mod sheet;
+#[cfg(test)]
+mod tests;
+pub(super) mod timers;
+pub(super) mod votes;
+pub(super) mod zxid;
