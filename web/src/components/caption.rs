@@ -17,6 +17,9 @@ use yew::prelude::*;
 /// Seconds per step, to estimate the remaining time.
 const PASSAGE: usize = 20;
 
+/// A caption of more bytes gets smaller type, to fit its band.
+const LONG: usize = 80;
+
 /// What the caption area shows of a scenario.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScenarioText {
@@ -101,13 +104,14 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
 pub fn Caption(props: &Props) -> Html {
     let Props { words, scenario } = props;
     let t = &use_lab().texts;
+    let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
     let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);
     html! {
         <section class={classes!("caption", is_over.then_some("is-over"))}>
             <div class="caption-words">
                 // Between the passages of a lesson, its own words say enough.
                 if scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty()) {
-                    <div class="happened">
+                    <div class={classes!("happened", is_long.then_some("is-long"))}>
                         <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
                         <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
                     </div>
