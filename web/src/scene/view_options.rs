@@ -219,6 +219,7 @@ impl ViewOptions {
         self.pick = None;
         self.tree = TreeOptions::default();
         self.recording = None;
+        self.highlight = Highlight::default();
         self.columns = COLUMNS;
         self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };
         if !again {

@@ -91,21 +91,18 @@ impl State {
     }
 
     fn follow_storyboard(&mut self, passages_begun: usize) {
-        let show = self.storyboard.passage(passages_begun.saturating_sub(1));
+        let Some(show) = self.storyboard.passage(passages_begun.saturating_sub(1)) else { return };
 
         // Within a passage, the user's own choice of a view holds.
         let is_new = self.time.scene.passages_begun.replace(passages_begun) != Some(passages_begun);
-        if let Some(show) = show.filter(|show| is_new && show.view.suits(self.spec.protocol))
-            && show.view != self.view_options.view
-        {
+        if is_new && show.view != self.view_options.view && show.view.suits(self.spec.protocol) {
             self.view_options.view = show.view;
             self.menu = None;
         }
 
         // Before the first passage, a highlight could give the answer away. After a command, the story is the user's.
         let highlights = passages_begun > 0 && self.timeline.commands().is_empty();
-        self.view_options.highlight =
-            show.filter(|_| highlights).map_or_else(Highlight::default, |show| show.highlight.clone());
+        self.view_options.highlight = if highlights { show.highlight.clone() } else { Highlight::default() };
     }
 
     fn look_back_to_passage(&mut self, start: u64) {

@@ -89,6 +89,13 @@ fn a_file_without_pictures_leaves_the_view_to_the_user() {
 }
 
 #[test]
+fn the_first_screen_keeps_its_own_highlight() {
+    let mut state = open(LOGS, "null");
+    state.reduce(Action::Route(String::new()));
+    assert_eq!(shown(&state), (View::Servers, true));
+}
+
+#[test]
 fn links_and_saved_runs_keep_the_pictures() {
     let mut state = open(LOGS, "null");
     state.finish_passage();
