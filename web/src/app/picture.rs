@@ -78,6 +78,7 @@ impl App {
     fn place_of(&self, target: Target) -> Option<Point> {
         let middle = |from, to| self.stage.layout.ends(from, to).map(|(from, to)| from.towards(to, 0.5));
         match target {
+            Target::Server(id) if self.state.view_options.view == View::SpaceTime => self.diagram().name_of(id),
             Target::Server(_) | Target::Client(_) => self.shown_drawing().place_of(&Action::Menu(Some(target))),
             Target::Link(a, b) => middle(Place::Server(a), Place::Server(b)),
             Target::Message(id) => self
@@ -128,7 +129,7 @@ impl App {
         LegendModel::new(&self.shown_drawing(), if has_messages { &self.state.view.flights } else { &[] })
     }
 
-    pub(super) fn spacetime(&self) -> Html {
+    fn diagram(&self) -> Diagram {
         let s = &self.state;
         let (history, now) = (s.timeline().history(), s.timeline().moment());
         let light = s.view_options.pick.map(|p| history.flow().light(p.place, p.moment));
@@ -138,7 +139,11 @@ impl App {
             _ => TEXT,
         };
         let window = (s.size.1, text);
-        let diagram = Diagram::new(&s.view, history.flow(), history.entries(), now, window, light.as_ref());
+        Diagram::new(&s.view, history.flow(), history.entries(), now, window, light.as_ref())
+    }
+
+    fn spacetime(&self) -> Html {
+        let (s, diagram) = (&self.state, self.diagram());
         html! {
             <SpaceTime diagram={Rc::new(diagram)} width={s.size.0} pick={s.view_options.pick} need={self.need()}/>
         }

@@ -75,7 +75,7 @@ fn styles() -> Result<String, String> {
 /// The page has no stage.
 pub fn stage() -> Result<Element, String> {
     document()?
-        .query_selector(".stage-box :is(.drawing, .spacetime svg)")
+        .query_selector(".stage-box :is(.drawing, .space-time-picture)")
         .map_err(words)?
         .ok_or_else(|| "there is no stage".into())
 }

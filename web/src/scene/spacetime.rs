@@ -10,16 +10,16 @@ use crate::scene::space::crosses;
 use crate::scene::view_options::Pick;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
-use zebu_core::id::Epoch;
+use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::sim::view::{DisplayState, Place, WorldView};
 use zebu_core::time::Instant;
 
 /// Size of the texts at the lines.
 pub const TEXT: f64 = 12.0;
 
 /// Width of a moment, in sizes of text.
-const STEP: f64 = 2.5;
+const STEP: f64 = 1.5;
 
 /// The newest moments that are drawn.
 pub const MOMENTS: usize = 180;
@@ -125,6 +125,8 @@ pub struct Diagram {
     pub height: f64,
     /// Lanes from above.
     pub lanes: Vec<Lane>,
+    /// The servers that don't run now.
+    pub stopped: Vec<ServerId>,
     /// Messages.
     pub lines: Vec<MessageEdge>,
     /// Important events.
@@ -186,7 +188,7 @@ impl Diagram {
         let moments: Vec<u64> = moments.into_iter().collect();
         let moments = moments.get(moments.len().saturating_sub(MOMENTS)..).unwrap_or_default();
         let first = moments.first().copied().unwrap_or(0);
-        let x = |moment: u64| step + moments.partition_point(|m| *m < moment) as f64 * step;
+        let x = |moment: u64| text * 2.5 + moments.partition_point(|m| *m < moment) as f64 * step;
 
         let held: BTreeSet<u64> = view.flights.iter().filter(|f| f.lost).map(|f| f.id).collect();
         let mut written: BTreeSet<(Place, u64, Rc<str>)> = BTreeSet::new();
@@ -246,13 +248,20 @@ impl Diagram {
             lines.iter().filter(|l| l.lit == Some(side)).count() + dots.iter().filter(|d| d.lit == Some(side)).count()
         };
         let counted = (count(Side::Cause), count(Side::Effect));
-        let width = x(now) + step * 3.0;
+        let width = x(now) + text * 7.0;
         let height = top + gap * lanes.len() as f64;
 
         let timed = told.iter().rev().take_while(|(entry, _)| entry.event >= first);
         let times = [(x(now), view.at)].into_iter().chain(timed.map(|(entry, _)| (x(entry.event), entry.at)));
         let (ticks, waits) = time_scale(times.collect(), text);
-        Diagram { width, height, lanes, lines, dots, ticks, waits, now: x(now), counted, text }
+        let stopped = view.servers.iter().filter(|s| s.state == DisplayState::Down).map(|s| s.id).collect();
+        Diagram { width, height, lanes, stopped, lines, dots, ticks, waits, now: x(now), counted, text }
+    }
+
+    /// Where the name of a server stands.
+    pub fn name_of(&self, server: ServerId) -> Option<Point> {
+        let lane = self.lanes.iter().find(|lane| lane.place == Place::Server(server))?;
+        Some(Point { x: self.text * 3.0, y: lane.y })
     }
 }
 
@@ -325,7 +334,6 @@ mod tests {
     use super::*;
     use crate::history::driver::Driver;
     use crate::history::timeline::Timeline;
-    use zebu_core::id::ServerId;
     use zebu_core::sim::WorldSpec;
     use zebu_core::sim::command::Command;
 

@@ -2,15 +2,16 @@
 
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch};
-use crate::scene::spacetime::{Diagram, Dot, Fate, MessageEdge};
+use crate::scene::spacetime::{Diagram, Dot, Fate, Lane, MessageEdge};
 use crate::scene::view_options::{Pick, ViewAction};
-use crate::state::Action;
+use crate::state::{Action, Target};
 use crate::texts::Texts;
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
+use zebu_core::sim::view::Place;
 
 /// Properties of [`SpaceTime`].
 #[derive(Properties, PartialEq)]
@@ -74,7 +75,7 @@ pub fn SpaceTime(props: &Props) -> Html {
                             <g>{ for d.lines.iter().filter_map(|l| label(d, l)) }</g>
                             <g>{ for d.dots.iter().map(|event| dot(t, event, *need, *pick, send, reveal(event.at.0))) }</g>
                         </g>
-                        { lane_names(t, d) }
+                        { lane_names(t, d, send) }
                     </svg>
                 </div>
             </div>
@@ -128,13 +129,30 @@ fn background(t: &Texts, d: &Diagram, width: f64) -> Html {
 }
 
 /// The names cover what has scrolled out of the picture.
-fn lane_names(t: &Texts, d: &Diagram) -> Html {
-    let name = |class: &'static str, y, name| text(class.into(), (d.text * 0.7, y), d.text, "start", name);
+fn lane_names(t: &Texts, d: &Diagram, send: &Dispatch) -> Html {
     html! {
         <g>
             <path class="space-time-margin" d={format!("M0 0H{:.0}V{:.0}H0z", d.text * NAMES, d.height)}/>
-            { name("space-time-clock", d.text, t.t("space-time.time")) }
-            { for d.lanes.iter().map(|lane| name("space-time-name", lane.y, place_name(t, lane.place))) }
+            { text("space-time-clock".into(), (d.text * 0.7, d.text), d.text, "start", t.t("space-time.time")) }
+            { for d.lanes.iter().map(|lane| lane_name(t, d, lane, send)) }
+        </g>
+    }
+}
+
+/// A server's name opens its menu, and is crossed out while the server is stopped.
+fn lane_name(t: &Texts, d: &Diagram, lane: &Lane, send: &Dispatch) -> Html {
+    let name = text("space-time-name".into(), (d.text * 0.7, lane.y), d.text, "start", place_name(t, lane.place));
+    let Place::Server(id) = lane.place else { return name };
+
+    let pressed = send.reform(move |()| Action::Menu(Some(Target::Server(id))));
+    let onclick = pressed.reform(|event: MouseEvent| event.stop_propagation());
+    let stopped =
+        d.stopped.contains(&id).then(|| t.fill("roster.name", &[("id", &id), ("state", &t.t("roster.stopped"))]));
+    let class = if stopped.is_some() { "alarm-line" } else { "space-time-target" };
+    html! {
+        <g class="space-time-server" role="button" tabindex="0" aria-label={stopped} {onclick} onkeydown={keys(pressed)}>
+            <path {class} d={format!("M{:.0} {:.0}h{:.0}", d.text * 0.4, lane.y, d.text * (NAMES - 1.0))}/>
+            { name }
         </g>
     }
 }

@@ -197,9 +197,14 @@ impl Rows {
         point(0.0, sheet::line(self.all, index, self.count).middle().y)
     }
 
-    /// The whole name of a row, the box of its id, and the room for words.
+    pub fn name_origin(&self) -> Point {
+        point(self.body.left, 0.0)
+    }
+
+    /// The whole name of a row, the box of its id, and the room for words. They are measured from
+    /// [`Rows::name_origin`], where the menu opens.
     pub fn name_areas(&self, size: f64) -> [Area; 3] {
-        let whole = Area { left: self.all.left, right: self.body.left - size * 0.4, ..self.body };
+        let whole = Area { left: self.all.left - self.body.left, right: -size * 0.4, ..self.body };
         let face = sheet::flattened(sheet::span(whole, whole.left + size * 1.4, size * 1.8), size * 1.8);
         [whole, face, Area { left: face.right + size * 0.4, ..whole }]
     }
@@ -207,7 +212,8 @@ impl Rows {
     /// Adds a row for each server, which `fill` completes, and a jagged line between two islands.
     pub fn draw(&self, sheet: &Sheet<'_>, root: &mut Group, fill: &dyn Fn(&mut Group, &ServerView)) {
         let heading = Area::new(self.all.left, self.all.top - sheet.size * 1.5, sheet.size * 3.6, sheet.size * 1.5);
-        sheet.write(root, heading, sheet.small, Anchor::End, ("soft-text", &sheet.scene.texts.t("roster.server")));
+        let anchor = if sheet.is_narrow { Anchor::Start } else { Anchor::End };
+        sheet.write(root, heading, sheet.small, anchor, ("soft-text", &sheet.scene.texts.t("roster.server")));
 
         let mut island = 0;
         for (index, member) in members(sheet.scene.view).iter().enumerate() {
@@ -216,7 +222,7 @@ impl Rows {
             if member.is_stopped() {
                 row.rect("roster-shade", sheet::lowered(area, -row.at.y), 0.0);
             }
-            row.add(self.name(sheet, member));
+            row.add(self.name(sheet, member).at(self.name_origin()));
             fill(&mut row, member.server);
             root.add(row);
 

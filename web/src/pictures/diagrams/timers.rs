@@ -166,7 +166,7 @@ fn session_row(scale: &Scale<'_>, rows: &Rows, client: &ClientView) -> Group {
 
     let mut row =
         Group::new(format!("client-{}", client.id), "").class_if(scene.highlight.fades_client(client.id), "is-faded");
-    row.add(name);
+    row.add(name.at(rows.name_origin()));
     match session_timer(scene, client) {
         Some(timer) => row.add(scale.bar(timer, 0)),
         None => {

@@ -173,7 +173,8 @@ fn status_outside_memory(scene: &Scene<'_>, server: &ServerView, zxid: Zxid) -> 
             || proves(other.snapshot)
             || other.log.iter().any(|cell| cell.committed && proves(cell.zxid))
     };
-    let status = if zxid <= server.snapshot { Status::InSnapshot } else { Status::Applied };
+    // Of a real server, `snapshot` is only where its reports begin.
+    let status = if zxid <= server.snapshot && scene.mirror.is_none() { Status::InSnapshot } else { Status::Applied };
     servers_now_and_before(scene).any(is_committed).then_some(status)
 }
 
