@@ -267,14 +267,22 @@ impl Diagram {
 
 /// The ticks that have room and the long waits, from places with known times, newest first.
 fn time_scale(mut times: Vec<(f64, Instant)>, text: f64) -> (Vec<(f64, Instant)>, Vec<Wait>) {
-    let mut waits = Vec::new();
-    let mut last_label = f64::INFINITY;
+    let mut waits: Vec<Wait> = Vec::new();
     for (&(right, end), &(left, start)) in times.iter().zip(times.iter().skip(1)) {
-        let (micros, middle) = (end.0.saturating_sub(start.0), (left + right) / 2.0);
-        if micros >= LONG_WAIT && left < right {
-            let has_label = last_label - middle >= text * 5.0;
-            last_label = if has_label { middle } else { last_label };
-            waits.push(Wait { left, right, micros, has_label });
+        let micros = end.0.saturating_sub(start.0);
+        match waits.last_mut() {
+            _ if micros < LONG_WAIT || left >= right => {}
+            // Waits that touch look like one, so they get one length.
+            Some(later) if later.left <= right => (later.left, later.micros) = (left, later.micros + micros),
+            _ => waits.push(Wait { left, right, micros, has_label: false }),
+        }
+    }
+
+    let mut last_label = f64::INFINITY;
+    for wait in &mut waits {
+        let middle = (wait.left + wait.right) / 2.0;
+        if last_label - middle >= text * 5.0 {
+            (wait.has_label, last_label) = (true, middle);
         }
     }
 

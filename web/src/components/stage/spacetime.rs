@@ -54,7 +54,7 @@ pub fn SpaceTime(props: &Props) -> Html {
     let scrolled = (overflow - *from_end).max(0.0);
     let onscroll = Callback::from(move |event: Event| {
         if let Some(element) = event.target_dyn_into::<Element>() {
-            from_end.set((overflow - f64::from(element.scroll_left())).max(0.0));
+            from_end.set(f64::from(element.scroll_width() - element.client_width() - element.scroll_left()));
         }
     });
     let reveal = |x: f64| {
