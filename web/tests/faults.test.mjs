@@ -189,7 +189,8 @@ test('the session of a client that is killed runs out, and its ephemeral znode g
   const { lab, leader } = await elected();
   await lab.send('create -e /mine here', leader.id);
   await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2'));
-  const znode = lab.page.locator('.znode[data-path="/mine"]');
+  await lab.view('tree');
+  const znode = lab.page.locator('.tree-znode.is-present[data-key="/mine"]');
   await znode.waitFor({ state: 'attached' });
   await lab.press('Kill client A');
   const left = lab.page.locator('[data-client="A"] .session-left');

@@ -12,7 +12,11 @@ const on = suite();
 
 const shows = (lab, selector, hasText) => lab.page.locator(selector, { hasText }).first().waitFor({ state: 'attached' });
 const bar = (lab, words) => shows(lab, '.live-bar', words);
-const tree = (lab, words) => shows(lab, '.tree-pane', words);
+const tree = async (lab, words) => {
+  await lab.view('tree');
+  await shows(lab, '.is-present > :is(.znode-name, .znode-value)', words);
+  await lab.view('servers');
+};
 const allAt = (lab, zxid) => lab.until(`all at ${zxid}`, (servers) => servers.every((server) => server.committed === zxid));
 
 async function control(lab, verb, id) {
@@ -162,6 +166,7 @@ test('recordings and data directories open in the lab', async (context) => {
   await copy.leader();
   await tree(copy, 'kept');
   await copy.panel('logs');
+  await copy.view('tree');
   assert.doesNotMatch(await copy.page.locator('.centre').textContent(), /recorded|later/);
   await leave(lab, copy);
 });
@@ -206,5 +211,9 @@ test('a stream needs all permissions on the root, and ends when they are taken a
   await shows(lab, '.caption', 'too many writes');
   await demo.cli('set /a summarised');
   await tree(lab, 'summarised');
+  await lab.view('tree');
+  await lab.page.locator('.tree-znode[data-key="/a"]').dispatchEvent('click');
+  await shows(lab, '.znode-popover', 'can only look');
+  assert.equal(await lab.page.locator('.znode-popover form').count(), 0);
   await leave(lab);
 });

@@ -105,14 +105,16 @@ async function holds(condition, twin, lab) {
     case 'exists':
     case 'absent': {
       if (!at || twin.servers.some((server) => server.stage !== undefined)) return undefined;
+      await lab.view('tree');
+      // Without a search, a znode may only lack room.
+      if (await lab.button('Search znodes').count()) await lab.press('Search znodes');
+      await lab.page.locator('.tree-toolbar input').fill(what.path);
       for (const server of at) {
+        if (server.state === 'down') return undefined;
         await lab.page.evaluate(() => document.activeElement?.blur());
         await lab.page.keyboard.press(String(server.id));
-        await lab.page.locator(`.server.selected[data-key="${server.id}"]`).waitFor({ state: 'attached' });
-        // While an election goes on, its ballots stand in the tree's place.
-        if (!(await lab.page.locator('.znode').count())) return undefined;
-        // What only the leader has is listed too, as missing here.
-        const znode = lab.page.locator(`.znode:not(.missing)[data-path="${what.path}"]`);
+        await lab.page.locator(`.drawing:not([data-moving]) .tree-server.is-chosen[data-key="${server.id}"]`).waitFor({ state: 'attached' });
+        const znode = lab.page.locator(`.tree-znode.is-present[data-key="${what.path}"]`);
         const text = (await znode.count()) ? await znode.first().textContent() : undefined;
         const there = text !== undefined && (what.data === undefined || text.includes(what.data));
         if (there !== (kind === 'exists')) return false;

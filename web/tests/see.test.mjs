@@ -99,43 +99,21 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   assert.match(await lab.page.locator('.diagram-verdict').textContent(), /needs 3 votes and has 1/);
 });
 
-test('the data view shows kinds, access lists and watches, and who waits for whom', async () => {
-  const lab = await passage('lock-queue', 3);
-  await lab.press('To the end');
-  await lab.press('Back');
-  await lab.press('Data');
-  const data = lab.page.getByTestId('data');
-  await data.locator('[data-path="/locks"]').first().waitFor();
-  const seen = new Set();
-  for (let i = 0; i < 12; i += 1) {
-    for (const pair of await data.locator('.station[data-waits-for]').evaluateAll((all) => all.map((s) => `${s.dataset.client} ${s.dataset.waitsFor}`))) seen.add(pair);
-    await lab.press('Back');
-    await settle(lab);
-  }
-  assert.ok(seen.has('B A') && seen.size >= 3, `${[...seen]}`);
-
-  const acl = await passage('access-lists', 2);
-  await acl.press('To the end');
-  await acl.press('Data');
-  const rows = acl.page.getByTestId('data').locator('tbody tr');
-  await rows.first().waitFor();
-  const texts = await rows.allTextContents();
-  assert.ok(texts.some((text) => /anyone:r/.test(text)) && texts.some((text) => /anyone: full access/.test(text)), `${texts}`);
-});
-
 test('a znode that differs from the leader\'s is marked', async () => {
   const lab = await open({ hash: ELECTED });
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
   await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2'));
   const other = leader.id === 1 ? 2 : 1;
-  await lab.press(`Pause server ${other}`);
+  await lab.key(String(other));
+  await lab.key('f');
   await lab.send('create /b 1', leader.id);
   await lab.stepUntil('the others have it', (all) => all.filter((s) => s.id !== other).every((s) => s.committed === all[leader.id - 1].committed && s.committed.endsWith(':3')));
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press(String(other));
-  await lab.page.locator('.znode.missing[data-path="/b"]').waitFor({ state: 'attached' });
-  assert.match(await lab.page.locator('.tree-pane').textContent(), /Differs from the leader/);
+  await lab.view('tree');
+  await lab.page.locator('.tree-znode.is-missing[data-key="/b"]').waitFor({ state: 'attached' });
+  assert.match(await lab.page.locator('.tree-heading').textContent(), /1 change behind/);
 });
 
 test('what happens is said in words, with the reason', async () => {
@@ -192,9 +170,9 @@ test('meters, stamps, watches, disks and what only a leader knows', async () => 
   const watch = await passage('one-shot-watch', 2);
   await watch.page.evaluate(() => document.activeElement?.blur());
   await watch.page.keyboard.press('1');
-  await watch.page.locator('.znode[data-path="/config"] .eye').waitFor({ state: 'attached' });
+  await watch.page.locator('[data-key="ties"] .tie-watch[data-key$="A /config"]').waitFor({ state: 'attached' });
   await watch.press('To the end');
-  await watch.page.locator('.znode[data-path="/config"] .eye').waitFor({ state: 'detached' });
+  await watch.page.locator('[data-key="ties"] .tie-watch[data-key$="A /config"]').waitFor({ state: 'detached' });
 });
 
 test('nothing lies on what is written on a message', async () => {

@@ -155,7 +155,7 @@ impl ViewOptions {
     /// Changes it.
     pub fn choose(&mut self, choice: ViewAction) {
         match choice {
-            ViewAction::Show(view) => self.view = view,
+            ViewAction::Show(view) => (self.view, self.tree.opened) = (view, None),
             ViewAction::Tree(action) => self.tree.choose(action, &self.highlight),
             ViewAction::Pick(pick) => self.pick = pick,
             ViewAction::Fold => self.fold = !self.fold,

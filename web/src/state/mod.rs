@@ -269,7 +269,7 @@ impl State {
             Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
             Action::View(choice) => {
                 let answers = matches!(choice, ViewAction::Answer(..));
-                if matches!(choice, ViewAction::Show(_)) {
+                if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
                     self.menu = None;
                 }
                 self.view_options.choose(choice);

@@ -33,7 +33,7 @@ pub fn view(state: &State, glides: bool) -> Html {
                 <Picture {drawing} {glides}/>
             </Gestures>
             <Toolbar search={options.search.clone()} zoom={options.zoom}/>
-            { for popover }
+            if let Some(popover) = popover { { popover } }
         </div>
     }
 }

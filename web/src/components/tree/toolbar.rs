@@ -58,7 +58,7 @@ fn SearchField() -> Html {
     let onkeydown =
         handler(&send, |event: KeyboardEvent| (event.key() == "Escape").then_some(TreeAction::Search(None)));
     html! {
-        <input ref={field} type="search" aria-label={texts.t("znodes.search")} placeholder={texts.t("znodes.search.hint")}
+        <input ref={field} type="text" aria-label={texts.t("znodes.search")} placeholder={texts.t("znodes.search.hint")}
             maxlength="200" spellcheck="false" autocapitalize="off" {oninput} {onkeydown}/>
     }
 }

@@ -11,11 +11,17 @@ use zebu_core::tree::path;
 pub(super) const COLUMN_GAP: f64 = 0.6;
 const ROW_GAP: f64 = 0.95;
 
-/// A longer chain of ancestors is shortened.
-const DEEPEST: usize = 3;
-
 /// The height of the button for hidden children.
 const MORE_HEIGHT: f64 = 1.7;
+
+/// Which ancestors are left out if only one branch of theirs is drawn.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Omit {
+    Nothing,
+    /// Those that are neither chosen nor the parent of a chosen znode.
+    Chains,
+    ChainsAndRoot,
+}
 
 /// A znode with its place.
 #[derive(Clone)]
@@ -58,9 +64,8 @@ impl<'a> Measured<'a> {
 
     /// All wanted znodes, if they fit. A root with one child is the first thing to be left out.
     pub fn whole(&self, room: (f64, f64), needs_root: bool) -> Option<Layout> {
-        let attempt =
-            |has_root| Some(self.arrange(&self.selection.wanted, has_root)).filter(|layout| layout.fits(room));
-        attempt(true).or_else(|| if needs_root { None } else { attempt(false) })
+        let attempt = |omit| Some(self.arrange(&self.selection.wanted, omit)).filter(|layout| layout.fits(room));
+        attempt(Omit::Nothing).or_else(|| attempt(if needs_root { Omit::Chains } else { Omit::ChainsAndRoot }))
     }
 
     /// The most important znodes that fit.
@@ -73,17 +78,17 @@ impl<'a> Measured<'a> {
             }
 
             chosen.push(*index);
-            if parent.is_some() && !self.arrange(&chosen, true).fits(room) {
+            if parent.is_some() && !self.arrange(&chosen, Omit::Chains).fits(room) {
                 chosen.pop();
                 // A later sibling with a shorter name must not take its place.
                 full_parents.push(parent);
             }
         }
-        self.arrange(&chosen, true)
+        self.arrange(&chosen, Omit::Chains)
     }
 
-    fn arrange(&self, chosen: &[usize], has_root: bool) -> Layout {
-        let mut placed = self.rows(chosen, has_root);
+    fn arrange(&self, chosen: &[usize], omit: Omit) -> Layout {
+        let mut placed = self.rows(chosen, omit);
         let mut rows = vec![0.0; placed.iter().map(|one| one.row + 1).max().unwrap_or(0)];
         placed.iter().for_each(|one| rows[one.row] = one.size.1.max(rows[one.row]));
 
@@ -106,9 +111,9 @@ impl<'a> Measured<'a> {
     }
 
     /// The chosen znodes and the ancestors that connect them, each in its row.
-    fn rows(&self, chosen: &[usize], has_root: bool) -> Vec<Placed> {
+    fn rows(&self, chosen: &[usize], omit: Omit) -> Vec<Placed> {
         let znodes = &self.selection.znodes;
-        let is_deep = chosen.iter().any(|index| znodes[*index].path.matches('/').nth(DEEPEST).is_some());
+        let is_near = |index| chosen.iter().any(|other| *other == index || znodes[*other].parent == Some(index));
         let (mut placed, mut nearest) = (Vec::<Placed>::new(), vec![None::<usize>; znodes.len()]);
         for (index, (znode, branches)) in znodes.iter().zip(self.branches(chosen)).enumerate() {
             let Some((branches, existing)) = branches else { continue };
@@ -116,8 +121,8 @@ impl<'a> Measured<'a> {
             // `/zookeeper` is not counted.
             let hidden = znode.children.saturating_sub(existing + usize::from(znode.parent.is_none()));
             let is_needless = match znode.parent {
-                None => !has_root && hidden == 0,
-                Some(_) => is_deep && hidden == 0 && !chosen.contains(&index),
+                None => omit == Omit::ChainsAndRoot && hidden == 0,
+                Some(_) => branches == 1 && omit != Omit::Nothing && !is_near(index),
             };
             if branches == 1 && is_needless {
                 nearest[index] = above;

@@ -58,8 +58,9 @@ pub(super) fn draw(scene: &Scene<'_>) -> Group {
     };
 
     let named: Vec<_> = facts.named_servers().iter().filter_map(|id| Replica::of(scene, *id)).collect();
-    let groups =
-        side_by_side(&facts, &named).unwrap_or_else(|| single(&facts, *named.first().unwrap_or(&facts.newest)));
+    // If only one has room, the one that lags says most: it also shows what it lacks.
+    let slowest = named.iter().min_by_key(|replica| replica.server.committed);
+    let groups = side_by_side(&facts, &named).unwrap_or_else(|| single(&facts, *slowest.unwrap_or(&facts.newest)));
     groups.into_iter().for_each(|group| root.add(group));
     root
 }
@@ -72,7 +73,8 @@ fn single(facts: &Facts<'_>, replica: Replica<'_>) -> Vec<Group> {
     if is_searching {
         area.top += TOOLBAR.1;
     }
-    let (mut top, body) = facts.heading_and_body(area, if area.width() < facts.size * 36.0 { 2.0 } else { 1.0 });
+    let (mut top, body) =
+        facts.heading_and_body(area, if !facts.is_wide() || area.width() < facts.size * 36.0 { 2.0 } else { 1.0 });
     if !is_searching {
         top.right = top.right.min(facts.scene.size.0 - MARGIN - TOOLBAR.0);
     }

@@ -46,13 +46,19 @@ impl Overview<'_> {
             None => Line::new("alarm-text", scene.texts.t("znodes.down")),
         };
         let label = scene.texts.fill("znodes.choose", &[("id", &server.id), ("status", &status.text)]);
+        let newest = &self.facts.newest;
+        let lags =
+            replica.is_some_and(|own| own.is_whole && newest.is_whole && own.tree.digest() != newest.tree.digest());
         let mut card = Group::new(server.id, "tree-server")
             .class(epoch_class(server.epoch))
             .class_if(server.id == self.chosen, "is-chosen")
+            .class_if(lags, "is-lagging")
             .button(label, TreeAction::Server(server.id).into());
         card.rect("plain-box", area, size * 0.5);
 
-        let (id, y) = (server.id.to_string(), area.top + (size * 0.9).min(area.height() / 2.0));
+        let below = Area { top: area.top + size * 1.3, ..area }.grown(-size * 0.35);
+        let has_tree = below.height() >= size * 1.2;
+        let (id, y) = (server.id.to_string(), if has_tree { area.top + size * 0.9 } else { area.middle().y });
         let room = area.width() - text::width(&id, size) - size * 1.3;
         if room >= size * 3.4 {
             card.text("bold-text", point(area.left + size * 0.5, y), size, Anchor::Start, &id);
@@ -65,11 +71,13 @@ impl Overview<'_> {
                 Anchor::Middle,
                 &text::fit(&id, size, area.width()),
             );
+            if replica.is_none() && !has_tree {
+                parts::cross(&mut card, "znode-strike", area.middle(), size * 0.8);
+            }
         }
 
-        let below = Area { top: area.top + size * 1.3, ..area }.grown(-size * 0.35);
         match replica {
-            _ if below.height() < size * 1.2 => {}
+            _ if !has_tree => {}
             Some(replica) => self.add_tree(&mut card, &replica, below),
             None => parts::cross(&mut card, "alarm-line", below.middle(), size * 0.5),
         }

@@ -53,7 +53,7 @@ pub(super) struct Drawn {
 impl Fit {
     /// The most detail, and then the largest type, with which all `panels` are whole in such an area.
     pub fn best(facts: &Facts<'_>, panels: &[Panel<'_>], area: Area) -> Fit {
-        let smallest = facts.scene.smallest_type;
+        let smallest = facts.scene.type_size(80.0, 34.0);
         let crowd = panels.iter().map(|panel| panel.members.len().clamp(1, 6)).max().unwrap_or(1);
         let largest = facts.scene.type_size(24.0, 19.0).min(area.width() / (crowd as f64 * clients::USUAL));
         let with_size = |size: f64| {
@@ -75,7 +75,7 @@ impl Fit {
                 return Fit { detail: Some(detail), ..*fit };
             }
         }
-        with_size(facts.scene.type_size(80.0, 36.0))
+        with_size(smallest)
     }
 
     fn tree_area(&self, area: Area) -> Area {

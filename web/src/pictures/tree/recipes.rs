@@ -132,7 +132,7 @@ pub(super) fn doing(scene: &Scene<'_>, tree: &Tree, client: &ClientView, recipe:
         (State::Trying | State::Watching | State::Idle, _) => says("soft-text", "znodes.does.tries"),
     };
 
-    let token = recipe.token.map(|token| Line::new("", scene.texts.fill("znodes.token", &[("zxid", &token)])).minor());
+    let token = recipe.token.map(|token| Line::new("", scene.texts.fill("znodes.token", &[("zxid", &token)])));
     let has_rival = scene.view.clients.iter().any(|other| is_mistaken(scene, tree, other));
     [line].into_iter().chain(token.filter(|_| has_rival || recipe.kind == Kind::Election)).collect()
 }

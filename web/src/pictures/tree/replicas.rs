@@ -60,7 +60,8 @@ impl<'a> Replica<'a> {
             return Line::new("soft-text", texts.t("znodes.not-compared"));
         }
         if self.tree.digest() == newest.tree.digest() {
-            return Line::new("soft-text", texts.t(if leader.is_some() { "znodes.same" } else { "znodes.no-leader" }));
+            let key = if leader.is_some() { "znodes.same" } else { "znodes.no-leader" };
+            return Line::new("soft-text", texts.t(key)).or(texts.t("znodes.same.short"));
         }
 
         // The changes can be counted only while the log reaches back far enough.
@@ -72,10 +73,10 @@ impl<'a> Replica<'a> {
             _ if log.first().is_some_and(|first| first.zxid > self.server.committed) => {
                 ("znodes.behind", "znodes.behind")
             }
-            1 => ("znodes.behind.one", "znodes.behind.short"),
-            _ => ("znodes.behind.many", "znodes.behind.short"),
+            1 => ("znodes.behind.one", "znodes.behind"),
+            _ => ("znodes.behind.many", "znodes.behind"),
         };
-        Line::new("tree-news-text", texts.fill(key, &[("n", &count)])).or(texts.fill(short, &[("n", &count)]))
+        Line::new("tree-news-text", texts.fill(key, &[("n", &count)])).or(texts.t(short))
     }
 }
 

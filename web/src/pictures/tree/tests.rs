@@ -158,12 +158,16 @@ fn the_details_have_the_acl_and_offer_no_binary_value_for_editing() {
 #[test]
 fn a_crowd_and_a_deep_tree_with_odd_names_are_summarised() {
     let mut lines: Vec<_> = (1..=30).map(|depth| format!("create {} level{depth}", "/d".repeat(depth))).collect();
+    lines.extend((1..30).map(|depth| format!("create {}/sibling", "/d".repeat(depth))));
     let names = ["W".repeat(300), "很长的名字".repeat(20), "<script>".into(), "值0000000007".into()];
     lines.extend((0..20).map(|id| format!("create -e /{id}{0} {0}", names[id % 4])));
     let mut run = Run::new(WorldSpec { servers: 9, observers: 2, ..WorldSpec::default() }, 20, &lines);
 
-    assert_says(&run.draw(TreeAction::Reset), &["of 54 znodes", "of 20 clients"]);
-    assert_says(&run.draw(TreeAction::Search(Some("LEVEL30".into()))), &["1 of 1 matches", "…/d = level30"]);
+    assert_says(&run.draw(TreeAction::Reset), &["of 83 znodes", "of 20 clients"]);
+    assert_says(
+        &run.draw(TreeAction::Search(Some("LEVEL30".into()))),
+        &["1 of 1 matches", "…/d = level29", "= level30"],
+    );
     assert_says(&run.draw(TreeAction::Search(Some("nowhere".into()))), &["no znode matches"]);
     assert_says(&run.draw(TreeAction::Unfold("/d".repeat(20), 0)), &["= level21"]);
     assert_ne!(run.draw(TreeAction::Zoom(3.0, point(0.2, 0.1))), run.draw(TreeAction::Pan(point(9.0, -9.0))));

@@ -22,6 +22,8 @@ pub(super) struct Ties<'a> {
 struct Label {
     group: Group,
     is_watch: bool,
+    /// Its client has no other line, so a label beside this one would seem to belong to a neighbour.
+    is_alone: bool,
     /// The longest text first.
     words: Vec<String>,
     curve: [Point; 4],
@@ -72,6 +74,7 @@ impl Ties<'_> {
                     unlabelled.push(Label {
                         group: line.clone(),
                         is_watch: matches!(tie, Tie::Watches(_)),
+                        is_alone: ties.len() == 1,
                         words,
                         curve: lower,
                     });
@@ -156,14 +159,14 @@ impl Ties<'_> {
         free.min_by(|one, other| (one - wish).abs().total_cmp(&(other - wish).abs())).unwrap_or(wish)
     }
 
-    fn label(&self, Label { group, is_watch, words, curve }: Label, taken: &mut Vec<Area>) -> Option<Group> {
+    fn label(&self, Label { group, is_watch, is_alone, words, curve }: Label, taken: &mut Vec<Area>) -> Option<Group> {
         let size = (self.size * 0.85).max(self.scene.smallest_type);
         let (words, area) = words.into_iter().find_map(|words| {
             let width = text::width(&words, size) + size * 0.7;
             let areas = [0.5, 0.62, 0.36, 0.76, 0.22].map(|share| Area::around(along(curve, share), width, size * 1.3));
             let is_free =
                 |area: &Area| super::contains(self.band, *area) && taken.iter().all(|other| !other.meets(area));
-            let beside = areas.iter().filter(|_| !is_watch).flat_map(|area| {
+            let beside = areas.iter().filter(|_| !is_watch && !is_alone).flat_map(|area| {
                 [-0.4, 0.4].map(|share| Area::around(area.middle().moved(share * width, 0.0), width, area.height()))
             });
             Some((words, areas.into_iter().chain(beside).find(is_free)?))
