@@ -69,7 +69,7 @@ pub fn SpaceTime(props: &Props) -> Html {
                     <svg class="space-time-picture" data-view="space-time" width={format!("{width:.0}")}
                         height={format!("{:.0}", d.height)} viewBox={format!("0 0 {width:.0} {:.0}", d.height)}>
                         <g class={classes!(pick.map(|_| "has-pick"))} transform={format!("translate({:.0} 0)", names - scrolled)}>
-                            { background(t, d, width) }
+                            { background(t, d, width, scrolled) }
                             <g>{ for d.lines.iter().map(|l| line(t, l, *pick, send)) }</g>
                             // Texts last: no line crosses one.
                             <g>{ for d.lines.iter().filter_map(|l| label(d, l)) }</g>
@@ -101,7 +101,9 @@ fn text(class: Classes, (x, y): (f64, f64), size: f64, anchor: &'static str, con
 }
 
 /// The time scale, the long waits and the lanes.
-fn background(t: &Texts, d: &Diagram, width: f64) -> Html {
+fn background(t: &Texts, d: &Diagram, width: f64, scrolled: f64) -> Html {
+    // A time that the names half cover would read as another time.
+    let is_whole = |x: f64| x - d.text * 2.4 >= scrolled;
     let top = d.text * 1.8;
     let rule = |class: &'static str, data: String| html! { <path {class} d={data}/> };
     let mut parts = Vec::new();
@@ -111,7 +113,7 @@ fn background(t: &Texts, d: &Diagram, width: f64) -> Html {
             format!("M{:.0} {top:.0}V{:.0}H{:.0}V{top:.0}z", wait.left, d.height, wait.right),
         ));
     }
-    for (x, at) in &d.ticks {
+    for (x, at) in d.ticks.iter().filter(|(x, _)| is_whole(*x)) {
         let time = t.fill("time.s", &[("n", &format!("{:.3}", at.0 as f64 / 1e6))]);
         parts.push(rule("space-time-tick", format!("M{x:.0} {top:.0}V{:.0}", d.height)));
         parts.push(text("space-time-clock".into(), (*x, d.text), d.text, "middle", time));
@@ -121,7 +123,7 @@ fn background(t: &Texts, d: &Diagram, width: f64) -> Html {
         parts.push(rule("space-time-lane", format!("M0 {y:.0}H{:.0}", d.width.max(width))));
     }
     parts.push(rule("space-time-now", format!("M{:.0} {top:.0}V{:.0}", d.now, d.height)));
-    for wait in d.waits.iter().filter(|wait| wait.has_label) {
+    for wait in d.waits.iter().filter(|wait| wait.has_label && is_whole((wait.left + wait.right) / 2.0)) {
         let at = ((wait.left + wait.right) / 2.0, d.text * 2.6);
         parts.push(text("space-time-name".into(), at, d.text, "middle", format!("+{}", t.duration(wait.micros))));
     }
