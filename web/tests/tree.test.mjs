@@ -30,7 +30,7 @@ test('a znode is created, watched, set and deleted in its popover', async () => 
 
   const created = znode(lab, '/<i>a b');
   await created.press('Enter');
-  assert.match(await popover.locator('dl').innerText(), /Kind\s+persistent\s+Version\s+0\s.*anyone: full access/s);
+  assert.match(await popover.locator('dl').textContent(), /KindpersistentVersion0.*anyone: full access/);
   await lab.key('Escape');
   await popover.waitFor({ state: 'detached' });
   // The focus is on the znode again.
