@@ -162,6 +162,6 @@ test('a change of the election timeouts of Raft starts a new run with the same s
   await lab.page.waitForFunction(() => location.hash.includes('seed=7') && location.hash.includes('timeout=200-200'));
   const twin = lab.page.getByTestId('servers');
   await twin.locator('[data-server="5"] [data-field="role"]', { hasText: 'candidate' }).waitFor({ state: 'attached' });
-  assert.equal(await twin.locator('[data-field="role"]', { hasText: 'LEADER' }).count(), 0);
+  assert.equal(await twin.locator('[data-field="role"]', { hasText: 'leader' }).count(), 0);
   assert.equal(await lab.page.locator('[data-check="election-safety"].well').count(), 1);
 });

@@ -28,6 +28,7 @@ const TOO_FAST: i8 = 3;
 pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
     let mut marks = Marks {
         has_controls: state.live.as_ref().is_none_or(Live::has_controls),
+        is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none(),
         spoken: state.caption_entry().and_then(|entry| captions::subject(&entry.what)),
         ..Marks::default()
     };

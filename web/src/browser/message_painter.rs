@@ -17,6 +17,7 @@ struct Slot {
     shape: Element,
     text: Element,
     cross: Element,
+    tip: Element,
     transform: String,
     class: String,
     written: String,
@@ -176,6 +177,9 @@ impl Painter {
             slot.stopped = false;
         }
         set(&slot.group, "data-message", &sprite.id.to_string());
+        if !sprite.text.is_empty() {
+            set(&slot.tip, "d", &sprite.tip());
+        }
         let tick = sprite.look == Look::Tick;
         // Attributes that don't change are not set again: most messages look like the ones before them.
         let size = if tick { 0.0 } else { sprite.size };
@@ -211,13 +215,15 @@ impl Painter {
         let text = document.create_element_ns(Some(SVG), "text").ok()?;
         let dot = document.create_element_ns(Some(SVG), "circle").ok()?;
         let cross = document.create_element_ns(Some(SVG), "path").ok()?;
+        let tip = document.create_element_ns(Some(SVG), "path").ok()?;
+        set(&tip, "class", "message-tip");
         set(&group, "data-shown", Shown::default().name());
         set(&dot, "class", "dot");
         set(&dot, "r", &format!("{DOT}"));
         set(&text, "text-anchor", "middle");
         set(&cross, "class", "x");
         set(&cross, "d", "M-7 -7L7 7M-7 7L7 -7");
-        for part in [&shape, &text, &dot, &cross] {
+        for part in [&tip, &shape, &text, &dot, &cross] {
             group.append_child(part).ok()?;
         }
         root.append_child(&group).ok()?;
@@ -226,6 +232,7 @@ impl Painter {
             shape,
             text,
             cross,
+            tip,
             transform: String::new(),
             class: String::new(),
             written: String::new(),

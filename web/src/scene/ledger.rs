@@ -240,8 +240,8 @@ fn short(label: &str) -> String {
 /// Whether a transaction of an earlier epoch can't be committed any more: an established leader doesn't have it, and will
 /// have it removed from the log of each server that still does.
 fn is_discarded(leader: &ServerView, s: &ServerView, zxid: Zxid) -> bool {
-    // What is older than the leader's log may be in its snapshot.
-    let known = leader.snapshot == Zxid::ZERO || leader.log.first().is_some_and(|first| first.zxid <= zxid);
+    // What is older than the leader's log may be in its snapshot, or only on its disk.
+    let known = leader.protocol.is_some() || leader.log.first().is_some_and(|first| first.zxid <= zxid);
     zxid > s.committed && zxid.epoch() < leader.epoch && known && found(leader, zxid).is_none()
 }
 

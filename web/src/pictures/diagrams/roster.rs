@@ -24,8 +24,8 @@ pub struct Member<'a> {
     /// Equal for servers that can reach each other.
     island: usize,
     is_cut_off: bool,
-    /// A running server of its island to which it can't send.
-    unreached: Option<ServerId>,
+    /// The running servers of its island to which it can't send.
+    unreached: Vec<ServerId>,
 }
 
 /// The servers, island by island.
@@ -43,15 +43,17 @@ pub fn members(view: &WorldView) -> Vec<Member<'_>> {
 
     let mut members = Vec::new();
     for (server, &island) in view.servers.iter().zip(&islands) {
-        let mut neighbours = view.servers.iter().zip(&islands).filter(|(_, other)| **other == island);
+        let neighbours = view.servers.iter().zip(&islands).filter(|(_, other)| **other == island);
         let is_cut_off = neighbours.clone().filter(|(other, _)| is_voter(other)).count() * 2 <= voters(view);
         // Followers don't talk to each other, so a cut between them would only distract.
         let talks_to = |other: &ServerView| {
             other.state != DisplayState::Down
                 && [server, other].iter().any(|end| matches!(end.state, DisplayState::Leading | DisplayState::Looking))
         };
-        let unreached =
-            neighbours.find(|(other, _)| talks_to(other) && is_cut(server.id, other.id)).map(|(other, _)| other.id);
+        let unreached = neighbours
+            .filter(|(other, _)| talks_to(other) && is_cut(server.id, other.id))
+            .map(|(other, _)| other.id)
+            .collect();
         members.push(Member { server, island, is_cut_off, unreached });
     }
     order::sort_by_key(&mut members, |member| member.island);
@@ -95,7 +97,11 @@ impl Member<'_> {
             (self.is_cut_off, "roster.cut-off"),
         ];
         let own = faults.iter().find(|(holds, _)| *holds).map(|(_, key)| scene.texts.t(key));
-        own.or_else(|| Some(scene.texts.fill("roster.cut-link", &[("id", &self.unreached?)])))
+        own.or_else(|| match &self.unreached[..] {
+            [] => None,
+            [id] => Some(scene.texts.fill("roster.cut-link", &[("id", id)])),
+            several => Some(scene.texts.fill("roster.cut-links", &[("n", &several.len())])),
+        })
     }
 
     fn role(&self, scene: &Scene<'_>) -> String {
@@ -146,7 +152,7 @@ impl Member<'_> {
             }
         } else if server.protocol.as_ref().map_or(server.state == DisplayState::Leading, |own| own.crown) {
             return parts::crown(radius * 2.0, server.serving);
-        } else if self.is_cut_off || self.unreached.is_some() {
+        } else if self.is_cut_off || !self.unreached.is_empty() {
             let corners = [(0.5, -1.2), (-0.6, 0.0), (0.6, 0.0), (-0.5, 1.2)];
             sign.line("roster-partition", &corners.map(|(x, y)| point(x * radius, y * radius)));
         }

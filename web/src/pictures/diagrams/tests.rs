@@ -92,8 +92,10 @@ fn logs_show_what_was_sent_cut_or_replaced() {
 }
 
 #[test]
-fn an_entry_that_the_leader_lacks_is_lost_in_zab_but_not_in_raft() {
-    assert!(part("old-leader-truncated", 2, View::Logs, "server-3 1:3").class.contains("is-discarded"));
+fn an_entry_is_only_crossed_out_once_it_is_removed() {
+    assert!(part("old-leader-truncated", 2, View::Logs, "server-3 1:3").class.contains("is-proposed"));
+    assert!(part("raft-counts-earlier-term", 5, View::Logs, "server-5 2:1").class.contains("is-proposed"));
+    assert!(part("old-leader-truncated", 3, View::Logs, "server-3 1:3").class.contains("is-discarded"));
     assert!(part("raft-earlier-term", 5, View::Logs, "server-5 2:1").class.contains("is-proposed"));
     assert!(part("raft-counts-earlier-term", 7, View::Logs, "server-1 1:1").class.contains("is-committed"));
 }
@@ -117,7 +119,7 @@ fn timers_name_their_purpose_and_length() {
         View::Timers,
         &[
             ("fourth-in-grace", 1, "", "waits for a better vote · 200 ms"),
-            ("raft-equal-timeouts", 1, "server-3", "timed out, now: election timeout · 200 ms"),
+            ("raft-equal-timeouts", 1, "server-3", "timed out; new timer: election timeout · 200 ms"),
             ("raft-election", 2, "server-3", "election timeout"),
             ("session-expiry", 1, "client-A", "3000 ms"),
             ("session-expiry", 2, "client-A", "session expired"),
@@ -184,8 +186,8 @@ fn promises_show_why_a_value_is_chosen() {
         &[
             ("paxos-free", 1, "verdict", "X is not chosen"),
             ("paxos-adopts", 1, "verdict", "X is chosen"),
-            ("paxos-adopts", 2, "server-2", "proposes X|not its own"),
-            ("paxos-adopts", 2, "server-4", "promise named X"),
+            ("paxos-adopts", 2, "server-2", "proposes X|must keep this value"),
+            ("paxos-adopts", 2, "server-4", "had reported X"),
         ],
     );
 }

@@ -64,7 +64,7 @@ impl Canvas<'_> {
         let (size, role) = (self.size, self.role(server, island));
         let mut card = Group::new(server.id, "server")
             .class(state_word(server.state))
-            .class_if(server.kind == MemberKind::Observer, "observer")
+            .class_if(is_observer(server), "observer")
             .class_if(server.paused, "paused")
             .class_if(self.marks.spoken == Some(server.id), "spoken")
             .class_if(self.scene.selected == server.id, "selected")
@@ -150,7 +150,7 @@ impl Canvas<'_> {
             (DisplayState::Down, _) => t.t("server.stopped"),
             _ if server.paused => t.t("server.paused"),
             (_, Some(protocol)) => protocols::role(t, protocol),
-            _ if server.kind == MemberKind::Observer => t.t("server.observer"),
+            _ if is_observer(server) => t.t("server.observer"),
             (DisplayState::Leading, None) => t.t(if is_joining { "server.elected" } else { "server.leader" }),
             _ if !island.voters.contains(&server.id) => t.t("server.no-voter"),
             (DisplayState::Looking, None) => with("server.votes", vote),
@@ -201,4 +201,11 @@ impl Canvas<'_> {
         }
         button
     }
+}
+
+/// A server that is no member yet has no vote either, but it isn't an observer.
+fn is_observer(server: &ServerView) -> bool {
+    let is_listed =
+        server.details.members.as_ref().is_none_or(|members| members.committed.observers.contains(&server.id));
+    server.kind == MemberKind::Observer && is_listed
 }

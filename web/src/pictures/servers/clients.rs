@@ -19,14 +19,14 @@ use zebu_core::sim::view::{ClientView, Place, TranscriptEntry};
 const MOST: usize = 12;
 
 /// The clients to draw, the most important first. If nobody could write, there is a seat for a new client.
-pub(super) fn seats(scene: &Scene<'_>, has_controls: bool) -> Vec<Seat> {
+pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
     let mut clients: Vec<&ClientView> = scene.view.clients.iter().collect();
     if clients.len() > 4 {
         order::sort_by_key(&mut clients, |client| (scene.highlight.fades_client(client.id), client.ended, client.id));
     }
     let mut seats: Vec<Seat> = clients.iter().take(MOST).map(|client| (client.id, home(scene, client))).collect();
 
-    if has_controls && clients.iter().all(|client| client.ended) {
+    if offers_client && clients.iter().all(|client| client.ended) {
         let free = (0..).map(ClientId).find(|id| clients.iter().all(|client| client.id != *id));
         seats.extend(free.map(|id| (id, None)));
     }
@@ -74,7 +74,10 @@ impl Canvas<'_> {
 
     fn client(&mut self, client: &ClientView, place: &ClientPlace) -> Group {
         let t = self.scene.texts;
-        let (request, (result, class)) = (request(t, client), result(t, client));
+        let (request, (result, class)) = match self.connection_news(client) {
+            Some((key, class)) => (String::new(), (t.t(key), class)),
+            None => (request(t, client), result(t, client)),
+        };
         let state = if request.is_empty() { result.clone() } else { format!("{request}: {result}") };
         let holds = !client.ended && client.recipe.as_ref().is_some_and(|recipe| recipe.state == State::Holding);
         let mut group = Group::new(client.id, "client")
@@ -87,8 +90,32 @@ impl Canvas<'_> {
             );
 
         group.add(parts::client(client, self.size));
+        let request = if request.is_empty() { t.t("client.who") } else { request };
         self.words(&mut group, place, &request, &result, class);
         group
+    }
+
+    /// What has happened to its connection since its last request succeeded. That success would now mislead.
+    fn connection_news(&self, client: &ClientView) -> Option<(&'static str, &'static str)> {
+        let is_idle =
+            client.waiting.is_none() && client.recipe.is_none() && !client.ended && !client.paused && !client.cut;
+        if !is_idle || client.session.is_none() || client.transcript.last().is_some_and(|entry| entry.failed) {
+            return None;
+        }
+        if !client.connected {
+            return Some(("request.no-connection", "alarm-text"));
+        }
+
+        let has_reconnected = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+            TraceEvent::Session { client: who, what: SessionChange::Resumed { .. }, .. } => {
+                (*who == client.id).then_some(true)
+            }
+            TraceEvent::Answered { client: who, .. } | TraceEvent::WatchFired { client: who, .. } => {
+                (*who == client.id).then_some(false)
+            }
+            _ => None,
+        })?;
+        has_reconnected.then_some(("request.reconnected", "bold-text"))
     }
 
     fn new_client(&mut self, place: &ClientPlace) -> Group {
@@ -180,6 +207,8 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
         matches!(entry.line.split(' ').next(), Some("set" | "create" | "delete" | "reconfig" | "multi" | "sync"));
     match &entry.answer {
         None => t.t(if entry.event { "request.notified" } else { "request.waiting" }),
+        // Paxos may have chosen the value of another client.
+        Some(answer) if answer.starts_with("chosen") => answer.replacen("chosen", &t.t("cmp.stage.chosen"), 1),
         Some(_) if is_write => t.t("request.done"),
         Some(answer) => answer.rsplit_once(" (version ").map_or(answer.as_str(), |(value, _)| value).into(),
     }
@@ -187,12 +216,15 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
 
 fn error(t: &Texts, answer: &str) -> String {
     let known = [
-        (ZkError::ConnectionLoss, "request.connection-lost"),
-        (ZkError::NoNode, "request.no-znode"),
-        (ZkError::NodeExists, "request.exists"),
-        (ZkError::NoAuth, "request.not-permitted"),
-        (ZkError::BadVersion, "request.wrong-version"),
-        (ZkError::SessionExpired, "client.ended"),
+        (ZkError::ConnectionLoss.text(), "request.connection-lost"),
+        (ZkError::NoNode.text(), "request.no-znode"),
+        (ZkError::NodeExists.text(), "request.exists"),
+        (ZkError::NoAuth.text(), "request.not-permitted"),
+        (ZkError::BadVersion.text(), "request.wrong-version"),
+        (ZkError::SessionExpired.text(), "client.ended"),
+        ("the leader was lost", "request.leader-lost"),
+        ("no majority", "request.no-majority"),
+        ("aborted", "cmp.stage.aborted"),
     ];
-    known.iter().find(|(error, _)| error.text() == answer).map_or_else(|| answer.into(), |(_, key)| t.t(key))
+    known.iter().find(|(error, _)| answer.starts_with(error)).map_or_else(|| answer.into(), |(_, key)| t.t(key))
 }

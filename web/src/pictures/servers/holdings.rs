@@ -2,7 +2,7 @@
 
 use super::Canvas;
 use crate::drawing::parts::{self, EntryState};
-use crate::drawing::{Group, text};
+use crate::drawing::{Anchor, Group, point, text};
 use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
@@ -107,8 +107,14 @@ impl Canvas<'_> {
             shown.push((zxid, state, content, width));
         }
 
+        let name = self.scene.texts.t("server.log");
+        let name_width = text::width(&name, size) + gap;
         let mut log = Group::new("log", "server-log");
-        let mut left = row.left + (room + gap) / 2.0;
+        let mut left = row.left;
+        if !shown.is_empty() && room + gap >= name_width {
+            log.text("soft-text", point(left, row.middle().y), size, Anchor::Start, &name);
+            left += name_width;
+        }
         for (zxid, state, content, width) in shown.into_iter().rev() {
             let key = if state == EntryState::InSnapshot { "snapshot".into() } else { zxid.to_string() };
             let entry = parts::entry(&key, Area { left, right: left + width, ..row }, size, state, &content);
@@ -160,7 +166,7 @@ impl Canvas<'_> {
     fn is_lost(&self, cell: &LogCell) -> bool {
         let lacks_it = |leader: &ServerView| {
             let would_list_it =
-                leader.snapshot == Zxid::ZERO || leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
+                leader.protocol.is_some() || leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
             leader.epoch > cell.zxid.epoch() && would_list_it && find(leader, cell.zxid).is_none()
         };
         let mut leaders = self.scene.view.servers.iter().filter(|leader| super::islands::is_established(leader));

@@ -15,7 +15,7 @@ use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::sim::view::protocol::{Role, StepKind};
 use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 /// The servers of each island, in order of id. A stopped server doesn't connect two islands.
@@ -65,6 +65,12 @@ pub(super) fn is_established(server: &ServerView) -> bool {
     server.state == DisplayState::Leading && server.phase.is_none_or(|phase| phase == PhaseName::Broadcast)
 }
 
+/// In Paxos, only the acceptors make a majority.
+fn is_voter(server: &ServerView) -> bool {
+    server.kind == MemberKind::Participant
+        && server.protocol.as_ref().is_none_or(|protocol| protocol.role != Role::Proposer)
+}
+
 /// The servers of one island.
 pub(super) struct Island<'a> {
     pub servers: Vec<&'a ServerView>,
@@ -85,12 +91,7 @@ impl<'a> Island<'a> {
         let configs = servers.iter().filter_map(|server| Some(&server.details.members.as_ref()?.committed));
         let voters = match configs.max_by_key(|config| config.version) {
             Some(config) => config.voters.clone(),
-            None => view
-                .servers
-                .iter()
-                .filter(|server| server.kind == MemberKind::Participant)
-                .map(|server| server.id)
-                .collect(),
+            None => view.servers.iter().filter(|server| is_voter(server)).map(|server| server.id).collect(),
         };
         Island { servers, leader, voters }
     }
@@ -169,8 +170,10 @@ impl Canvas<'_> {
 
         let needs_majority = View::Majorities.suits(self.scene.world.spec().protocol);
         let is_minority = needs_majority && running * 2 <= all;
+        let has_healed = self.layout.islands.len() == 1 && self.scene.before.is_some_and(|before| of(before).len() > 1);
         let verdict = match is_minority {
             true => t.t("island.minority"),
+            false if has_healed => t.t("island.healed"),
             false if needs_majority && running < all => t.t("island.majority"),
             false => String::new(),
         };

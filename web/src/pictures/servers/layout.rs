@@ -17,7 +17,7 @@ pub(super) const TITLE: f64 = 2.2;
 pub(super) const METER: f64 = 2.5;
 
 /// The room for the words at each end of a title.
-const TITLE_WIDTH: f64 = 14.5;
+const TITLE_WIDTH: f64 = 15.0;
 
 /// The distance between two islands.
 pub(super) const CHANNEL: f64 = 1.8;
@@ -246,7 +246,10 @@ impl Request {
 
         // Crowns and notes stand above and below the cards. Few cards stay together on a large island.
         let edge = size * if choice.detail >= Detail::Value { 2.0 } else { 1.2 };
-        let widest = card.0 * island.members.len() as f64 * 0.9;
+        let widest = card.0 * if island.members.len() == 4 { 2.0 } else { island.members.len() as f64 * 0.9 };
+        if choice.detail == Detail::Log && island.members.len() <= 4 {
+            room.top += size * 0.6;
+        }
         Area::around(room.middle(), (room.width() - card.0 - size).min(widest), room.height() - card.1 - edge)
     }
 

@@ -28,7 +28,7 @@ impl Canvas<'_> {
             Group::new("links", if self.layout.servers.len() > 5 { "many-links" } else { "" }),
             Group::new("link-notes", "link-notes"),
         );
-        let (view, unsteady) = (self.scene.view, self.scene.world.active_faults().links);
+        let view = self.scene.view;
         let mut marked = Vec::new();
         for (a, b) in self.layout.links() {
             let (forth, back) = (is_cut(view, a, b), is_cut(view, b, a));
@@ -36,19 +36,19 @@ impl Canvas<'_> {
             let Some((from, to)) = self.layout.ends(Place::Server(ends.0), Place::Server(ends.1)) else { continue };
             let link = Link { ends, from, to, cuts: usize::from(forth) + usize::from(back) };
 
-            let faults = self.faults(&link, &unsteady);
+            let faults = self.faults_of(&link);
             let state = if faults.is_empty() { self.scene.texts.t("stage.link.open") } else { faults.join(", ") };
             let label = self.scene.texts.fill("stage.link.label", &[("a", &a), ("b", &b), ("state", &state)]);
             let key = format!("{a}-{b}");
             let mut line = self.line(&key, &link, !faults.is_empty());
             if !faults.is_empty() {
-                marked.push((key, self.mark(&mut line, &link), faults));
+                marked.push((key, self.mark(&mut line, &link), link, faults));
             }
             lines.add(line.button(label, Action::Menu(Some(Target::Link(a, b)))));
         }
 
-        for (key, at, faults) in marked {
-            notes.add(self.link_note(&key, at, &faults));
+        for (key, at, link, faults) in marked {
+            notes.add(self.link_note(&key, &link, at, &faults));
         }
         (lines, notes)
     }
@@ -57,7 +57,7 @@ impl Canvas<'_> {
         let (a, b) = link.ends;
         let learner = self.scene.view.servers.iter().find(|server| {
             let follows = matches!(server.state, DisplayState::Following | DisplayState::Observing);
-            follows && [(a, Some(b)), (b, Some(a))].contains(&(server.id, server.leader))
+            follows && !self.is_given_up(server) && [(a, Some(b)), (b, Some(a))].contains(&(server.id, server.leader))
         });
         let mut line = Group::new(key, "link")
             .class(learner.map_or("e0", |learner| epoch_class(learner.epoch)))
@@ -97,12 +97,12 @@ impl Canvas<'_> {
     }
 
     /// What is wrong with a link, in words. Where its directions differ, the larger number counts.
-    fn faults(&self, link: &Link, unsteady: &[UnsteadyLink]) -> Vec<String> {
+    fn faults_of(&self, link: &Link) -> Vec<String> {
         let (t, (from, to)) = (self.scene.texts, link.ends);
         let is_this = |ends| ends == (from, to) || ends == (to, from);
         let delays = self.scene.view.links.iter().filter(|way| is_this((way.from, way.to))).map(|way| way.delay_ms);
         let most = |number: fn(&UnsteadyLink) -> u32| {
-            unsteady.iter().filter(|way| is_this((way.from, way.to))).map(number).max()
+            self.faults.links.iter().filter(|way| is_this((way.from, way.to))).map(number).max()
         };
         let numbers = [
             ("stage.link.slow", delays.max()),
@@ -122,7 +122,7 @@ impl Canvas<'_> {
     }
 
     /// The words at the nearest free place. Without one, the link's menu still has them.
-    fn link_note(&mut self, key: &str, mark: Point, lines: &[String]) -> Group {
+    fn link_note(&mut self, key: &str, link: &Link, mark: Point, lines: &[String]) -> Group {
         let size = self.small_type();
         let width = lines.iter().map(|line| text::width(line, size)).fold(0.0, f64::max);
         let height = size * LINE * lines.len() as f64;
@@ -133,7 +133,12 @@ impl Canvas<'_> {
         });
 
         let mut note = Group::new(key, "");
-        let Some(area) = self.taken.take(places.map(|at| Area::around(at, width, height))) else { return note };
+        let Some(area) = self
+            .taken
+            .take(places.map(|at| Area::around(at, width, height)).filter(|area| !area.is_crossed(link.from, link.to)))
+        else {
+            return note;
+        };
         note.line("soft-line", &[mark.towards(area.nearest(mark), 0.4), area.nearest(mark)]);
         for (index, line) in lines.iter().enumerate() {
             let at = area.middle().moved(0.0, size * LINE * (index as f64 + 0.5) - height / 2.0);

@@ -24,6 +24,7 @@ use layout::{Layout, LayoutCache, Request};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
+use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::view::Place;
 
 /// How many events a picture looks back. A long run has millions.
@@ -34,6 +35,8 @@ const LOOK_BACK: usize = 4_000;
 pub struct Marks {
     /// Whether people can stop servers and write.
     pub has_controls: bool,
+    /// A lesson is under way, which brings its own clients.
+    pub is_scripted: bool,
     /// The server that the caption is about.
     pub spoken: Option<ServerId>,
     /// Causes and effects of the event that is picked in the space-time diagram.
@@ -65,6 +68,7 @@ struct Canvas<'a> {
     subject: Option<&'a str>,
     /// The type size, by which everything is measured.
     size: f64,
+ faults: ActiveFaults,
     taken: Taken,
 }
 
@@ -77,11 +81,12 @@ impl Stage {
     pub fn new(scene: &Scene<'_>, marks: Marks, cache: &mut LayoutCache) -> Stage {
         let members = islands::of(scene.view);
         let islands: Vec<Island<'_>> = members.iter().map(|members| Island::new(scene.view, members)).collect();
-        let layout = cache.get(Request::new(scene, &islands, clients::seats(scene, marks.has_controls)));
+        let layout =
+            cache.get(Request::new(scene, &islands, clients::seats(scene, marks.has_controls && !marks.is_scripted)));
         let subject = holdings::subject(scene);
 
-        let (size, taken) = (layout.type_size, layout.taken());
-        let mut canvas = Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, taken };
+        let (size, faults, taken) = (layout.type_size, scene.world.active_faults(), layout.taken());
+        let mut canvas = Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, faults, taken };
         let root = canvas.draw(&islands);
         Stage {
             drawing: Drawing { size: scene.size, root: Rc::new(root) },

@@ -1,8 +1,8 @@
 //! The line beside a server's card: what is about to happen to it, or what just has.
 
-use super::Canvas;
 use super::holdings::is_session;
 use super::islands::{Island, is_established};
+use super::Canvas;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::scene::space::Area;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
@@ -18,7 +18,13 @@ impl Canvas<'_> {
     pub(super) fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
         let t = self.scene.texts;
         let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
-        let alarm = self.timeout(server).or_else(dropped).or_else(|| self.old_epoch(server, island));
+        let given_up = || self.is_given_up(server).then(|| t.t("server.given-up"));
+        let alarm = self
+            .timeout(server)
+            .or_else(given_up)
+            .or_else(dropped)
+            .or_else(|| self.slow_disk(server))
+            .or_else(|| self.old_epoch(server, island));
         let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
         let words =
             alarm.or_else(|| self.promise(server)).or_else(|| self.work(server)).or_else(|| self.news(server))?;
@@ -45,6 +51,22 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
         Some(t.fill("server.old-epoch", &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
+    }
+
+    /// Whether its leader has closed the connection to a paused server, which can't notice that.
+    pub(super) fn is_given_up(&self, server: &ServerView) -> bool {
+        let has_closed = |leader: &ServerView| {
+            Some(leader.id) == server.leader
+                && leader.id != server.id
+                && is_established(leader)
+                && !leader.details.learners.contains(&server.id)
+        };
+        server.paused && server.serving && server.protocol.is_none() && self.scene.view.servers.iter().any(has_closed)
+    }
+
+    fn slow_disk(&self, server: &ServerView) -> Option<String> {
+let millis = self.faults.servers.iter().find(|faulty| faulty.server == server.id)?.disk_ms;
+        (millis > 0).then(|| self.scene.texts.fill("server.slow-disk", &[("n", &millis)]))
     }
 
     /// An epoch that a server has promised, but not entered.

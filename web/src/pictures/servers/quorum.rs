@@ -5,6 +5,7 @@ use super::islands::{Island, is_established};
 use super::layout::{IslandPlace, METER};
 use super::{Canvas, LOOK_BACK};
 use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::pictures::View;
 use crate::scene::space::Area;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
@@ -101,7 +102,9 @@ impl Canvas<'_> {
             Some(_) if by.len() >= leader.quorum => ("held-back", about),
             Some(_) => ("acks", about),
         };
-        vec![Tally::new(kind, about, by, leader, island)]
+        let tally = Tally::new(kind, about, by, leader, island);
+        let needs_all = View::Participants.suits(self.scene.world.spec().protocol);
+        vec![Tally { slots: if needs_all { tally.need } else { tally.slots }, ..tally }]
     }
 
     fn write(&self, leader: &ServerView, zxid: Zxid) -> Option<String> {

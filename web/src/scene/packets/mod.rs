@@ -175,6 +175,18 @@ impl Sprite {
             && self.ends == ends
     }
 
+    /// The path of the tip that shows its direction, also in a still picture. Its text covers the base.
+    pub fn tip(&self) -> String {
+        let length = self.from.distance(self.to).max(1.0);
+        let (x, y) = ((self.to.x - self.from.x) / length, (self.to.y - self.from.y) / length);
+        let (middle, (width, height)) = (Point::default(), self.pill);
+        let base =
+            Area::around(middle, width - height * 0.5, height * 0.7).exit(middle, middle.moved(x * width, y * width));
+        let (x, y) = (x * height * 0.33, y * height * 0.33);
+        let corners = [base.moved(y, -x), base.moved(x * 2.0, y * 2.0), base.moved(-y, x)];
+        format!("M{}z", corners.map(|at| format!("{:.1} {:.1}", at.x, at.y)).join(" "))
+    }
+
     /// Where it is at `now` (simulated microseconds, with fractions).
     pub fn pose(&self, now: f64, motion: Motion) -> Pose {
         let whole = (self.due.saturating_sub(self.sent)).max(1) as f64;

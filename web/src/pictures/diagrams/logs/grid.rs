@@ -140,13 +140,11 @@ fn cell(scene: &Scene<'_>, server: &ServerView, position: Position) -> Option<Ce
 
 fn status(scene: &Scene<'_>, server: &ServerView, entry: &LogCell) -> Status {
     let has_applied = |server: &ServerView| find(server, entry.zxid).is_some_and(|own| own.committed);
-    // With a broken rule, Raft can elect a leader whose entry contradicts a committed one. That entry will spread.
-    let is_spreading = roster::leader(scene.view)
-        .is_some_and(|leader| find(leader, entry.zxid).is_some() && missing_at(scene, leader).is_some());
-    let is_void = server.protocol.as_ref().is_some_and(|own| own.void.contains(&entry.zxid)) && !is_spreading;
+    // With a broken rule, an entry of Raft that contradicts a committed one may still win. It counts until it is removed.
+    let is_void = server.protocol.as_ref().is_some_and(|own| own.raft.is_none() && own.void.contains(&entry.zxid));
     if entry.committed {
         Status::Applied
-    } else if is_void || is_lost(scene, entry.zxid) {
+    } else if is_void {
         Status::Void
     } else if scene.view.servers.iter().any(has_applied) {
         Status::Committed
