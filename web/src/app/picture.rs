@@ -21,7 +21,7 @@ use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::sim::view::Place;
 
-/// From this speed on, as a power of two, the text on messages can't be read.
+/// From this speed on, as a power of two, the text on messages can't be read, and nothing has time to glide.
 const TOO_FAST: i8 = 3;
 
 /// The still part of the stage, as the viewer wants it to stand.
@@ -45,7 +45,7 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
 impl App {
     pub(super) fn shown_picture(&self) -> Html {
         let s = &self.state;
-        let glides = !s.jumped && !self.reduced.holds();
+        let glides = !s.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
             View::Servers => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
@@ -56,10 +56,13 @@ impl App {
         }
     }
 
+    fn is_too_fast(&self) -> bool {
+        self.state.player().is_playing() && self.state.player().speed() >= TOO_FAST
+    }
+
     /// Tells the painter what is under way.
     pub(super) fn update_messages(&mut self, jumped: bool) {
-        let player = self.state.player();
-        self.painter.set_too_fast(player.is_playing() && player.speed() >= TOO_FAST);
+        self.painter.set_too_fast(self.is_too_fast());
         let now = self.state.timeline().world().now();
         self.painter.update(self.state.in_flight(), now, &self.stage, jumped);
     }

@@ -334,18 +334,6 @@ pub fn is_heartbeat(kind: &str) -> bool {
     matches!(kind, "PING" | "PONG" | "ping" | "pong")
 }
 
-/// The name used on the stage.
-pub fn short_kind(kind: &str) -> &str {
-    match kind {
-        "PROPOSAL" => "PROP",
-        "NOTIFICATION" => "VOTE",
-        "FOLLOWERINFO" => "FOLLOWER",
-        "OBSERVERINFO" => "OBSERVER",
-        "LEADERINFO" => "LEADER",
-        other => other,
-    }
-}
-
 /// A long label with only the last name of its path, without its value: the front of a path says least.
 pub fn last_name(label: &str) -> String {
     match label.split_once('/') {

@@ -5,7 +5,7 @@ use zebu_core::collections::BTreeSet;
 use zebu_core::sim::view::Flight;
 
 /// The name of each sign, and the style classes of a group that shows it. Its text is `legend.NAME`.
-const SIGNS: [(&str, &[&str]); 18] = [
+const SIGNS: [(&str, &[&str]); 22] = [
     ("island", &["partition"]),
     ("epoch", &["epoch-name"]),
     ("leader", &["crown"]),
@@ -23,6 +23,10 @@ const SIGNS: [(&str, &[&str]); 18] = [
     ("committed", &["entry", "is-committed"]),
     ("discarded", &["entry", "is-discarded"]),
     ("meter", &["quorum-meter"]),
+    ("znode", &["tree-znode"]),
+    ("tie-owns", &["tie-owns"]),
+    ("tie-watch", &["tie-watch"]),
+    ("tie-notified", &["tie-notified"]),
     ("lit", &["server", "lit"]),
 ];
 

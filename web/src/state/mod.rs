@@ -309,6 +309,7 @@ impl State {
             Action::NextMilestone => self.until(Goal::Milestone),
             Action::Lasso => {
                 self.lasso = !self.lasso;
+                self.view_options.choose(ViewAction::Show(crate::pictures::View::Servers));
                 self.menu = None;
             }
             Action::Time(action) => self.time(action),

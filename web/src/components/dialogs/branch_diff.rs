@@ -4,7 +4,6 @@ use crate::components::Button;
 use crate::components::context::use_lab;
 use crate::components::dialogs::Frame;
 use crate::history::branch_diff::{Comparison, Side, committed, leader, values};
-use crate::history::messages::short_kind;
 use crate::state::Action;
 use crate::state::TimeAction;
 use crate::texts::Texts;
@@ -33,7 +32,7 @@ pub struct Props {
 /// An event in words; captions tell all but messages.
 fn words(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
     let message = |key: &str, from, to, kind: &str| {
-        t.fill(key, &[("kind", &short_kind(kind)), ("from", &place(t, from)), ("to", &place(t, to))])
+        t.fill(key, &[("kind", &kind), ("from", &place(t, from)), ("to", &place(t, to))])
     };
     match event {
         TraceEvent::Sent { from, to, kind, .. } => Some(message("tl.sent", *from, *to, kind)),

@@ -5,7 +5,6 @@ pub mod links;
 
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, seed_of};
-use crate::history::messages::short_kind;
 use crate::state::{Action, Target};
 use crate::texts::Texts;
 use crate::texts::faults;
@@ -166,7 +165,7 @@ pub fn message_name(f: &Flight) -> String {
         Place::Server(id) => id.to_string(),
         Place::Client(id) => id.to_string(),
     };
-    format!("{} {} · {} → {}", short_kind(&f.kind), f.label, end(f.from), end(f.to)).replace("  ", " ")
+    format!("{} {} · {} → {}", f.kind, f.label, end(f.from), end(f.to)).replace("  ", " ")
 }
 
 fn messages(t: &Texts, props: &Props) -> Html {
@@ -264,7 +263,7 @@ pub fn RuleForm(props: &RuleProps) -> Html {
             </select></label>
             <label>{ t.t("fl.rule.kind") }<select ref={kind} aria-label={t.t("fl.rule.kind")}>
                 <option value="">{ t.t("tr.any") }</option>
-                { for KINDS.iter().map(|k| html! { <option value={*k} selected={*k == "COMMIT"}>{ short_kind(k) }</option> }) }
+                { for KINDS.iter().map(|k| html! { <option value={*k} selected={*k == "COMMIT"}>{ *k }</option> }) }
             </select></label>
             { end(&from, t.t("fl.rule.from")) }
             { end(&to, t.t("fl.rule.to")) }

@@ -65,6 +65,8 @@ fn sample(name: &str) -> Drawing {
         "request" => sign.rect("timer-left", frame, 10.0),
         "reply" | "lost" => sign.rect("entry-box", frame, 10.0),
         "heartbeat" => sign.circle("timer-left", middle, 3.5),
+        "znode" => sign.rect("znode-box", frame, 3.0),
+        "tie-owns" | "tie-watch" | "tie-notified" => sign.line("tie-line", &ends),
         "lit" => sign.rect("server-halo", frame, 6.0),
         "client" => {
             sign.circle("client-face", middle, 11.0);

@@ -3,12 +3,12 @@
 
 use super::sheet::{self, Sheet, Styled};
 use crate::drawing::{Anchor, Group, parts, point};
+use crate::pictures::servers::islands::{self, is_voter};
 use crate::pictures::{Scene, View};
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point};
 use crate::state::{Action, Target};
 use zebu_core::collections::order;
-use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::view::protocol::{Fact, Role};
@@ -30,16 +30,15 @@ pub struct Member<'a> {
 
 /// The servers, island by island.
 pub fn members(view: &WorldView) -> Vec<Member<'_>> {
-    let is_cut = |from, to| view.links.iter().any(|link| link.cut && link.from == from && link.to == to);
-    let mut islands: Vec<usize> = (0..view.servers.len()).collect();
-    for (index, one) in view.servers.iter().enumerate() {
-        for (earlier, other) in view.servers.iter().enumerate().take(index) {
-            if !is_cut(one.id, other.id) || !is_cut(other.id, one.id) {
-                let (kept, merged) = (islands[index].min(islands[earlier]), islands[index].max(islands[earlier]));
-                islands.iter_mut().filter(|island| **island == merged).for_each(|island| *island = kept);
-            }
-        }
-    }
+    // An island is known by its first server.
+    let groups = islands::of(view);
+    let first = |id| {
+        groups
+            .iter()
+            .find(|group| group.contains(&id))
+            .and_then(|group| view.servers.iter().position(|server| group.contains(&server.id)))
+    };
+    let islands: Vec<usize> = view.servers.iter().filter_map(|server| first(server.id)).collect();
 
     let mut members = Vec::new();
     for (server, &island) in view.servers.iter().zip(&islands) {
@@ -51,18 +50,13 @@ pub fn members(view: &WorldView) -> Vec<Member<'_>> {
                 && [server, other].iter().any(|end| matches!(end.state, DisplayState::Leading | DisplayState::Looking))
         };
         let unreached = neighbours
-            .filter(|(other, _)| talks_to(other) && is_cut(server.id, other.id))
+            .filter(|(other, _)| talks_to(other) && islands::is_cut(view, server.id, other.id))
             .map(|(other, _)| other.id)
             .collect();
         members.push(Member { server, island, is_cut_off, unreached });
     }
     order::sort_by_key(&mut members, |member| member.island);
     members
-}
-
-/// Whether a server counts towards a quorum.
-pub fn is_voter(server: &ServerView) -> bool {
-    server.kind == MemberKind::Participant && server.protocol.as_ref().is_none_or(|own| own.role != Role::Proposer)
 }
 
 pub fn voters(view: &WorldView) -> usize {

@@ -3,6 +3,7 @@
 use super::sheet::{self, Sheet, Tally};
 use super::{events, roster};
 use crate::drawing::{Anchor, Group, text};
+use crate::pictures::servers::islands::is_voter;
 use crate::pictures::{Scene, View};
 use crate::scene::space::Area;
 use crate::scene::votes::Board;
@@ -66,8 +67,7 @@ impl Election {
             return None;
         }
 
-        let votes =
-            |id: &ServerId| scene.view.servers.iter().any(|server| server.id == *id && roster::is_voter(server));
+        let votes = |id: &ServerId| scene.view.servers.iter().any(|server| server.id == *id && is_voter(server));
         let held = board.ballots.iter().filter(|row| !row.settled).map(|row| row.vote).collect();
         Some(Election {
             best,
@@ -93,7 +93,7 @@ impl Election {
     fn unobserved(scene: &Scene<'_>) -> Option<Election> {
         let leader = roster::leader(scene.view)?;
         let following = scene.view.servers.iter().filter(|server| server.leader == Some(leader.id));
-        let supporters = following.filter(|server| roster::is_voter(server)).map(|server| server.id).collect();
+        let supporters = following.filter(|server| is_voter(server)).map(|server| server.id).collect();
         Some(Election { best: leader.vote?, rival: None, supporters, outcome: "votes.unobserved" })
     }
 

@@ -51,7 +51,7 @@ pub(super) fn connected(servers: &[ServerId], are_linked: &dyn Fn(ServerId, Serv
     groups
 }
 
-pub(super) fn is_cut(view: &WorldView, from: ServerId, to: ServerId) -> bool {
+pub fn is_cut(view: &WorldView, from: ServerId, to: ServerId) -> bool {
     view.links.iter().any(|link| link.cut && link.from == from && link.to == to)
 }
 
@@ -66,7 +66,7 @@ pub(super) fn is_established(server: &ServerView) -> bool {
 }
 
 /// In Paxos, only the acceptors make a majority.
-fn is_voter(server: &ServerView) -> bool {
+pub fn is_voter(server: &ServerView) -> bool {
     server.kind == MemberKind::Participant
         && server.protocol.as_ref().is_none_or(|protocol| protocol.role != Role::Proposer)
 }

@@ -68,7 +68,7 @@ struct Canvas<'a> {
     subject: Option<&'a str>,
     /// The type size, by which everything is measured.
     size: f64,
- faults: ActiveFaults,
+    faults: ActiveFaults,
     taken: Taken,
 }
 
@@ -86,7 +86,8 @@ impl Stage {
         let subject = holdings::subject(scene);
 
         let (size, faults, taken) = (layout.type_size, scene.world.active_faults(), layout.taken());
-        let mut canvas = Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, faults, taken };
+        let mut canvas =
+            Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, faults, taken };
         let root = canvas.draw(&islands);
         Stage {
             drawing: Drawing { size: scene.size, root: Rc::new(root) },

@@ -1,8 +1,8 @@
 //! The line beside a server's card: what is about to happen to it, or what just has.
 
+use super::Canvas;
 use super::holdings::is_session;
 use super::islands::{Island, is_established};
-use super::Canvas;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::scene::space::Area;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
@@ -65,7 +65,7 @@ impl Canvas<'_> {
     }
 
     fn slow_disk(&self, server: &ServerView) -> Option<String> {
-let millis = self.faults.servers.iter().find(|faulty| faulty.server == server.id)?.disk_ms;
+        let millis = self.faults.servers.iter().find(|faulty| faulty.server == server.id)?.disk_ms;
         (millis > 0).then(|| self.scene.texts.fill("server.slow-disk", &[("n", &millis)]))
     }
 

@@ -52,6 +52,8 @@ pub(super) struct Znode {
     pub children: usize,
     /// What stands below its name.
     pub lines: Vec<Line>,
+    /// The word above its corner.
+    pub corner: Option<String>,
     pub is_held: bool,
     pub is_found: bool,
     pub differs: bool,
@@ -85,6 +87,7 @@ impl Znode {
             owner,
             children,
             lines: Vec::new(),
+            corner: (presence == Presence::New).then(|| scene.texts.t("znodes.new")),
             is_held,
             is_found: false,
             differs,
@@ -110,7 +113,8 @@ impl Znode {
         let changes = node.zip(old).map_or(0, |(node, old)| node.stat().version.wrapping_sub(old.version));
         let old = old.map(|old| old.data.as_str());
         let old = old.filter(|old| !old.is_empty() && !old.contains([char::REPLACEMENT_CHARACTER, '·']));
-        let value = node.map_or_else(|| old.unwrap_or_default().into(), |node| names::value(texts, node, VALUE));
+        // A deleted znode may have changed after `old`, so it shows no value.
+        let value = node.map(|node| names::value(texts, node, VALUE)).unwrap_or_default();
         let replaced = old.filter(|old| *old != value && self.presence == Presence::Present);
 
         // Recipes write their client's name, which the line to the client already says.
@@ -223,8 +227,10 @@ impl Znode {
             let half = text::width(name, size) / 2.0 + size * 0.15;
             group.line("znode-strike", &[first.moved(-half, size * 0.05), first.moved(half, size * 0.05)]);
         }
-        if self.presence == Presence::New {
-            group.add(new_mark(size).at(point(frame.right - size * 0.15, frame.top + size * 0.05)));
+        if let Some(word) = &self.corner {
+            let mut mark = Group::new("new", "");
+            mark.text("good-text outlined-text", point(frame.right, frame.top - size * 0.4), size, Anchor::End, word);
+            group.add(mark);
         }
         group
     }
@@ -245,14 +251,6 @@ fn outline(group: &mut Group, kind: NodeKind, frame: Area, size: f64) {
             group.line("znode-box", &corners.map(|(x, y)| point(x, y)));
         }
     }
-}
-
-fn new_mark(size: f64) -> Group {
-    let (mut mark, arm) = (Group::new("new", "znode-new"), size * 0.2);
-    mark.circle("", Point::default(), size * 0.4);
-    mark.line("", &[point(-arm, 0.0), point(arm, 0.0)]);
-    mark.line("", &[point(0.0, -arm), point(0.0, arm)]);
-    mark
 }
 
 pub(super) fn kind_name(texts: &Texts, kind: NodeKind) -> String {
