@@ -22,6 +22,8 @@ pub struct Lesson {
 /// The pictures of all passages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Storyboard {
+    /// What is shown before the first passage.
+    opening: Option<Show>,
     passages: Vec<Show>,
     /// Each `"show"` as the file has it, with the index of its step.
     written: Vec<(usize, Value)>,
@@ -51,14 +53,17 @@ impl Storyboard {
     pub fn read(scenario: &Scenario, json: &Value) -> Result<Storyboard, ShowError> {
         let mut storyboard = Storyboard::default();
         for (index, step) in scenario.steps.iter().enumerate() {
-            let view = storyboard.passages.last().map_or(View::Servers, |before| before.view);
+            let view =
+                storyboard.passages.last().or(storyboard.opening.as_ref()).map_or(View::Servers, |before| before.view);
             let mut show = Show { view, highlight: Highlight::default() };
 
             let written = json.get("steps").and_then(|steps| steps.get(index)?.get("show"));
-            if let Some(written) = written.filter(|written| !written.is_null()) {
-                let result = match step.note {
-                    Some(_) => show.read(written, &scenario.world),
-                    None => Err(ShowError::new("storyboard.no-passage", written)),
+            let written = written.filter(|written| !written.is_null());
+            if let Some(written) = written {
+                let result = if step.note.is_some() || index == 0 {
+                    show.read(written, &scenario.world)
+                } else {
+                    Err(ShowError::new("storyboard.no-passage", written))
                 };
                 result.map_err(|error| error.with("step", (index + 1).to_string()))?;
                 storyboard.written.push((index, written.clone()));
@@ -66,8 +71,14 @@ impl Storyboard {
 
             if step.note.is_some() {
                 storyboard.passages.push(show);
+            } else if written.is_some() {
+                storyboard.opening = Some(show);
             }
         }
+
+        // Without the first passage's highlight, which could give the answer to its question away.
+        let first = storyboard.passages.first().map(|first| Show { view: first.view, highlight: Highlight::default() });
+        storyboard.opening = storyboard.opening.or(first);
         Ok(storyboard)
     }
 
@@ -80,9 +91,10 @@ impl Storyboard {
         }
     }
 
-    /// The picture of a passage, counted from 0. A file without any `"show"` leaves the choice to the user.
-    pub fn passage(&self, index: usize) -> Option<&Show> {
-        self.passages.get(index).filter(|_| !self.written.is_empty())
+    /// The picture of a passage, counted from 1, or the opening for 0. A file without any `"show"` leaves the choice to
+    /// the user.
+    pub fn passage(&self, number: usize) -> Option<&Show> {
+        self.opening.iter().chain(&self.passages).nth(number).filter(|_| !self.written.is_empty())
     }
 }
 

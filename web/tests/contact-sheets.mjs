@@ -23,9 +23,9 @@ const KEY_PASSAGES = {
   'members-change': 3,
   'one-shot-watch': 2,
   'preallocated-log': 2,
+  'raft-counts-earlier-term': 7,
   'raft-election': 1,
   'snapshot-and-replay': 3,
-  'zab-and-paxos': 1,
   'znode-kinds': 1,
   'zxid-64-bits': 2,
 };

@@ -42,4 +42,8 @@ export async function finishPassage(lab, name, number) {
 export async function standStill(page) {
   await painted(page, 100);
   await page.waitForFunction(() => !document.querySelector('[data-moving]'));
+  await page.evaluate(() => {
+    const ending = document.getAnimations().filter((animation) => Number.isFinite(animation.effect.getComputedTiming().endTime));
+    for (const animation of ending) animation.finish();
+  });
 }

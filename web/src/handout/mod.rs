@@ -42,13 +42,12 @@ mod tests {
 
     #[test]
     fn every_explanation_has_the_picture_of_its_passage() {
-        let lesson = scenarios::find("zab-and-paxos").unwrap();
+        let lesson = scenarios::find("old-leader-truncated").unwrap();
         let notes: Vec<&Text> = lesson.steps.iter().filter_map(|step| step.note.as_ref()).collect();
         let (moments, outcome) = moments(&lesson.name, Lang::En);
         assert_eq!(moments.iter().map(|moment| &moment.note).collect::<Vec<_>>(), notes);
         assert!(matches!(outcome, Some(Outcome::Met { .. })));
 
-        // The first passage asks for the space-time diagram, which doesn't fit on paper.
         let views: Vec<&str> = moments.iter().map(|moment| moment.drawing.root.key.as_str()).collect();
         assert_eq!(views, ["servers", "logs", "logs"]);
     }

@@ -91,7 +91,7 @@ impl State {
     }
 
     fn follow_storyboard(&mut self, passages_begun: usize) {
-        let Some(show) = self.storyboard.passage(passages_begun.saturating_sub(1)) else { return };
+        let Some(show) = self.storyboard.passage(passages_begun) else { return };
 
         // Within a passage, the user's own choice of a view holds.
         let is_new = self.time.scene.passages_begun.replace(passages_begun) != Some(passages_begun);
@@ -100,8 +100,8 @@ impl State {
             self.menu = None;
         }
 
-        // Before the first passage, a highlight could give the answer away. After a command, the story is the user's.
-        let highlights = passages_begun > 0 && self.timeline.commands().is_empty();
+        // After a command, the story is the user's.
+        let highlights = self.timeline.commands().is_empty();
         self.view_options.highlight = if highlights { show.highlight.clone() } else { Highlight::default() };
     }
 

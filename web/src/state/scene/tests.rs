@@ -67,6 +67,14 @@ fn a_picture_holds_until_the_next_passage_begins() {
 }
 
 #[test]
+fn a_lesson_can_open_with_a_picture_that_hides_the_first_answer() {
+    let mut state = State::at_start_of("preallocated-log", Lang::En);
+    assert_eq!(state.view_options.view, View::Servers);
+    state.finish_passage();
+    assert_eq!(state.view_options.view, View::Disk);
+}
+
+#[test]
 fn the_user_can_change_the_view_and_end_the_fading() {
     let mut state = open(LOGS, "null");
     state.finish_passage();
@@ -136,7 +144,7 @@ fn a_wrong_picture_is_refused_with_its_step_and_a_remedy() {
     }
 
     let mut saved = open(LOGS, "null").run().to_json();
-    saved["f"]["steps"][0]["show"] = serde_json::json!({});
+    saved["f"]["steps"][1]["note"] = serde_json::Value::Null;
     assert!(format!("{:?}", Run::from_json(saved)).contains("storyboard.no-passage"));
 }
 
