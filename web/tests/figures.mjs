@@ -21,6 +21,23 @@ export async function best(times, key, measure) {
   return found;
 }
 
+// Prints whether each limit holds, and the line that `cargo xtask bench` counts.
+export function report(limits) {
+  for (const { what, holds } of limits) console.log(`${holds ? 'ok' : 'MISSED'}: ${what}`);
+  const failed = limits.filter(({ holds }) => !holds).length;
+  console.log(`${limits.length - failed} passed, ${failed} failed`);
+  if (failed) process.exitCode = 1;
+}
+
+// Shows a view, unless this build of the lab has none of that name. Older builds have only the servers.
+export async function showView(lab, view) {
+  if (view === 'servers') return true;
+  const isMissing = process.env.ZEBU_DIST && !(await lab.page.locator('.view-list').count());
+  if (isMissing) console.log(`${process.env.ZEBU_DIST} has no view "${view}"`);
+  else await lab.view(view);
+  return !isMissing;
+}
+
 function words(figures) {
   return Object.entries(figures).map(([name, value]) => `${name} ${typeof value === 'number' ? Math.round(value * 10) / 10 : value}`).join(', ');
 }
@@ -32,7 +49,12 @@ export function longRun(events, { servers = 5, every = 100 } = {}) {
   for (let at = 1000, n = 0; at < events && n < 500; at += every, n += 1) {
     commands.push([Math.floor(at), { ask: { client: n % servers, line: n < 40 ? `create /n${n} 0` : `set /n${n % 40} ${n}`, via: null } }]);
   }
-  const run = { v: 1, s: null, w: { servers }, l: [{ f: null, c: commands, e: events }], b: 0, m: events, d: '0'.repeat(16), k: [] };
+  return runLink({ servers, commands, events, moment: events });
+}
+
+// The link of a run that opens at `moment`. Playback gives the later commands by itself.
+export function runLink({ servers, commands, events, moment }) {
+  const run = { v: 1, s: null, w: { servers }, l: [{ f: null, c: commands, e: events }], b: 0, m: moment, d: '0'.repeat(16), k: [] };
   return `#/r/${Buffer.from(JSON.stringify(run)).toString('base64url')}`;
 }
 

@@ -1,105 +1,94 @@
 // How smoothly the lab moves: node web/tests/frames.mjs [servers] [clients] [seconds] [--profile]
 //
-// A benchmark, not a test: the time between frames at 1920x1080 while clients write all the while, so that about 300
-// messages, servers, links, clients and znodes are on the stage. First at the pace of a class, then at sixteen times
-// that with a backlog of writes.
+// A part of `cargo xtask bench`: the time between frames at 1920x1080 while all clients write at once, again and again.
+// First at the pace of a class, then at sixteen times that.
 
-import { at, best, load, profiled, worked } from './figures.mjs';
+import { at, best, load, profiled, report, runLink, showView, worked } from './figures.mjs';
 import { Lab, launch, serveDist } from './page.mjs';
 
 const numbers = process.argv.slice(2).filter((word) => /^\d+$/.test(word)).map(Number);
 const [servers = 9, clients = 12, seconds = 10] = numbers;
 const profile = process.argv.includes('--profile');
-const OBJECTS = 300;
+
+// 60, with at most 5 % dropped.
+const FRAMES_PER_SECOND = 57;
+
+// More would not fit into a link.
+const MOST_WRITES = 600;
 
 const host = await serveDist();
 const browser = await launch();
 try {
-  for (const speed of [0, 4]) {
-    console.log(`${servers} servers, ${clients} clients, ×${2 ** speed}, ${seconds} s (${load()})`);
-    await best(profile ? 1 : 3, 'p95', () => run(speed));
+  const lab = await Lab.open(browser, host.url, { viewport: { width: 1920, height: 1080 }, hash: '#/?paused' });
+  const limits = [];
+  for (const view of ['servers', 'tree']) {
+    if (!(await showView(lab, view))) continue;
+    for (const speed of [0, 4]) {
+      console.log(`view ${view}, ${servers} servers, ${clients} clients, ×${2 ** speed}, ${seconds} s (${load()})`);
+      const rate = (await best(profile ? 1 : 3, 'mean', () => run(lab, view, speed)))['frames a second'];
+      const what = `${rate.toFixed(1)} frames a second in view ${view} at ×${2 ** speed}, at least ${FRAMES_PER_SECOND}`;
+      // The tree changes only with a commit, which is rare at the pace of a class.
+      if (speed === 0 || view === 'tree') limits.push({ what, holds: rate >= FRAMES_PER_SECOND });
+    }
   }
+  report(limits);
 } finally {
   await browser.close();
   await host.close();
 }
 
-async function run(speed) {
-  const lab = await Lab.open(browser, host.url, { viewport: { width: 1920, height: 1080 }, hash: `#/?servers=${servers}` });
-  await lab.hurry();
-  await lab.leader();
-  await lab.pause();
-  for (let client = 0; client < clients; client += 1) {
-    await lab.page.evaluate(ask, { client, server: (client % servers) + 1, line: `create /c${client} 0` });
-  }
-  await lab.play();
-  await lab.until('all are connected', (all) => all.every((server) => Number(server.committed.split(':')[1]) >= clients * 1.5));
-  if (speed > 0) {
-    // The backlog is there before it is worked off: nearly nothing moves meanwhile.
-    await lab.speed(-6);
-    await lab.page.evaluate(backlog, { clients, turns: 40, ask: ask.toString() });
-  }
+async function run(lab, view, speed) {
+  await lab.go('#/?paused');
+  await lab.go(busyRun());
+  const before = await lab.until('all have a znode', (all) => all.every((server) => writes([server]) >= clients * 2));
+  await lab.arrived();
+  await showView(lab, view);
   await lab.speed(speed);
-  let measured;
+  await lab.play();
+
+  let frames;
   const work = await worked(lab);
-  const act = async () => { measured = await lab.page.evaluate(measure, { duration: seconds * 1000, clients, objects: OBJECTS, ask: ask.toString() }); };
+  const act = async () => { frames = await lab.page.evaluate(measure, seconds * 1000); };
   await (profile ? profiled(lab, act) : act());
-  const spent = await work(measured.frames.length);
-  await lab.close();
-  const frames = measured.frames.sort((a, b) => a - b);
-  const objects = measured.objects.sort((a, b) => a - b);
+  const spent = await work(frames.length);
+  await lab.pause();
+
+  frames.sort((a, b) => a - b);
+  const mean = frames.reduce((sum, frame) => sum + frame, 0) / frames.length;
   return {
-    median: at(frames, 0.5), p95: at(frames, 0.95), longest: frames.at(-1),
-    'frames a second': (1000 * frames.length) / frames.reduce((sum, frame) => sum + frame, 0),
-    'objects (median)': at(objects, 0.5), 'objects (most)': objects.at(-1), writes: measured.writes, ...spent,
+    mean, median: at(frames, 0.5), p95: at(frames, 0.95), longest: frames.at(-1), 'frames a second': 1000 / mean,
+    writes: writes(await lab.servers()) - writes(before), ...spent,
   };
 }
 
-// Each client writes so many times, without waiting for answers.
-async function backlog({ clients, turns, ask }) {
-  const write = (0, eval)(`(${ask})`);
-  for (let turn = 0; turn < turns; turn += 1) {
-    for (let client = 0; client < clients; client += 1) await write({ client, line: `set /c${client} ${turn}`, wait: 0 });
+function writes(all) {
+  return Math.max(...all.map((server) => Number(server.committed.split(':')[1] ?? 0)));
+}
+
+// Each client creates a znode, and then changes it in every round. The run opens in the third round.
+function busyRun() {
+  // Events of the first election, and of one write by each client.
+  const [election, round] = [servers ** 2 * 25, servers * clients * 4];
+  const commands = [];
+  for (let client = 0; client < clients; client += 1) commands.push([election, { connect: { client, server: (client % servers) + 1 } }]);
+  for (let write = 0; write < MOST_WRITES; write += 1) {
+    const [client, turn] = [write % clients, Math.floor(write / clients)];
+    commands.push([election + round * (turn + 2), { ask: { client, line: `${turn ? 'set' : 'create'} /c${client} ${turn}`, via: null } }]);
   }
+  return runLink({ servers, commands, events: commands.at(-1)[0], moment: election + round * 4 + clients * 2 });
 }
 
-// Has a client ask for something, by the form; one that is not there yet is connected to a server first.
-function ask({ client, server, line, wait = 50 }) {
-  const pane = document.querySelector('.clients-pane .ask');
-  const [who, via] = pane.querySelectorAll('select');
-  const pick = (select, value) => {
-    select.value = value;
-    select.dispatchEvent(new Event('change', { bubbles: true }));
-  };
-  pick(who, String(client));
-  pick(via, server === undefined ? '' : String(server));
-  const input = pane.querySelector('input');
-  input.value = line;
-  input.dispatchEvent(new InputEvent('input', { bubbles: true }));
-  return new Promise((done) => setTimeout(() => { pane.requestSubmit(); setTimeout(done, wait); }, 0));
-}
-
-// Frames and objects of some seconds; whenever there is room on the stage, the next client writes.
-function measure({ duration, clients, objects: wanted, ask }) {
-  const write = (0, eval)(`(${ask})`);
-  // Of a crowd, many messages are one path.
-  const dots = () => [...document.querySelectorAll('.crowd')].reduce((sum, path) => sum + path.getAttribute('d').split('M').length - 1, 0);
-  const count = () => document.querySelectorAll('.packet:not([display]), .server, .client-node, .link, .znode').length + dots();
+// The milliseconds between the frames of some seconds.
+function measure(duration) {
   return new Promise((done) => {
-    const [frames, objects] = [[], []];
+    const frames = [];
     const started = performance.now();
-    let [last, looked, writes] = [started, started, 0];
+    let last = started;
     requestAnimationFrame(function next(now) {
       frames.push(now - last);
       last = now;
-      if (now - looked > 100) {
-        looked = now;
-        const there = count();
-        objects.push(there);
-        for (let n = 0; there < wanted && n < 6; n += 1) write({ client: writes % clients, line: `set /c${writes % clients} ${(writes += 1)}` });
-      }
       if (now - started < duration) requestAnimationFrame(next);
-      else done({ frames: frames.slice(1), objects, writes });
+      else done(frames.slice(1));
     });
   });
 }

@@ -1,11 +1,12 @@
 // What a long run takes: node web/tests/memory.mjs [events] [servers]
 //
-// A benchmark, not a test: the program's memory and the page's heap, after collection, with a run of 100,000 events.
+// A part of `cargo xtask bench`: the program's memory and the page's heap, after collection, with a run of 100,000 events.
 
-import { load, longRun } from './figures.mjs';
+import { load, longRun, report } from './figures.mjs';
 import { Lab, launch, serveDist } from './page.mjs';
 
 const [events = 100_000, servers = 5] = process.argv.slice(2).map(Number);
+const MOST_MB = 150;
 
 const host = await serveDist();
 const browser = await launch();
@@ -20,14 +21,16 @@ try {
       await lab.page.waitForTimeout(300);
       await lab.page.waitForFunction(() => !document.querySelector('[data-testid="travel"]'), undefined, { timeout: 1_200_000 });
     }
-    const there = await lab.page.locator('.status .mono').textContent();
     await devtools.send('HeapProfiler.collectGarbage');
     const { usedSize } = await devtools.send('Runtime.getHeapUsage');
     const program = await lab.page.evaluate(() => window.program.exports.memory.buffer.byteLength);
     const mb = (bytes) => (bytes / 1e6).toFixed(1);
     const notice = await lab.page.getByTestId('notice').allTextContents();
-    console.log(`${there}: program ${mb(program)} MB + heap ${mb(usedSize)} MB = ${mb(program + usedSize)} MB, ` +
+    console.log(`${upto} events: program ${mb(program)} MB + heap ${mb(usedSize)} MB = ${mb(program + usedSize)} MB, ` +
       `played in ${((Date.now() - begun) / 1000).toFixed(0)} s (${load()}) ${notice}`);
+    // A notice says that the run has not reached its end.
+    const holds = program + usedSize <= MOST_MB * 1e6 && notice.length === 0;
+    if (upto === events) report([{ what: `${events} events take ${mb(program + usedSize)} MB, at most ${MOST_MB}`, holds }]);
   }
 } finally {
   await browser.close();

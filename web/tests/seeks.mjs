@@ -1,20 +1,23 @@
 // How long going through time takes: node web/tests/seeks.mjs [events] [--profile]
 //
-// A benchmark, not a test: dragging over 10,000 events, each seek drawn (stage, timeline and one more pane; all panes
-// follow when the slider rests), and the preview of the moment under the pointer.
+// A part of `cargo xtask bench`: dragging over 10,000 events, each seek drawn, and the preview of the moment under the
+// pointer.
 
-import { at, best, load, longRun, profiled, worked } from './figures.mjs';
+import { at, best, load, longRun, profiled, report, showView, worked } from './figures.mjs';
 import { Lab, launch, serveDist } from './page.mjs';
 
 const events = Number(process.argv.slice(2).find((word) => /^\d+$/.test(word)) ?? 10_000);
 const profile = process.argv.includes('--profile');
+const LONGEST_MS = 50;
 
 const host = await serveDist();
 const browser = await launch();
 try {
   const lab = await Lab.open(browser, host.url, { viewport: { width: 1920, height: 1080 }, hash: longRun(events) });
   await lab.page.waitForFunction(() => !document.querySelector('[data-testid="travel"]'), undefined, { timeout: 600_000 });
-  for (const [what, act] of [['a seek of dragging', drag], ['a preview', hover]]) {
+  const limits = [];
+  for (const [what, act, view] of [['a seek', drag, 'servers'], ['a preview', hover, 'servers'], ['a seek in the tree', drag, 'tree']]) {
+    if (!(await showView(lab, view))) continue;
     console.log(`${what} over ${events} events, milliseconds until it is drawn (${load()})`);
     const run = async () => {
       const work = await worked(lab);
@@ -22,8 +25,10 @@ try {
       return { median: at(times, 0.5), p95: at(times, 0.95), longest: times.at(-1), ...(await work(times.length)) };
     };
     if (profile) await profiled(lab, run);
-    else await best(3, 'p95', run);
+    const { p95 } = await best(profile ? 1 : 3, 'p95', run);
+    if (act === drag) limits.push({ what: `${what} takes ${p95.toFixed(1)} ms (p95), at most ${LONGEST_MS}`, holds: p95 <= LONGEST_MS });
   }
+  report(limits);
 } finally {
   await browser.close();
   await host.close();

@@ -2,6 +2,7 @@
 //! `native/compat/bench/`.
 
 mod instructions;
+mod lab;
 
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
@@ -51,6 +52,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "snapshot", about: "write latency while a snapshot is taken", run: snapshot },
     Stage { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
     Stage { name: "etcd", about: "throughput compared with etcd", run: etcd },
+    Stage { name: "lab", about: "frame rate, seek time and memory of the lab", run: lab::run },
 ];
 
 fn load(progress: &ProgressLine) -> Result<Outcome> {
