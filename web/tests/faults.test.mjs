@@ -119,7 +119,7 @@ test('latency, jitter, loss and duplication of a link are set, and its numbers s
   assert.match(await state(lab), /1 → 2: jitter ± 15 ms, 30 % of packets lost/);
   assert.match(await state(lab), /2 → 1: jitter ± 15 ms, 30 % of packets lost/);
   await lab.press('Heal all');
-  assert.equal(await lab.page.locator('.link-notes text').count(), 0);
+  await lab.page.locator('.link-notes text').first().waitFor({ state: 'detached' });
 });
 
 test('messages are held, released, delayed, doubled and dropped; delivered now only in order', async () => {

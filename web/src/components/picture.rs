@@ -103,11 +103,34 @@ fn GroupElement(GroupProps { group }: &GroupProps) -> Html {
     let transform = (group.at != Point::default()).then(|| format!("translate({})", coordinates(&[group.at])));
     let style = (group.opacity < 1.0).then(|| format!("opacity:{:.2}", group.opacity));
     html! {
-        <g class={group.class.clone()} data-key={group.key.clone()} {transform} {style} {role} aria-label={group.label.clone()}
+        <g class={group.class.clone()} data-key={group.key.clone()} {transform} {style} {role} aria-label={accessible_name(group)}
             tabindex={group.action.as_ref().map(|_| "0")} {onclick} {onkeydown}>
-            if let Some(label) = &group.label { <title>{ label }</title> }
+            if let Some(label) = &group.label { { " " }<title>{ label }</title> }
             { contents(group) }
         </g>
+    }
+}
+
+/// Screen readers don't look into a button, and voice control goes by what is written on it. So its name has its words.
+fn accessible_name(group: &Group) -> Option<String> {
+    let mut name = group.label.clone()?;
+    if group.action.is_some() {
+        append_words(group, &mut name);
+    }
+    Some(name)
+}
+
+fn append_words(group: &Group, name: &mut String) {
+    for shape in &group.shapes {
+        if let ShapeKind::Text { text, .. } = &shape.kind {
+            name.extend([", ", text]);
+        }
+    }
+    for inner in &group.groups {
+        if let Some(label) = &inner.label {
+            name.extend([", ", label]);
+        }
+        append_words(inner, name);
     }
 }
 
@@ -138,8 +161,9 @@ fn shape(Shape { class, kind }: &Shape) -> Html {
                 Anchor::Middle => "middle",
                 Anchor::End => "end",
             };
+            // The space is not drawn. It keeps the words of a group apart.
             html! {
-                <text {class} x={number(at.x)} y={number(at.y + size * 0.36)} font-size={number(*size)} text-anchor={anchor}>{ text }</text>
+                <>{ " " }<text {class} x={number(at.x)} y={number(at.y + size * 0.36)} font-size={number(*size)} text-anchor={anchor}>{ text }</text></>
             }
         }
     }
