@@ -80,6 +80,19 @@ for (const [press, options] of [[mouse, { viewport: { width: 1366, height: 768 }
   });
 }
 
+test('a client that stands on the side of the minority writes there, and gets too few ACKs', async () => {
+  const lab = await fresh(on, { hash: ELECTED });
+  await lab.page.locator('.server[data-key="4"]').press('Enter');
+  await lab.press('Connect a new client here');
+  await lab.stepUntil('a session', () => lab.page.locator('.client-tether').count());
+  await lab.cut([4, 5], [1, 2, 3]);
+
+  await lab.page.locator('.drawing .client').press('Enter');
+  assert.equal(await lab.page.locator('.write-form select').inputValue(), '4');
+  await lab.press('Write');
+  await lab.stepUntil('two ACKs', () => lab.page.locator('.quorum [aria-label="/x=apple has 2 of 3 needed ACKs"]').count());
+});
+
 test('the keyboard makes a partition and writes a value', async () => {
   const lab = await fresh(on, { hash: ELECTED });
   for (const [id, choice, counts] of [[5, 'Cut it off from the others', '1|4'], [4, 'Move to server 5', '2|3']]) {

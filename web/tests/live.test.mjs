@@ -83,7 +83,7 @@ test('the buttons control real processes, and a real minority cannot commit', as
 
   const others = [1, 2, 3].filter((id) => id !== second.id);
   await lab.cut([second.id], others);
-  await eventually('two cut links', async () => (await lab.page.locator('.link.cut').count()) === 2);
+  await eventually('two islands', async () => (await lab.page.locator('.island').count()) === 2);
   await lab.send('create /lost 1', second.id);
   const third = await lab.leader({ after: second.epoch, of: others });
   await shows(lab, '.talk .failed', '/lost');
@@ -167,7 +167,7 @@ test('recordings and data directories open in the lab', async (context) => {
   await tree(copy, 'kept');
   await copy.panel('logs');
   await copy.view('tree');
-  assert.doesNotMatch(await copy.page.locator('.centre').textContent(), /recorded|later/);
+  assert.doesNotMatch((await copy.page.locator('.stage-box, [data-panel="logs"]').allTextContents()).join(), /recorded|later/);
   await leave(lab, copy);
 });
 

@@ -9,7 +9,7 @@ use crate::components::stage::spacetime::SpaceTime;
 use crate::drawing::{Drawing, point};
 use crate::pictures::View;
 use crate::pictures::servers::layout::LayoutCache;
-use crate::pictures::servers::{Marks, Stage as StageModel, subject};
+use crate::pictures::servers::{Marks, Stage as StageModel, home, subject};
 use crate::scene::legend::Legend as LegendModel;
 use crate::scene::space::Point;
 use crate::scene::spacetime::{Diagram, TEXT};
@@ -73,9 +73,11 @@ impl App {
         else {
             return html! {};
         };
+        let (scene, client) = (s.scene(), s.view.clients.iter().find(|client| Target::Client(client.id) == target));
         let at = self.place_of(target).unwrap_or(point(s.size.0 / 2.0, s.size.1 / 2.0));
         html! {
-            <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()} subject={subject(&s.scene())}/>
+            <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
+                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}/>
         }
     }
 

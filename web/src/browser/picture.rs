@@ -65,6 +65,8 @@ fn styles() -> Result<String, String> {
             }
         }
     }
+    // The file has no fonts. The usual ones of a system can be too wide for the boxes, but these are not.
+    css.push_str(":root { --font: Inter, Arial, Helvetica, 'Liberation Sans', sans-serif; }");
     css.push_str("svg { background: var(--paper); color: var(--ink); font-family: var(--font); }");
     Ok(css)
 }

@@ -109,12 +109,6 @@ pub fn cross(group: &mut Group, class: &'static str, at: Point, radius: f64) {
     group.line(class, &[at.moved(-radius, radius), at.moved(radius, -radius)]);
 }
 
-/// Adds a check mark.
-pub fn check_mark(group: &mut Group, class: &'static str, at: Point, radius: f64) {
-    group
-        .line(class, &[at.moved(-radius, 0.0), at.moved(-radius * 0.3, radius * 0.7), at.moved(radius, -radius * 0.8)]);
-}
-
 /// Adds the head of an arrow that comes from `from`.
 pub fn arrowhead(group: &mut Group, class: &'static str, from: Point, tip: Point, length: f64) {
     let base = tip.towards(from, length / from.distance(tip).max(1.0));

@@ -334,6 +334,15 @@ pub fn is_heartbeat(kind: &str) -> bool {
     matches!(kind, "PING" | "PONG" | "ping" | "pong")
 }
 
+/// A label for people. An observer asks for the leader with a vote for nobody, whose id and zxid are the lowest numbers.
+pub fn readable(label: &str) -> &str {
+    if label.split(' ').next().and_then(|id| id.parse().ok()) == Some(zebu_core::id::ServerId::NONE.0) {
+        ""
+    } else {
+        label
+    }
+}
+
 /// A long label with only the last name of its path, without its value: the front of a path says least.
 pub fn last_name(label: &str) -> String {
     match label.split_once('/') {

@@ -3,7 +3,7 @@
 
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
-use crate::history::messages::{End, Flow, Light, Message, Side, place_of};
+use crate::history::messages::{End, Flow, Light, Message, Side, place_of, readable};
 use crate::scene::epoch_class;
 use crate::scene::space::Point;
 use crate::scene::space::crosses;
@@ -214,7 +214,7 @@ impl Diagram {
                     from,
                     to,
                     fate,
-                    text: format!("{} {}", m.kind, m.label).trim_end().to_string(),
+                    text: format!("{} {}", m.kind, readable(&m.label)).trim_end().to_string(),
                     tag: told.then(|| half(from, to)),
                     colour: epoch_in(&m.label),
                     lit,

@@ -1,7 +1,7 @@
 //! Texts of the compared protocols.
 
 use crate::texts::{Caption, Texts, capital};
-use zebu_core::id::{ServerId, Zxid};
+use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{Protocol, Retry};
 use zebu_core::sim::view::ProtocolView;
 use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage};
@@ -67,16 +67,6 @@ pub fn fact(t: &Texts, (fact, value): &(Fact, String)) -> String {
     format!("{} {value}", t.t(fact_key(*fact)))
 }
 
-/// The same where there is little room for large letters.
-pub fn short_fact(t: &Texts, known: &(Fact, String)) -> String {
-    match known {
-        (Fact::Transaction, value) => format!("{} {value}", t.t("cmp.fact.txn")),
-        (Fact::LastEntry, value) => format!("{} {value}", t.t("cmp.fact.log")),
-        (Fact::Waiting, value) => format!("{} {value}", t.t("cmp.fact.waits")),
-        _ => fact(t, known),
-    }
-}
-
 /// The key of a fact's name.
 pub fn fact_key(fact: Fact) -> &'static str {
     match fact {
@@ -99,31 +89,6 @@ pub fn fact_key(fact: Fact) -> &'static str {
         Fact::CommitIndex => "cmp.fact.commit-index",
         Fact::ElectionTimeout => "cmp.fact.election-timeout",
     }
-}
-
-/// The two lines beside a server: how far it is, and what it has of the answers or of the value.
-pub fn beside(
-    t: &Texts,
-    model: &ProtocolView,
-    acks: Option<(Zxid, usize, usize)>,
-    fits: impl Fn(&str) -> bool,
-) -> (String, String) {
-    // What a server of Raft does is its role. Its log says more.
-    let log = model.facts.iter().find(|(fact, _)| *fact == Fact::LastEntry);
-    let first = log.map_or_else(|| stage(t, model), |log| short_fact(t, log));
-    let second = match (acks, &model.beside) {
-        (Some((_, have, need)), _) => {
-            let values: [(&str, &dyn std::fmt::Display); 2] = [("have", &have), ("need", &need)];
-            let whole = t.fill(if have > need { "cmp.heard.enough" } else { "cmp.heard" }, &values);
-            if fits(&whole) { whole } else { format!("{}/{need}", have.min(need)) }
-        }
-        (None, Some(known)) => {
-            let forms = [fact(t, known), short_fact(t, known)];
-            forms.into_iter().find(|text| fits(text)).unwrap_or_else(|| known.1.clone())
-        }
-        (None, None) => model.about.clone(),
-    };
-    (first, second)
 }
 
 /// A server for a screen reader.

@@ -37,6 +37,10 @@ pub struct Props {
     pub active_faults: Rc<ActiveFaults>,
     /// The znode whose value the servers show.
     pub subject: Option<String>,
+    /// For a client: the server beside which it is drawn.
+    pub home: Option<ServerId>,
+    /// The name that a new client gets.
+    pub free_client: ClientId,
 }
 
 /// The menu.
@@ -49,7 +53,9 @@ pub fn Menu(props: &Props) -> Html {
     let t = &lab.texts;
     let inside = match target {
         Target::Server(id) => match view.servers.iter().find(|s| s.id == *id) {
-            Some(server) => html! { <>{ server_menu(t, server) }{ moves(&lab, view, *id) }</> },
+            Some(server) => {
+                html! { <>{ server_menu(t, server) }{ moves(&lab, view, *id) }{ new_client(t, server, props.free_client) }</> }
+            }
             None => return html! {},
         },
         Target::Client(id) => client_menu(t, *id, props),
@@ -97,7 +103,7 @@ fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
     move || focus(opener)
 }
 
-fn client_menu(t: &Texts, client: ClientId, Props { view, subject, .. }: &Props) -> Html {
+fn client_menu(t: &Texts, client: ClientId, Props { view, subject, home, .. }: &Props) -> Html {
     let known = view.clients.iter().find(|known| known.id == client);
     if known.is_some_and(|known| known.ended) {
         return html! { <p>{ t.t("client.ended") }</p> };
@@ -105,13 +111,18 @@ fn client_menu(t: &Texts, client: ClientId, Props { view, subject, .. }: &Props)
     let is_simulated_zookeeper = !t.is_real && view.servers.iter().all(|server| server.protocol.is_none());
     html! {
         <>
-            <WriteForm key={client.0} {client} subject={subject.clone()} view={view.clone()}/>
+            <WriteForm key={client.0} {client} subject={subject.clone()} home={*home} view={view.clone()}/>
             if let Some(known) = known {
                 if is_simulated_zookeeper { { client_faults(t, known) } }
                 <Button label={t.fill("client.kill", &[("id", &client)])} action={Action::Command(Command::KillClient { client })}/>
             }
         </>
     }
+}
+
+fn new_client(t: &Texts, server: &ServerView, client: ClientId) -> Html {
+    let action = Action::Command(Command::Connect { client, server: server.id });
+    html! { if server.serving && !t.is_real { <Button label={t.t("server.new-client")} {action}/> } }
 }
 
 fn client_faults(t: &Texts, known: &ClientView) -> Html {

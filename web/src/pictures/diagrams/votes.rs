@@ -108,6 +108,7 @@ impl Election {
         let is_void = board.is_some_and(|board| board.ballots.iter().any(|row| row.voter == server.id && row.void));
         let supports = self.supporters.contains(&server.id) && candidate == self.best.leader;
         let (class, key) = match server.state {
+            DisplayState::Looking if !is_voter(server) => return None,
             _ if is_void => ("alarm-text", "votes.void"),
             DisplayState::Looking => (if supports { "good-text" } else { "bold-text" }, "votes.votes-for"),
             _ if supports => ("good-text", "votes.voted-for"),

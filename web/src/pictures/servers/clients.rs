@@ -34,12 +34,13 @@ pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
 }
 
 /// A client without a connection tries one server after the other. It stays where it was until one accepts it.
-fn home(scene: &Scene<'_>, client: &ClientView) -> Option<ServerId> {
+pub fn home(scene: &Scene<'_>, client: &ClientView) -> Option<ServerId> {
     if client.connected {
         return client.server;
     }
     let last = scene.events.iter().rev().take(LOOK_BACK).find_map(|entry| match &*entry.what {
         TraceEvent::Session { client: who, what: SessionChange::Resumed { server }, .. }
+        | TraceEvent::Asked { client: who, server: Some(server), .. }
         | TraceEvent::Command { command: Command::Connect { client: who, server } } => {
             (*who == client.id).then_some(*server)
         }

@@ -82,11 +82,14 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let fact =
             |wanted: Fact| protocol.facts.iter().find(|(fact, _)| *fact == wanted).map(|fact| protocols::fact(t, fact));
+        // Servers may be at different transactions. Without its number, that would look like a disagreement.
+        let decided = || protocol.badge.as_ref().map(|(_, id)| format!("{id} {}", protocols::stage(t, protocol)));
         let (fact, class) = match protocol.stage {
             Stage::Promised => (fact(Fact::Promised), "server-value"),
             Stage::Chosen => (fact(Fact::Chosen), "good-text"),
-            Stage::Committed => (None, "good-text"),
-            Stage::Blocked | Stage::Aborted => (None, "alarm-text"),
+            Stage::Committed => (decided(), "good-text"),
+            Stage::Aborted => (decided(), "alarm-text"),
+            Stage::Blocked => (None, "alarm-text"),
             Stage::Idle => (None, "soft-text"),
             _ => (None, "server-value"),
         };
@@ -138,9 +141,15 @@ impl Canvas<'_> {
         let cells = server.log.iter().rev().filter(|cell| details || !cell.committed || !is_session(&cell.label));
         let mut entries: Vec<_> = cells.take(ENTRIES).map(entry).collect();
 
-        if server.snapshot > Zxid::ZERO && server.log.first().is_none_or(|first| first.zxid > server.snapshot) {
-            let content = if details { server.snapshot.to_string() } else { self.scene.texts.t("server.snapshot") };
-            entries.push((server.snapshot, EntryState::InSnapshot, content));
+        // A snapshot from the leader replaces the log before it is on the disk.
+        let snapshot = if server.log.is_empty() { server.logged } else { server.snapshot };
+        // Of a real server, `snapshot` is only where its reports begin.
+        if self.scene.mirror.is_none()
+            && snapshot > Zxid::ZERO
+            && server.log.first().is_none_or(|first| first.zxid > snapshot)
+        {
+            let content = if details { snapshot.to_string() } else { self.scene.texts.t("server.snapshot") };
+            entries.push((snapshot, EntryState::InSnapshot, content));
         }
         if let Some(dropped) = self.dropped(server) {
             entries.insert(entries.partition_point(|(zxid, ..)| *zxid > dropped.zxid), entry(dropped));

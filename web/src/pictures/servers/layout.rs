@@ -240,7 +240,7 @@ impl Request {
         let margin = (CLIENT.0 + 0.8) * size;
         if choice.has_margins && self.islands.len() == 1 {
             (room.left, room.right) = (room.left + margin, room.right - margin);
-        } else if choice.has_margins && island.members.len() <= 2 {
+        } else if choice.has_margins && island.members.len() == 2 {
             if room.middle().x < self.size.0 / 2.0 { room.left += margin } else { room.right -= margin }
         }
 

@@ -132,14 +132,15 @@ impl Canvas<'_> {
             sides.map(|(x, y)| mark.moved(x * (width / 2.0 + away * size), y * (height / 2.0 + away * size)))
         });
 
+        // On another link, the words would seem to be about that one.
+        let places =
+            places.map(|at| Area::around(at, width, height)).filter(|area| !area.is_crossed(link.from, link.to));
+        let all = || self.layout.links().filter_map(|(a, b)| self.layout.ends(Place::Server(a), Place::Server(b)));
+        let clear = places.clone().filter(|area| all().all(|(from, to)| !area.is_crossed(from, to)));
+
         let mut note = Group::new(key, "");
-        let Some(area) = self
-            .taken
-            .take(places.map(|at| Area::around(at, width, height)).filter(|area| !area.is_crossed(link.from, link.to)))
-        else {
-            return note;
-        };
-        note.line("soft-line", &[mark.towards(area.nearest(mark), 0.4), area.nearest(mark)]);
+        let Some(area) = self.taken.take(clear.chain(places)) else { return note };
+        note.line("link-note-line", &[mark, area.nearest(mark)]);
         for (index, line) in lines.iter().enumerate() {
             let at = area.middle().moved(0.0, size * LINE * (index as f64 + 0.5) - height / 2.0);
             note.text("alarm-text outlined-text", at, size, Anchor::Middle, line);

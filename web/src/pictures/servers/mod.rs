@@ -18,6 +18,7 @@ use crate::drawing::{Drawing, Group};
 use crate::history::messages::Side;
 use crate::pictures::{Scene, View};
 use crate::scene::space::Taken;
+pub use clients::home;
 pub use holdings::subject;
 use islands::Island;
 use layout::{Layout, LayoutCache, Request};

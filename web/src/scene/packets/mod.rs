@@ -4,7 +4,7 @@
 pub mod message_path;
 
 use crate::drawing::text::fit;
-use crate::history::messages::{Side, last_name};
+use crate::history::messages::{Side, last_name, readable};
 use crate::pictures::servers::Stage;
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point, Taken};
@@ -181,7 +181,7 @@ impl Sprite {
         let (x, y) = ((self.to.x - self.from.x) / length, (self.to.y - self.from.y) / length);
         let (middle, (width, height)) = (Point::default(), self.pill);
         let base =
-            Area::around(middle, width - height * 0.5, height * 0.7).exit(middle, middle.moved(x * width, y * width));
+            Area::around(middle, width - height * 0.5, height * 0.95).exit(middle, middle.moved(x * width, y * width));
         let (x, y) = (x * height * 0.33, y * height * 0.33);
         let corners = [base.moved(y, -x), base.moved(x * 2.0, y * 2.0), base.moved(-y, x)];
         format!("M{}z", corners.map(|at| format!("{:.1} {:.1}", at.x, at.y)).join(" "))
@@ -507,7 +507,8 @@ fn text(flight: &Flight, density: Density, with_zxids: bool, fits: impl Fn(&str)
 
     // A session's number means nothing to the eye, and is long.
     let is_zxid = |word: &str| word.contains(':') && word.chars().all(|c| c.is_ascii_digit() || "(:)".contains(c));
-    let words = flight.label.split(' ').filter(|word| !word.starts_with("0x") && (with_zxids || !is_zxid(word)));
+    let words =
+        readable(&flight.label).split(' ').filter(|word| !word.starts_with("0x") && (with_zxids || !is_zxid(word)));
     let words: Vec<&str> = words.collect();
     let whole = words.join(" ");
     let whole = if whole.chars().count() > 16 { last_name(&whole) } else { whole };
@@ -709,6 +710,7 @@ mod tests {
         let labelled = |label: &str| roomy(&Flight { label: label.into(), ..f.clone() }, Density::Full);
         assert_eq!(labelled("2:1 /zookeeper/config=server.1=10.…"), "PROPOSAL 2:1 …/config");
         assert!(labelled(&"数据".repeat(40)).chars().count() <= 25);
+        assert_eq!(labelled(&format!("{} (0:0)", ServerId::NONE)), "PROPOSAL");
         let beat = Flight { heartbeat: true, ..f };
         assert_eq!((roomy(&beat, Density::Full), look(&beat)), (String::new(), Look::Tick));
     }
