@@ -18,7 +18,8 @@ try {
     const begun = Date.now();
     if (upto) {
       await lab.page.evaluate((hash) => { location.hash = hash; }, longRun(upto, { servers, every: Math.max(100, upto / 500) }));
-      await lab.page.waitForTimeout(300);
+      const end = lab.page.getByText(`event ${upto} of ${upto}`).or(lab.page.getByTestId('notice'));
+      await end.first().waitFor({ state: 'attached', timeout: 1_200_000 });
       await lab.page.waitForFunction(() => !document.querySelector('[data-testid="travel"]'), undefined, { timeout: 1_200_000 });
     }
     await devtools.send('HeapProfiler.collectGarbage');
