@@ -1,119 +1,152 @@
-// The pictures in docs/: node web/tests/docs.mjs [folder]
+// The pictures in docs/, and the animation in the README: node web/tests/docs.mjs [folder] [name ...]
 //
-// Five views, each in light, in dark and in classroom mode, and the lab in 中文 and on a phone. What is on them is a real
-// run; nothing is arranged. WebP keeps the whole folder small.
+// What is on them is a real run; nothing is arranged. WebP keeps the whole folder small. The picture `live` starts
+// real servers, so it needs the program `zebu`, as the browser tests do.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Lab, folder, launch, midWrite, serveDist } from './page.mjs';
+import { animatedWebp } from './animation.mjs';
+import { Lab, folder, launch, newPage, serveDist } from './page.mjs';
+import { finishPassage, standStill } from './passages.mjs';
+import { zebuDemo } from './real.mjs';
 
-const SCREEN = { width: 1920, height: 1080 };
-const LOOKS = { light: 'light', dark: 'dark', stage: 'light' };
+const SCREEN = { width: 1280, height: 720 };
+const ANIMATION = { width: 1024, height: 640 };
+const FRAME_MS = 80;
+const MOST_FRAMES = 400;
 
-const into = process.argv[2] ?? folder('docs');
+const PICTURES = {
+  'partition-light': () => passageEnd({ lesson: 'leader-in-minority', passage: 5 }),
+  'partition-zh': () => passageEnd({ lesson: 'leader-in-minority', passage: 5, locale: 'zh-CN' }),
+  'partition-phone': () => passageEnd({ lesson: 'leader-in-minority', passage: 5, viewport: { width: 390, height: 844 } }),
+  'tree-light': () => passageEnd({ lesson: 'lock-queue', passage: 4 }),
+  'logs-light': () => passageEnd({ lesson: 'old-leader-truncated', passage: 3 }),
+  'votes-stage': () => passageEnd({ lesson: 'epoch-beats-zxid', passage: 3, classroom: true }),
+  'space-time-dark': () => passageEnd({ lesson: 'members-change', passage: 1, view: 'space-time', colorScheme: 'dark' }),
+  'compare-light': comparison,
+  'first-screen': () => firstScreen('en-GB'),
+  'first-screen-zh': () => firstScreen('zh-CN'),
+  live,
+};
+
+const [into = folder('docs'), ...names] = process.argv.slice(2);
+const unknown = names.find((name) => !Object.hasOwn(PICTURES, name));
+if (unknown) throw new Error(`There is no picture "${unknown}". Use one of these: ${Object.keys(PICTURES).join(', ')}.`);
+
 mkdirSync(into, { recursive: true });
 const host = await serveDist();
 const browser = await launch();
-
-// The first page of a newcomer, a while after it has opened: three of five make a majority.
-async function opening(lab) {
-  await passage(lab, 4);
-  await lab.press('Next');
-  await lab.page.waitForTimeout(3000);
-  await lab.pause();
-}
-
-// The leader on the minority side, after the cut: the second acknowledgement is on its way, and there is no third.
-async function partition(lab) {
-  await passage(lab, 2);
-  await lab.pause();
-  await acknowledged(lab, '1/3');
-  await lab.page.waitForTimeout(900);
-}
-
-// Steps until the newest proposal has so many acknowledgements.
-async function acknowledged(lab, share) {
-  const acks = lab.page.locator(`[data-acks="${share}"]`);
-  for (let step = 0; step < 600 && !(await acks.count()); step += 1) await lab.press('Step');
-}
-
-// Presses Next until the scenario is at its nth step.
-async function passage(lab, n) {
-  for (let turn = 0; turn < 40; turn += 1) {
-    if ((await lab.text('chapter')).startsWith(`${n} /`)) return;
-    await lab.press('Next');
-    await lab.page.waitForTimeout(300);
-  }
-  throw new Error(`there is no passage ${n}`);
-}
-
-async function spaceTime(lab) {
-  await midWrite(lab);
-  await lab.press('Space–time');
-  await lab.page.waitForTimeout(500);
-}
-
-async function inspector(lab) {
-  const leader = await midWrite(lab);
-  await lab.page.evaluate(() => document.activeElement?.blur());
-  await lab.page.keyboard.press(String(leader.id));
-  await acknowledged(lab, '1/3');
-  await lab.page.waitForTimeout(400);
-}
-
-async function comparison(page) {
-  await page.waitForTimeout(1500);
-  await page.locator('.side-foot > .btn').dispatchEvent('click');
-  await page.waitForTimeout(800);
-}
-
-const VIEWS = {
-  opening: { hash: '', act: opening },
-  partition: { hash: '#/s/leader-in-minority', act: partition },
-  'space-time': { hash: '#/?', act: spaceTime },
-  inspector: { hash: '#/?', act: inspector },
-};
-
 try {
-  for (const [look, colorScheme] of Object.entries(LOOKS)) {
-    for (const [name, { hash, act }] of Object.entries(VIEWS)) {
-      const lab = await Lab.open(browser, host.url, { viewport: SCREEN, colorScheme, hash });
-      await act(lab);
-      await take(lab.page, look, name);
-      await lab.close();
-    }
-    const context = await browser.newContext({ viewport: SCREEN, colorScheme, locale: 'en-GB' });
-    const page = await context.newPage();
-    await page.goto(`${host.url}#/compare`);
-    await page.waitForTimeout(1000);
-    await comparison(page);
-    await take(page, look, 'compare');
-    await context.close();
-  }
-  const zh = await Lab.open(browser, host.url, { viewport: SCREEN, hash: '' });
-  await zh.page.locator('button', { hasText: '中文' }).first().dispatchEvent('click');
-  for (let turn = 0; turn < 4; turn += 1) await zh.press('下一步');
-  await zh.page.waitForTimeout(3000);
-  await take(zh.page, 'zh', 'opening');
-  await zh.close();
-  const phone = await Lab.open(browser, host.url, { viewport: { width: 390, height: 844 }, hash: '' });
-  await opening(phone);
-  await take(phone.page, 'phone', 'opening');
-  await phone.close();
+  for (const name of names.length ? names : Object.keys(PICTURES)) save(name, await PICTURES[name]());
 } finally {
   await browser.close();
   await host.close();
 }
 
-async function take(page, look, name) {
-  await page.evaluate(() => document.activeElement?.blur());
-  if (look === 'stage') {
-    await page.locator('[aria-label="Classroom mode"]').dispatchEvent('click');
-    await page.waitForTimeout(600);
+async function passageEnd({ lesson, passage, view, classroom, ...options }) {
+  const page = await newPage(browser, { viewport: SCREEN, synchronous: true, ...options });
+  const lab = new Lab(page.context(), page);
+  await page.goto(`${host.url}#/s/${lesson}?paused`);
+  await page.getByTestId('note').waitFor();
+  await standStill(page);
+  await lab.arrived();
+
+  if (classroom) await lab.key('s');
+  await finishPassage(lab, lesson, passage);
+  if (view) await lab.view(view);
+  await standStill(page);
+  return take(page);
+}
+
+async function comparison() {
+  const page = await newPage(browser, { viewport: { width: 1920, height: 1080 }, synchronous: true });
+  await page.goto(`${host.url}#/compare`);
+  await page.locator('.side-foot > .btn').dispatchEvent('click');
+  await standStill(page);
+  return take(page);
+}
+
+// Writes, "Stop the leader", and a new epoch. The script moves the page's clock, so a slow machine loses no frame.
+async function firstScreen(locale) {
+  const page = await newPage(browser, { viewport: ANIMATION, locale, synchronous: true });
+  await page.addInitScript(manualClock);
+  await page.goto(host.url, { waitUntil: 'networkidle' });
+  await page.evaluate(() => window.advance(400));
+
+  const frames = [];
+  const record = async (ms) => {
+    for (let left = ms; left > 0; left -= FRAME_MS) {
+      if (frames.length === MOST_FRAMES) throw new Error('the first screen elects no new leader');
+      await page.evaluate((step) => window.advance(step), FRAME_MS);
+      frames.push({ png: await page.screenshot(), ms: FRAME_MS });
+    }
+  };
+  await record(3000);
+  await page.locator('.invitation .primary').focus();
+  await record(600);
+  await page.keyboard.press('Enter');
+  while (!(await page.locator('.way-on').count())) await record(FRAME_MS);
+  await record(4000);
+  frames.at(-1).ms = 2000;
+
+  await page.context().close();
+  return animatedWebp(await newPage(browser), frames, ANIMATION);
+}
+
+// Runs in the page. Playwright's own clock doesn't work here: its timers have ids that don't fit into 32 bits.
+function manualClock() {
+  const TICK = 20;
+  const waiting = new Map();
+  let [now, lastId] = [0, 0];
+  performance.now = () => now;
+  window.cancelAnimationFrame = (id) => waiting.delete(id);
+  window.requestAnimationFrame = (callback) => {
+    lastId += 1;
+    waiting.set(lastId, callback);
+    return lastId;
+  };
+
+  window.advance = async (ms) => {
+    for (let left = ms; left > 0; left -= TICK) {
+      now += TICK;
+      for (const [id, callback] of [...waiting]) if (waiting.delete(id)) callback(now);
+      await new Promise((rendered) => setTimeout(rendered));
+      for (const animation of document.getAnimations()) {
+        animation.pause();
+        animation.currentTime += TICK;
+      }
+    }
+  };
+}
+
+// Three real servers, after their leader was killed.
+async function live() {
+  const stops = [];
+  try {
+    const demo = await zebuDemo({ after: (stop) => stops.push(stop) });
+    const lab = await Lab.open(browser, demo.url, { viewport: SCREEN, hash: '#/live' });
+    const first = await lab.leader();
+    await demo.cli('create /x before');
+
+    process.kill(demo.leaderPid, 'SIGKILL');
+    await lab.leader({ after: first.epoch });
+    await lab.pause();
+    await standStill(lab.page);
+    return await take(lab.page);
+  } finally {
+    for (const stop of stops) await stop();
   }
-  const path = join(into, `${name}-${look}.webp`);
+}
+
+async function take(page) {
   const session = await page.context().newCDPSession(page);
   const { data } = await session.send('Page.captureScreenshot', { format: 'webp', quality: 88 });
-  writeFileSync(path, Buffer.from(data, 'base64'));
-  console.log(path);
+  await page.context().close();
+  return Buffer.from(data, 'base64');
+}
+
+function save(name, bytes) {
+  const path = join(into, `${name}.webp`);
+  writeFileSync(path, bytes);
+  console.log(`${path}: ${Math.round(bytes.length / 1000)} KB`);
 }

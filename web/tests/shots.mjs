@@ -17,7 +17,7 @@ const LOOKS = { light: 'light', dark: 'dark', stage: 'light', stagedark: 'dark' 
 
 // What is looked at: how it is opened, and what is done then. Without a function: opened and looked at for a moment.
 const STATES = {
-  opening: { hash: '', act: (lab) => passage(lab, 3) },
+  opening: { hash: '', act: (lab) => lab.page.waitForTimeout(2000) },
   electing: { hash: '#/?', act: electing },
   writing: { hash: '#/?', act: writing },
   partition: { hash: '#/s/leader-in-minority', act: (lab) => passage(lab, 3) },
@@ -33,8 +33,8 @@ const STATES = {
   until: { hash: '#/?', act: timeMenu },
   faults: { hash: '#/?', act: faults },
   legend: { hash: '#/?', act: legend },
-  events: { hash: '#/?', act: (lab) => tab(lab, 'Events') },
-  figures: { hash: '#/?', act: (lab) => tab(lab, 'Stats') },
+  events: { hash: '#/?', act: (lab) => tab(lab, 'events') },
+  figures: { hash: '#/?', act: (lab) => tab(lab, 'figures') },
   share: { hash: '#/?', act: (lab) => dialog(lab, 'Share') },
   scenarios: { hash: '#/?', act: (lab) => dialog(lab, 'Scenarios') },
   setup: { hash: '#/?', act: (lab) => dialog(lab, 'Ensemble') },
@@ -145,7 +145,7 @@ async function writing(lab) {
   const first = await lab.leader();
   for (const name of ['a', 'b', 'c']) await lab.send(`create /${name} 1`, first.id);
   await lab.until('three writes', (servers) => servers.every((server) => server.committed === `${first.epoch}:4`));
-  await lab.press(`Kill server ${first.id}`);
+  await lab.press(`Stop server ${first.id}`);
   const second = await lab.leader({ after: first.epoch });
   await lab.send('create /d 1', second.id);
   await lab.send('set /a 2', second.id);
@@ -179,36 +179,35 @@ async function clients(lab) {
 
 async function spaceTime(lab) {
   await midWrite(lab);
-  await lab.press('Space–time');
+  await lab.view('space-time');
   await lab.page.waitForTimeout(500);
 }
 
 async function inspector(lab) {
   const leader = await midWrite(lab);
-  await lab.page.locator(`[data-server="${leader.id}"]`).first().dispatchEvent('click');
-  await lab.page.locator('.phone-tabs .tab').nth(1).dispatchEvent('click');
+  await lab.page.evaluate(() => document.activeElement?.blur());
+  await lab.key(String(leader.id));
+  await lab.panel('server');
 }
 
 async function serverMenu(lab) {
   await midWrite(lab);
-  await lab.page.locator('.stage-svg .server').nth(1).dispatchEvent('click');
+  await lab.page.locator('.stage-box .server-frame').nth(1).dispatchEvent('click');
 }
 
 async function linkMenu(lab) {
   await midWrite(lab);
-  await lab.page.locator('.stage-svg .link').nth(3).dispatchEvent('click');
+  await lab.page.locator('.stage-box .link').nth(3).dispatchEvent('click');
 }
 
 async function timeMenu(lab) {
   await midWrite(lab);
-  await lab.page.locator('.time-menu summary').dispatchEvent('click');
-  await lab.page.evaluate(() => document.querySelector('.time-menu').setAttribute('open', ''));
+  await lab.panel('timeline');
 }
 
 async function faults(lab) {
   await midWrite(lab);
-  await lab.page.evaluate(() => document.querySelectorAll('.left details').forEach((d) => d.setAttribute('open', '')));
-  await lab.page.evaluate(() => document.querySelector('.left').scrollTo(0, 1e6));
+  await lab.panel('faults');
 }
 
 async function legend(lab) {
@@ -219,8 +218,7 @@ async function legend(lab) {
 
 async function tab(lab, name) {
   await midWrite(lab);
-  await lab.page.locator('.tab', { hasText: name }).first().dispatchEvent('click');
-  await lab.page.locator('.phone-tabs .tab', { hasText: name }).first().dispatchEvent('click');
+  await lab.panel(name);
 }
 
 async function dialog(lab, name) {
