@@ -77,6 +77,7 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let (request, (result, class)) = match self.connection_news(client) {
             Some((key, class)) => (String::new(), (t.t(key), class)),
+            None if self.has_written_elsewhere(client) => (request(t, client), (t.t("request.moved"), "good-text")),
             None => (request(t, client), result(t, client)),
         };
         let state = if request.is_empty() { result.clone() } else { format!("{request}: {result}") };
@@ -117,6 +118,16 @@ impl Canvas<'_> {
             _ => None,
         })?;
         has_reconnected.then_some(("request.reconnected", "bold-text"))
+    }
+
+    /// Whether its last write only succeeded after it had left the server that it asked. A partition doesn't stop clients.
+    fn has_written_elsewhere(&self, client: &ClientView) -> bool {
+        let asked = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+            TraceEvent::Asked { client: who, server, .. } => (*who == client.id).then_some(*server),
+            _ => None,
+        });
+        let t = self.scene.texts;
+        asked.flatten().is_some_and(|asked| Some(asked) != client.server) && result(t, client).0 == t.t("request.done")
     }
 
     fn new_client(&mut self, place: &ClientPlace) -> Group {

@@ -8,7 +8,7 @@ use crate::scene::epoch_class;
 use crate::scene::space::Area;
 use crate::texts::protocols;
 use zebu_core::id::Zxid;
-use zebu_core::sim::view::protocol::{Fact, Stage};
+use zebu_core::sim::view::protocol::{Fact, Role, Stage};
 use zebu_core::sim::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
 /// The most entries on a card.
@@ -43,6 +43,11 @@ pub(super) fn find(server: &ServerView, zxid: Zxid) -> Option<&LogCell> {
     server.log.iter().rfind(|cell| cell.zxid == zxid)
 }
 
+/// Once a participant has decided, its data shows whether it agrees with the others.
+pub(super) fn has_decided(protocol: &ProtocolView) -> bool {
+    protocol.role == Role::Participant && matches!(protocol.stage, Stage::Committed | Stage::Aborted)
+}
+
 /// The last name of a path, without the zeros at the start of a sequence number.
 fn last_name(path: &str) -> String {
     path.rsplit('/').next().unwrap_or(path).replacen("00000000", "…", 1)
@@ -52,7 +57,9 @@ impl Canvas<'_> {
     /// The value on a card, and its style class.
     pub(super) fn value(&self, server: &ServerView, size: f64, room: f64) -> (String, &'static str) {
         let t = self.scene.texts;
-        if let Some(protocol) = server.protocol.as_ref().filter(|_| self.epoch_word().is_none()) {
+        if let Some(protocol) =
+            server.protocol.as_ref().filter(|protocol| self.epoch_word().is_none() && !has_decided(protocol))
+        {
             return self.stage_of(protocol);
         }
         let Some(path) = self.subject else { return (t.t("server.no-data"), "soft-text") };
@@ -78,7 +85,7 @@ impl Canvas<'_> {
     }
 
     /// In Paxos and the commit protocols, the story is about how far a server has come.
-    fn stage_of(&self, protocol: &ProtocolView) -> (String, &'static str) {
+    pub(super) fn stage_of(&self, protocol: &ProtocolView) -> (String, &'static str) {
         let t = self.scene.texts;
         let fact =
             |wanted: Fact| protocol.facts.iter().find(|(fact, _)| *fact == wanted).map(|fact| protocols::fact(t, fact));

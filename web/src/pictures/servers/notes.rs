@@ -1,7 +1,7 @@
 //! The line beside a server's card: what is about to happen to it, or what just has.
 
 use super::Canvas;
-use super::holdings::is_session;
+use super::holdings::{has_decided, is_session};
 use super::islands::{Island, is_established};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::scene::space::Area;
@@ -101,6 +101,10 @@ impl Canvas<'_> {
 
     /// What has just happened to a server and can't be seen from its state.
     fn news(&self, server: &ServerView) -> Option<String> {
+        if let Some(protocol) = server.protocol.as_ref().filter(|protocol| has_decided(protocol)) {
+            return Some(self.stage_of(protocol).0);
+        }
+
         let has_led = self.earlier(server).is_some_and(|before| is_established(before) && self.epoch_word().is_some());
         if has_led && server.state != DisplayState::Leading {
             return Some(self.scene.texts.t("server.has-led"));
