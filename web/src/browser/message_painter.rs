@@ -90,6 +90,9 @@ impl Painter {
         }
         for (slot, pose, shown) in self.layer.arranged(now, motion) {
             let Some(slot) = self.slots.get_mut(slot) else { continue };
+            if (slot.shown, shown) == (Shown::Covered, Shown::Covered) {
+                continue;
+            }
             let transform = format!("translate({:.1} {:.1})", pose.at.x, pose.at.y);
             if transform != slot.transform {
                 set(&slot.group, "transform", &transform);

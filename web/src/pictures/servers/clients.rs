@@ -77,8 +77,11 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let (request, (result, class)) = match self.connection_news(client) {
             Some((key, class)) => (String::new(), (t.t(key), class)),
-            None if self.has_written_elsewhere(client) => (request(t, client), (t.t("request.moved"), "good-text")),
-            None => (request(t, client), result(t, client)),
+            None => {
+                let moved =
+                    self.reconnected_to_write(client).map(|id| (t.fill("request.moved", &[("id", &id)]), "good-text"));
+                (request(t, client), moved.unwrap_or_else(|| result(t, client)))
+            }
         };
         let state = if request.is_empty() { result.clone() } else { format!("{request}: {result}") };
         let holds = !client.ended && client.recipe.as_ref().is_some_and(|recipe| recipe.state == State::Holding);
@@ -120,14 +123,21 @@ impl Canvas<'_> {
         has_reconnected.then_some(("request.reconnected", "bold-text"))
     }
 
-    /// Whether its last write only succeeded after it had left the server that it asked. A partition doesn't stop clients.
-    fn has_written_elsewhere(&self, client: &ClientView) -> bool {
-        let asked = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
-            TraceEvent::Asked { client: who, server, .. } => (*who == client.id).then_some(*server),
+    /// The server that it had to connect to before its last write succeeded. A partition doesn't stop clients.
+    fn reconnected_to_write(&self, client: &ClientView) -> Option<ServerId> {
+        let (t, mut events) = (self.scene.texts, self.scene.recent.iter().rev());
+        let asked = events
+            .clone()
+            .find(|entry| matches!(&*entry.what, TraceEvent::Asked { client: who, .. } if *who == client.id))?;
+
+        // A request that has waited is sent as soon as the session is resumed.
+        let server = events.find_map(|entry| match &*entry.what {
+            TraceEvent::Session { client: who, what: SessionChange::Resumed { server }, .. } => {
+                (*who == client.id && entry.event == asked.event).then_some(*server)
+            }
             _ => None,
         });
-        let t = self.scene.texts;
-        asked.flatten().is_some_and(|asked| Some(asked) != client.server) && result(t, client).0 == t.t("request.done")
+        server.filter(|_| result(t, client).0 == t.t("request.done"))
     }
 
     fn new_client(&mut self, place: &ClientPlace) -> Group {
@@ -207,6 +217,7 @@ fn result(t: &Texts, client: &ClientView) -> (String, &'static str) {
         _ if client.cut => alarm("rc.ui.off"),
         (Some(recipe), _) if recipe.state == State::Holding => (recipes::state(t, recipe.state), "good-text"),
         (Some(recipe), _) if recipe.state != State::Over => (recipes::state(t, recipe.state), "bold-text"),
+        _ if client.waiting.is_some() && !client.connected => (t.t("request.waiting-for-server"), "bold-text"),
         _ if client.waiting.is_some() => (t.t("request.waiting"), "bold-text"),
         (_, Some(entry)) if entry.failed => (error(t, entry.answer.as_deref().unwrap_or_default()), "alarm-text"),
         (_, Some(entry)) => (answer(t, entry), "good-text"),

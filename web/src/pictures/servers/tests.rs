@@ -80,7 +80,8 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
 
     step_until(&mut state, |state| !state.view.servers[3].serving && state.view.clients[0].waiting.is_none());
     ask(&mut state, 0, 4, "set /seat B");
-    step_until(&mut state, |state| shown(state).contains("changed server"));
+    step_until(&mut state, |state| state.view.clients[0].transcript.last().unwrap().answer.is_some());
+    assert!(shown(&state).contains("then done"), "{}", shown(&state));
 }
 
 #[test]
