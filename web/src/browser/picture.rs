@@ -4,7 +4,7 @@ use crate::browser::svg_painter;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{
     Blob, BlobPropertyBag, CanvasRenderingContext2d, CssStyleSheet, Document, Element, HtmlAnchorElement,
-    HtmlCanvasElement, Url, XmlSerializer,
+    HtmlCanvasElement, SvgTextContentElement, Url, XmlSerializer,
 };
 
 fn document() -> Result<Document, String> {
@@ -65,8 +65,6 @@ fn styles() -> Result<String, String> {
             }
         }
     }
-    // The file has no fonts. The usual ones of a system can be too wide for the boxes, but these are not.
-    css.push_str(":root { --font: Inter, Arial, Helvetica, 'Liberation Sans', sans-serif; }");
     css.push_str("svg { background: var(--paper); color: var(--ink); font-family: var(--font); }");
     Ok(css)
 }
@@ -99,6 +97,7 @@ fn stage_svg() -> Result<String, String> {
     let stage = stage()?;
     let bounds = stage.get_bounding_client_rect();
     let copy: Element = stage.clone_node_with_deep(true).map_err(words)?.dyn_into().map_err(|_| "no element")?;
+    keep_text_widths(&stage, &copy)?;
     let root = document.document_element().ok_or("no root")?;
     let set = |name: &str, value: &str| copy.set_attribute(name, value).map_err(words);
     set("xmlns", "http://www.w3.org/2000/svg")?;
@@ -112,6 +111,18 @@ fn stage_svg() -> Result<String, String> {
     style.set_text_content(Some(&styles()?));
     copy.insert_before(&style, copy.first_child().as_ref()).map_err(words)?;
     XmlSerializer::new().and_then(|s| s.serialize_to_string(&copy)).map_err(words)
+}
+
+/// The file has no fonts, and the viewer's may be too wide for the boxes. So each text gets the width that it has here.
+fn keep_text_widths(shown: &Element, copy: &Element) -> Result<(), String> {
+    let [shown, copies] = [shown, copy].map(|svg| svg.get_elements_by_tag_name("text"));
+    for (text, copy) in (0..shown.length()).filter_map(|index| shown.item(index).zip(copies.item(index))) {
+        let Some(text) = text.dyn_ref::<SvgTextContentElement>() else { continue };
+        copy.set_attribute("textLength", &format!("{:.1}", f64::from(text.get_computed_text_length())))
+            .map_err(words)?;
+        copy.set_attribute("lengthAdjust", "spacingAndGlyphs").map_err(words)?;
+    }
+    Ok(())
 }
 
 /// A canvas that nobody sees.

@@ -200,7 +200,7 @@ impl Canvas<'_> {
             Some(_) => ([name.clone(), name], EntryState::Committed),
             None if island.leader.is_some() => ([t.t("island.starting"), name], EntryState::Proposed),
             None if epoch == Epoch(0) => ([t.t("island.no-leader"), name], EntryState::Proposed),
-            None if room < self.size * 17.0 => ([name.clone(), name], EntryState::Proposed),
+            None if room < self.size * 18.5 => ([name.clone(), name], EntryState::Proposed),
             None => ([with("island.last-epoch"), name], EntryState::Proposed),
         };
         Some((names.into_iter().find(|name| text::width(name, self.size) <= room)?, state))
