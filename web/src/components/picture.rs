@@ -122,7 +122,9 @@ fn accessible_name(group: &Group) -> Option<String> {
 
 fn append_words(group: &Group, name: &mut String) {
     for shape in &group.shapes {
-        if let ShapeKind::Text { text, .. } = &shape.kind {
+        if let ShapeKind::Text { text, .. } = &shape.kind
+            && text != name
+        {
             name.extend([", ", text]);
         }
     }
