@@ -69,40 +69,36 @@ impl BusyPoll {
         }
     }
 
-    /// Like [`Mailbox::ready`], but may poll first. Returns how long it has polled.
-    pub async fn ready<Q>(
-        &mut self,
-        mailbox: &Mailbox<Q>,
-        deadline: Option<Instant>,
-        timer: &mut Timer,
-    ) -> Option<Duration> {
+    /// Like [`Mailbox::ready`], but may poll first.
+    pub async fn ready<Q>(&mut self, mailbox: &Mailbox<Q>, deadline: Option<Instant>, timer: &mut Timer) {
         if !self.is_enabled || !mailbox.is_empty() {
             mailbox.ready(deadline, timer).await;
-            return None;
+            return;
         }
+
         let begun = Instant::now();
-        let polled = if self.should_poll(begun) { Some(self.poll(mailbox, begun).await) } else { None };
+        let polls = self.should_poll(begun);
+        if polls {
+            self.poll(mailbox, begun).await;
+        }
+
         // A timer may expire only if the sockets were read after its deadline.
-        if polled.is_none() || mailbox.is_empty() || deadline.is_some_and(|at| at <= Instant::now()) {
+        if !polls || mailbox.is_empty() || deadline.is_some_and(|at| at <= Instant::now()) {
             mailbox.ready(deadline, timer).await;
         }
         self.waited(begun.elapsed());
-        polled
     }
 
-    /// Polls until a message arrives or the time is up. Returns the time of the looks that found nothing.
-    async fn poll<Q>(&mut self, mailbox: &Mailbox<Q>, begun: Instant) -> Duration {
-        // Inline connections send their responses before another thread gets the core.
-        tokio::task::yield_now().await;
-        let first_look = Instant::now();
-        let mut looked = first_look;
+    /// Polls until a message arrives or the time is up.
+    async fn poll<Q>(&mut self, mailbox: &Mailbox<Q>, begun: Instant) {
+        let mut looked = begun;
         loop {
             std::thread::yield_now();
             read_sockets().await;
             let (has_message, now) = (!mailbox.is_empty(), Instant::now());
             if has_message || now - begun >= LONGEST_POLL {
                 self.polled(now - looked, now);
-                return looked - first_look;
+                return;
             }
             looked = now;
         }
@@ -249,7 +245,6 @@ mod tests {
         let deadline = Instant::now() + Duration::from_millis(20);
         // The thread stands still in the middle of a look, and another producer ends the poll.
         let standstill = async {
-            tokio::task::yield_now().await;
             tokio::task::yield_now().await;
             sender.write_all(&[7]).unwrap();
             std::thread::sleep(Duration::from_millis(20));

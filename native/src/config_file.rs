@@ -153,10 +153,8 @@ pub struct ZooCfg {
     pub fsync_warning: Duration,
     /// `busyPoll`. Apache's server has no such key.
     pub busy_poll: bool,
-    /// `inlineConnections`. Apache's server has no such key.
-    pub inline_connections: bool,
-    /// `inlineSync`. Apache's server has no such key.
-    pub inline_sync: bool,
+    /// `clientThreads`. Apache's server has no such key.
+    pub client_threads: usize,
     /// `autopurge.snapRetainCount`.
     pub snap_retain: usize,
     /// `autopurge.purgeInterval`; `None` for never.
@@ -380,9 +378,8 @@ impl ZooCfg {
             properties: observation::as_properties(&entries),
             force_sync: operation::unless_no(&mut keys, "forceSync")?,
             fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
-            busy_poll: operation::busy_poll(&mut keys)?,
-            inline_connections: operation::inline_connections(&mut keys)?,
-            inline_sync: operation::inline_sync(&mut keys)?,
+            busy_poll: keys.flag("busyPoll", false)?,
+            client_threads: operation::client_threads(&mut keys)?,
             snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
             purge_interval: operation::purge_interval(&mut keys)?,
             limits: limits::limits(&mut keys, voters)?,

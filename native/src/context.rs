@@ -1,11 +1,10 @@
 //! The state that all parts of a running server share.
 
 use crate::audit::AuditLog;
-use crate::client_port::inline::InlineSlots;
 use crate::clock::Clock;
 use crate::config_file::ZooCfg;
 use crate::kerberos::Acceptor;
-use crate::mailbox::{Mailbox, read_sockets};
+use crate::mailbox::Mailbox;
 use crate::metrics::Metrics;
 use crate::net::client_conns::ClientConns;
 use crate::net::limits::Limits;
@@ -17,8 +16,7 @@ use crate::trace_mask::TraceMask;
 use parking_lot::Mutex;
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
-use tokio::runtime::Runtime;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zebu_core::config::Membership;
@@ -38,8 +36,6 @@ pub enum OwnerRequest {
     Inspect(Box<Inspect>),
     /// Change the files.
     Store(StoreRequest),
-    /// Only end the wait for messages.
-    Wake,
     /// Stop the server.
     Shutdown,
 }
@@ -49,7 +45,6 @@ impl fmt::Debug for OwnerRequest {
         f.write_str(match self {
             OwnerRequest::Inspect(_) => "Inspect",
             OwnerRequest::Store(_) => "Store",
-            OwnerRequest::Wake => "Wake",
             OwnerRequest::Shutdown => "Shutdown",
         })
     }
@@ -72,8 +67,6 @@ pub struct ServerContext {
     pub tree: SharedTree,
     /// The open client connections.
     pub conns: Arc<ClientConns>,
-    /// The room for client connections on the owner thread.
-    pub inline: InlineSlots,
     /// The limits for clients.
     pub limits: Arc<Limits>,
     /// The owner thread's queue.
@@ -102,7 +95,6 @@ impl ServerContext {
             clock: Clock::new(),
             tree: SharedTree::new(conns.clone(), metrics.clone()),
             conns,
-            inline: InlineSlots::default(),
             limits: Arc::new(Limits::new(cfg.limits.clone(), cfg.service.local_sessions)),
             owner: Arc::new(Mailbox::new()),
             disk: Arc::new(DiskBacklog::new(cfg.core().sync_time())),
@@ -120,13 +112,10 @@ impl ServerContext {
         *self.serving.lock()
     }
 
-    /// Stops serving, and closes all client connections. For the owner thread, before it blocks or ends: the inline
-    /// connections in its `runtime` move to the client threads, so that they can still send their last responses.
-    pub fn stop_serving(&self, runtime: &Runtime) {
+    /// Stops serving, and closes all client connections.
+    pub fn stop_serving(&self) {
         *self.serving.lock() = None;
-        self.inline.load.set_busy(Instant::now());
         self.conns.close_all(&CloseReason::NotServing);
-        runtime.block_on(read_sockets());
     }
 
     /// `standalone`, or the role.

@@ -11,7 +11,6 @@ use crate::mailbox::OwnerMessage;
 use crate::shared_tree::SharedTree;
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
 use crate::store::thread::Storage;
-use tokio::runtime::Runtime;
 use zebu_core::config::Config;
 use zebu_core::disk_integrity::DiskIntegrity;
 use zebu_core::effect::{DropReason, Effect, Effects};
@@ -45,8 +44,6 @@ pub struct Maintenance<'a> {
     pub context: &'a ServerContext,
     /// The storage thread.
     pub storage: &'a Storage,
-    /// The owner thread's runtime.
-    pub runtime: &'a Runtime,
 }
 
 impl Maintenance<'_> {
@@ -100,7 +97,7 @@ impl Maintenance<'_> {
         let (context, zxid) = (self.context, tree.applied());
         // Above the current epoch in any case. That keeps read-only mode from showing the state before it is committed.
         let accepted = accepted.max(zxid.epoch().next());
-        context.stop_serving(self.runtime);
+        context.stop_serving();
         // The learners stay connected meanwhile, so that their election doesn't begin without this server.
         if !self.storage.restore(file, zxid, accepted) {
             return false;

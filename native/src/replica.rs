@@ -1,5 +1,5 @@
 //! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
-//! resulting effects. No other thread uses the server, except the [standby] while the owner thread is blocked.
+//! resulting effects. No other thread uses the server.
 
 mod counter_warnings;
 mod outputs;
@@ -12,23 +12,19 @@ use crate::cut_links::CutLinks;
 use crate::foreign_data::ForeignDataLog;
 use crate::latency::LatencyTracker;
 use crate::leaderless::Leaderless;
-use crate::mailbox::{OwnerMessage, Timer, read_sockets};
+use crate::mailbox::{OwnerMessage, Timer};
 use crate::maintenance::Maintenance;
 use crate::metrics::Metrics;
 use crate::recording::Recorder;
 use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
-use crate::standby::{self, Main};
-use crate::store::inline_sync;
 use crate::store::lineage::LineageWriter;
 use crate::store::request::StoreRequest;
 use crate::store::thread::Records;
 use crate::stream::Readers;
 use counter_warnings::CounterWarnings;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
-use tracing::error;
 use zebu_core::config::LocalSessions;
 use zebu_core::effect::{Effects, HaltReason};
 use zebu_core::input::{Input, Submission};
@@ -50,9 +46,6 @@ const LAST_PACKETS: Duration = Duration::from_millis(20);
 
 /// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
 /// `cut_links`. The tasks of `runtime` run on this thread, between two batches.
-///
-/// # Errors
-/// The standby thread can't be started.
 pub fn run(
     runtime: Runtime,
     mut server: Server<SharedTree>,
@@ -61,7 +54,7 @@ pub fn run(
     mut readers: Readers,
     lineage: LineageWriter,
     cut_links: Option<CutLinks>,
-) -> std::io::Result<Option<HaltReason>> {
+) -> Option<HaltReason> {
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
@@ -82,7 +75,6 @@ pub fn run(
         cut_links,
         recorder,
         messages: Vec::with_capacity(BATCH),
-        records: Vec::new(),
         latency: LatencyTracker::new(clock.now()),
         leaderless: Leaderless::default(),
         foreign_data: ForeignDataLog::default(),
@@ -93,48 +85,16 @@ pub fn run(
         session_batches: SessionBatches::new(),
         halted: None,
         stopped: false,
-        woke_clients: false,
     };
     owner.carry_out();
-    owner.queue_records();
-    standby::run(owner, &|| context.owner.request(OwnerRequest::Wake), |mut main| {
-        while main.work.is_running() {
-            main.work.next_batch();
-            if context.cfg.inline_sync && inline_sync::fits(&main.work.records) {
-                main = try_inline_sync(main);
-            }
-            main.work.queue_records();
-        }
-        main.work.finish();
-        main.work.halted.take()
-    })
+    while owner.halted.is_none() && !owner.stopped {
+        owner.next_batch();
+    }
+    owner.finish();
+    owner.halted
 }
 
-/// Stores the records of the last batch on this thread, if that should be quick.
-fn try_inline_sync<'a, 'b>(mut main: Main<'a, Owner<'b>>) -> Main<'a, Owner<'b>> {
-    let owner = &mut *main.work;
-    let outputs = owner.outputs;
-    // Messages that have arrived meanwhile share this sync instead of waiting for it.
-    owner.runtime.block_on(read_sockets());
-    owner.woke_clients = false;
-    owner.process_waiting();
-    if !owner.is_running() {
-        return main;
-    }
-    let Some(sync) = outputs.storage.store_or_inline(std::mem::take(&mut owner.records)) else { return main };
-    if owner.woke_clients {
-        // Inline connections send their responses first.
-        owner.runtime.block_on(tokio::task::yield_now());
-    }
-    main = main.blocking(|| sync.run());
-    // A follower sends its ACK at once. A leader first reads the sockets, since it needs the ACKs in them.
-    if main.work.server.peer().server_state() != ServerState::Leading {
-        main.work.process_waiting();
-    }
-    main
-}
-
-/// The core's server, and everything else that only the owner thread or its standby uses.
+/// The core's server, and everything else that only the owner thread uses.
 struct Owner<'a> {
     runtime: Runtime,
     server: Server<SharedTree>,
@@ -144,8 +104,6 @@ struct Owner<'a> {
     cut_links: Option<CutLinks>,
     recorder: Option<Recorder>,
     messages: Vec<OwnerMessage<OwnerRequest>>,
-    /// The storage effects that are not passed on yet.
-    records: Records,
     latency: LatencyTracker,
     leaderless: Leaderless,
     foreign_data: ForeignDataLog,
@@ -157,41 +115,16 @@ struct Owner<'a> {
     halted: Option<HaltReason>,
     /// Whether a shutdown was requested.
     stopped: bool,
-    /// Whether the last batch had messages for clients.
-    woke_clients: bool,
-}
-
-impl standby::Work for Owner<'_> {
-    fn advance(&mut self) -> bool {
-        if catch_unwind(AssertUnwindSafe(|| self.next_batch())).is_err() {
-            // The owner thread would notice only after its sync. Until then, clients would read outdated znodes.
-            error!("internal error: thread zebu-standby panicked, see above");
-            std::process::exit(1);
-        }
-        self.queue_records();
-        if !self.is_running() {
-            self.finish();
-        }
-        self.is_running()
-    }
 }
 
 impl Owner<'_> {
-    fn is_running(&self) -> bool {
-        self.halted.is_none() && !self.stopped
-    }
-
     /// Closes the connections of clients, and sends the last packets.
     fn finish(&mut self) {
         if self.halted.is_none() {
             self.lineage.store(self.server.peer());
         }
-        self.outputs.context.stop_serving(&self.runtime);
+        self.outputs.context.stop_serving();
         self.runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
-    }
-
-    fn queue_records(&mut self) {
-        self.outputs.storage.store(std::mem::take(&mut self.records));
     }
 
     /// Waits for messages or a timer, and processes them.
@@ -199,16 +132,8 @@ impl Owner<'_> {
         let context = &self.outputs.context;
         let deadline = self.server.next_deadline().map(|(at, _)| at);
         let wake_at = deadline.into_iter().chain(self.readers.deadline()).min().map(|at| context.clock.std_instant(at));
-        let ready = self.busy_poll.ready(&context.owner, wake_at, &mut self.timer);
-        self.runtime.block_on(ready).into_iter().for_each(|polled| context.inline.load.polled(polled));
+        self.runtime.block_on(self.busy_poll.ready(&context.owner, wake_at, &mut self.timer));
         self.process(deadline);
-    }
-
-    /// Processes the waiting messages, if there are any. No timer expires, since the sockets may hold unread packets.
-    fn process_waiting(&mut self) {
-        if self.is_running() && !self.outputs.context.owner.is_empty() {
-            self.process(None);
-        }
     }
 
     /// Processes the waiting messages, and the core's timers if `deadline` has passed.
@@ -253,7 +178,6 @@ impl Owner<'_> {
                     }
                     OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
                     OwnerMessage::Request(OwnerRequest::Shutdown) => self.stopped = true,
-                    OwnerMessage::Request(OwnerRequest::Wake) => {}
                 }
             }
             drop(batch);
@@ -286,9 +210,8 @@ impl Owner<'_> {
     }
 
     fn maintain(&mut self, request: StoreRequest) {
-        self.queue_records();
-        let Owner { server, fx, messages, runtime, outputs: Outputs { context, storage, .. }, .. } = self;
-        Maintenance { server, fx, messages, context, storage, runtime }.run(request);
+        let Owner { server, fx, messages, outputs: Outputs { context, storage, .. }, .. } = self;
+        Maintenance { server, fx, messages, context, storage }.run(request);
         // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
         if !fx.as_slice().is_empty() {
             self.recorder.take();
@@ -298,21 +221,23 @@ impl Owner<'_> {
         self.carry_out();
     }
 
-    /// Executes the effects. The last storage effects stay in `records`, so that the other servers' disks start first.
+    /// Executes the effects. Those for the disk come last, so that the other servers' disks start first.
     fn carry_out(&mut self) {
-        let Owner { fx, outputs, latency, records, .. } = self;
+        let Owner { fx, outputs, latency, .. } = self;
+        let mut records = Records::new();
         if !fx.as_slice().is_empty() {
             if let Some(audit) = &outputs.audit {
                 audit.observe(fx.as_slice(), &outputs.context.tree);
             }
-            self.halted = outputs::carry_out(fx, &self.server.peer().state().history, outputs, latency, records);
+            self.halted = outputs::carry_out(fx, &self.server.peer().state().history, outputs, latency, &mut records);
             if let Some(quorum) = &outputs.quorum {
                 quorum.flush();
             }
         }
-        // Also without effects, since the tree queues watch events itself. From outside the runtime, waking an inline
-        // connection would take a system call.
-        self.woke_clients = self.runtime.block_on(async { outputs.context.conns.wake_queued() });
+
+        // Also without effects, since the tree queues watch events itself.
+        outputs.context.conns.wake_queued();
+        outputs.storage.store(records);
     }
 }
 

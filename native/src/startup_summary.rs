@@ -1,6 +1,7 @@
 //! Logs which directories and settings a server uses, so that a wrong path or a lost setting is noticed at the start.
 
 use crate::config_file::{AuditTarget, Finding, Verdict, ZooCfg};
+use crate::memory_limit::usable_memory;
 use std::path::Path;
 use tracing::info;
 
@@ -28,6 +29,9 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     let on = |is_on: bool| if is_on { "on" } else { "off" };
     let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some() || cfg.kerberos.is_some()));
     info!("snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}", cfg.snap_count);
+    let client_kib = if cfg.limits.memory == usize::MAX { 0 } else { cfg.limits.memory >> 10 };
+    let (threads, usable_mib) = (cfg.client_threads, usable_memory() >> 20);
+    info!("clientThreads {threads}, clientMemoryLimitInKb {client_kib}, usable memory {usable_mib} MiB");
     if cfg.busy_poll {
         info!("busyPoll is on: a steady stream of writes gets a lower latency, and may use a whole core");
     }

@@ -335,82 +335,44 @@ impl Drop for Failing {
     }
 }
 
-fn inline_syncs(server: &Server) -> u64 {
-    let metrics = server.ask("mntr").expect("an answer");
-    metrics.lines().find_map(|line| line.strip_prefix("zk_inline_syncs\t")?.parse().ok()).expect("the metric")
-}
-
-/// Whether strace holds the owner thread. It also stops a thread briefly at each system call, so one look is not enough.
-fn owner_hangs(server: &Server) -> bool {
-    (0..10).all(|_| {
-        sleep(Duration::from_millis(20));
-        let threads = fs::read_dir(format!("/proc/{}/task", server.pid())).expect("the server runs");
-        let mut states = threads.flatten().filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
-        states.any(|state| state.contains("(zebu-owner) t "))
-    })
-}
-
 #[test]
-fn a_server_keeps_serving_while_its_inline_sync_hangs() {
-    // Without `forceSync`, every disk is fast enough for inline syncs.
-    let mut ensemble = Ensemble::new(3, "inlineSync=true\nforceSync=no\n");
+fn a_server_keeps_serving_while_its_disk_hangs() {
+    let mut ensemble = Ensemble::new(3, "");
     ensemble.start();
     let (leader, mut kept) = (ensemble.leader(), Vec::new());
     for server in [leader, (leader + 1) % 3].map(|at| &ensemble.servers[at]) {
-        // On a busy machine, the write that hangs may be one of the storage thread.
-        let mut was_inline = || {
-            kept.extend(write(server, &format!("before{}-", kept.len()), 150));
-            let hanging = Failing::inject(server.pid(), "pwrite64:delay_enter=600s")?;
-            kept.extend(write(server, &format!("during{}-", kept.len()), 5));
-            assert_eq!(server.client().read(kept.last()?).as_ref(), kept.last());
-            let was_inline = owner_hangs(server);
-            drop(hanging);
-            Some(was_inline)
-        };
-        assert!((0..10).any(|_| was_inline() != Some(false)), "no inline sync has hung");
-        wait_for("the metric", || (inline_syncs(server) > 0).then_some(()));
+        kept.extend(write(server, &format!("before{}-", kept.len()), 5));
+        let Some(_hanging) = Failing::inject(server.pid(), "pwrite64:delay_enter=600s") else { return };
+        kept.extend(write(server, &format!("during{}-", kept.len()), 5));
+        assert_eq!(server.client().read(kept.last().expect("a path")).as_ref(), kept.last());
     }
     assert_eq!(ensemble.leader(), leader);
+
     ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
     ensemble.start();
     all_have(&ensemble, &kept);
 }
 
 #[test]
-fn a_shutdown_during_a_hanging_inline_sync_disconnects_clients_and_loses_nothing() {
-    let mut ensemble = Ensemble::new(3, "inlineSync=true\nforceSync=no\n");
-    let mut kept = Vec::new();
-    for attempt in 1.. {
-        assert!(attempt <= 10, "no inline sync has hung");
-        ensemble.start();
-        let leader = ensemble.leader();
-        let server = &ensemble.servers[leader];
-        kept.extend(write(server, &format!("before{}-", kept.len()), 150));
-        let mut client = server.client();
-        let Some(hanging) = Failing::inject(server.pid(), "pwrite64:delay_enter=600s") else { return };
-        kept.extend(write(server, &format!("during{}-", kept.len()), 5));
-        let was_inline = owner_hangs(server);
-        server.terminate();
-        let terminated = Instant::now();
-        let read = Request::Exists { path: "/".into(), watch: false };
-        wait_for("the end of the connection", || client.ask(OpCode::Exists, &read).is_none().then_some(()));
-        assert!(terminated.elapsed() < common::TEST_TIMEOUT / 2, "the connection stayed open, and the read timed out");
-        drop(hanging);
-        ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
-        if was_inline {
-            break;
-        }
-    }
+fn a_shutdown_while_the_disk_hangs_disconnects_clients_and_loses_nothing() {
+    let mut ensemble = Ensemble::new(3, "");
+    ensemble.start();
+    let server = &ensemble.servers[ensemble.leader()];
+    let mut kept = write(server, "before", 5);
+    let mut client = server.client();
+    let Some(hanging) = Failing::inject(server.pid(), "pwrite64:delay_enter=600s") else { return };
+    kept.extend(write(server, "during", 5));
+
+    server.terminate();
+    let terminated = Instant::now();
+    let read = Request::Exists { path: "/".into(), watch: false };
+    wait_for("the end of the connection", || client.ask(OpCode::Exists, &read).is_none().then_some(()));
+    assert!(terminated.elapsed() < common::TEST_TIMEOUT / 2, "the connection stayed open, and the read timed out");
+
+    drop(hanging);
+    ensemble.servers.iter_mut().for_each(|server| assert!(server.stop().success(), "{}", server.log()));
     ensemble.start();
     all_have(&ensemble, &kept);
-}
-
-#[test]
-fn no_sync_is_inline_if_that_is_turned_off() {
-    let mut ensemble = Ensemble::new(1, "inlineSync=false\nforceSync=no\n");
-    ensemble.start();
-    write(&ensemble.servers[0], "a", 150);
-    assert_eq!(inline_syncs(&ensemble.servers[0]), 0);
 }
 
 #[test]
@@ -472,8 +434,7 @@ fn ends_with(server: &mut Server, parts: &[&str]) {
 
 #[test]
 fn a_server_stops_if_it_cant_write_the_sync_mark() {
-    // With inline syncs, two threads write, and strace counts the calls of each.
-    let mut ensemble = Ensemble::new(1, "inlineSync=false\npreAllocSize=0\n");
+    let mut ensemble = Ensemble::new(1, "preAllocSize=0\n");
     ensemble.start();
     let mut client = ensemble.servers[0].client();
     let log = logs(&ensemble.servers[0]).pop().expect("a log");

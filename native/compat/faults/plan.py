@@ -132,6 +132,7 @@ def make(seed: int, seconds: float, servers: int | None = None, kinds: Sequence[
         "snapCount": chance.choice((1000, 5000, 20000)),
         "preAllocSize": chance.choice((0, 256, 4096)),
         "tickTime": 500,
+        "clientThreads": (1, 8, 2)[seed % 3],
         "initLimit": 20,
         "syncLimit": 10,
     }

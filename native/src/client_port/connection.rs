@@ -10,11 +10,10 @@ mod spare;
 mod steps;
 pub mod stream;
 #[cfg(test)]
-pub(super) mod tests;
+mod tests;
 mod writing;
 
 use super::connection_metrics::ConnectionMetrics;
-use super::inline::{Placement, RETURN_AFTER, is_light};
 use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
@@ -51,9 +50,6 @@ use zebu_core::wire::op::OpCode;
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
 const PENDING_MAX: usize = 1000;
 
-const _: () =
-    assert!(PENDING_MAX < RETURN_AFTER as usize, "a heavy request must be answered before its connection returns");
-
 /// The same limit for the bytes of its outstanding requests.
 const PENDING_BYTES_MAX: usize = 16 << 20;
 
@@ -70,10 +66,6 @@ pub enum Served {
     Ended,
     /// It must be closed with [`Connection::finish`].
     Closing,
-    /// It must continue on the owner thread.
-    MoveToOwner,
-    /// It must continue on the client threads.
-    MoveToClients,
 }
 
 /// The state of a connection's task.
@@ -84,7 +76,6 @@ pub struct Connection {
     opened: Instant,
     /// Whether the first bytes may still turn out to be a four-letter word.
     is_new: bool,
-    placement: Placement,
     incoming: Incoming,
     /// Responses that are not written yet.
     out: BytesMut,
@@ -153,7 +144,6 @@ impl Connection {
             context,
             opened: now,
             is_new: true,
-            placement: Placement::new(),
             incoming: Incoming::new(now),
             out: BytesMut::new(),
             steps,
@@ -175,25 +165,19 @@ impl Connection {
         }
     }
 
-    /// Sets the thread on which it starts.
-    pub(super) fn placed(mut self, placement: Placement) -> Connection {
-        self.placement = placement;
-        self
-    }
-
     fn id(&self) -> ClientConnId {
         self.link.id()
     }
 
-    /// Serves the client on the client threads until either side closes the connection.
+    /// Serves the client until either side closes the connection.
     pub async fn run(mut self, mut stream: impl Stream) {
-        if self.serve(&mut stream, false).await == Served::Closing {
+        if self.serve(&mut stream).await == Served::Closing {
             self.finish(&mut stream).await;
         }
     }
 
-    /// Serves the client until either side closes the connection or, with `may_move`, until it has to move.
-    pub async fn serve(&mut self, stream: &mut impl Stream, may_move: bool) -> Served {
+    /// Like [`Connection::run`], but leaves the last responses to the caller.
+    pub async fn serve(&mut self, stream: &mut impl Stream) -> Served {
         let (remote, opened) = (self.handle.remote, self.opened);
         // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
         let mut silence = pin!(sleep_until(opened.into()));
@@ -247,8 +231,6 @@ impl Connection {
             {
                 if !four_letter::is_word(word) {
                     self.is_new = false;
-                } else if self.placement.is_inline() {
-                    self.placement.heavy();
                 } else {
                     let argument = self.incoming.bytes.get(4..).and_then(|rest| rest.first_chunk::<8>()).copied();
                     if argument.is_none() && four_letter::takes_argument(word) {
@@ -257,9 +239,6 @@ impl Connection {
                     self.answer_word(stream, word, argument).await;
                     return Served::Ended;
                 }
-            }
-            if self.placement.is_inline() && self.must_move() {
-                return self.moving();
             }
             if self.handle.is_evicted() {
                 break;
@@ -275,11 +254,7 @@ impl Connection {
                     break;
                 }
                 let is_full = self.out.len() >= WRITE_SIZE || !self.steps.is_empty() || !self.inbox.is_empty();
-                if is_full {
-                    self.placement.heavy();
-                }
                 match self.write(stream).await {
-                    Ok(_) if self.placement.must_leave() => break,
                     Ok(came) if came || is_full => {}
                     Ok(_) => break,
                     Err(WriteError::Io(e)) => {
@@ -294,10 +269,7 @@ impl Connection {
                     }
                 }
             }
-            // The warning below may wait for whoever reads the log.
-            if self.placement.is_inline() && matches!(self.closing, Some(CloseReason::BadRequest(_))) {
-                self.placement.heavy();
-            } else if let Some(why) = &self.closing {
+            if let Some(why) = &self.closing {
                 match why {
                     CloseReason::NotServing if self.link.session().is_none() => {
                         self.context.metrics.counters.cnxn_closed_without_zk_server_running.fetch_add(1, Relaxed);
@@ -306,9 +278,6 @@ impl Connection {
                     why => debug!("client {remote}: closing connection: {why}"),
                 }
                 return Served::Closing;
-            }
-            if may_move && self.must_move() {
-                return self.moving();
             }
         }
         Served::Ended
@@ -328,30 +297,6 @@ impl Connection {
         }
     }
 
-    fn must_move(&mut self) -> bool {
-        if !read_allowance::are_few(self.link.auth()) {
-            self.placement.heavy();
-        }
-        self.placement.update(&self.context.inline)
-    }
-
-    fn moving(&self) -> Served {
-        // Requests or messages may be left, and nothing else would wake it for them.
-        self.handle.wake();
-        if self.placement.is_inline() { Served::MoveToOwner } else { Served::MoveToClients }
-    }
-
-    /// Whether the next frame may be processed on this thread.
-    fn may_process_here(&mut self) -> bool {
-        // The first frame asks for a session, and names no operation.
-        let is_first = self.link.session().is_none() && self.link.pending() == 0;
-        let header = self.incoming.next_header();
-        if header.is_some_and(|(op, bytes)| !is_light(if is_first { Some(OpCode::CreateSession) } else { op }, bytes)) {
-            self.placement.heavy();
-        }
-        !self.placement.must_leave()
-    }
-
     /// Processes messages and frames until there is enough to write.
     fn process(&mut self) {
         spare::borrow(&mut self.out);
@@ -362,7 +307,6 @@ impl Connection {
             && self.out.len() < WRITE_SIZE
             && self.steps.is_empty()
             && self.may_read()
-            && self.may_process_here()
             && self.disk_admits_next()
             && self.announce()
         {
@@ -524,7 +468,6 @@ impl Connection {
         }
         let is_queued = self.link.pending() > pending;
         self.metrics.taken(is_queued);
-        self.placement.request(op.filter(|_| is_queued || !effects.is_empty()));
         match self.announced.take() {
             Some(bytes) if is_queued => self.large_waiting.push_back(bytes),
             Some(bytes) => self.release_large(bytes),
@@ -561,7 +504,7 @@ impl Connection {
     /// Executes the link's effects and passes it the server's messages, one at a time: a message may unblock a read, which
     /// has to be answered before the next message. Stops when there is enough to write; the rest follows after the write.
     fn execute_steps(&mut self) {
-        while self.closing.is_none() && self.out.len() < WRITE_SIZE && !self.placement.must_leave() {
+        while self.closing.is_none() && self.out.len() < WRITE_SIZE {
             match self.steps.take() {
                 Some(Step::Link(effect)) => self.carry_out(effect),
                 Some(Step::List(mut listing)) => {
@@ -607,9 +550,6 @@ impl Connection {
                     }
                     Submission::Read { read, .. } => self.metrics.submitted_read(&read.path),
                     Submission::Write { .. } | Submission::Sync { .. } | Submission::Gone => self.metrics.submitted(),
-                }
-                if matches!(request, Submission::Connect(_) | Submission::Write { .. }) {
-                    self.placement.wrote();
                 }
                 if let Some(audit) = &mut self.audit {
                     audit.submitted(&request);
@@ -674,7 +614,6 @@ impl Connection {
         let Some(session) = self.link.session() else { return };
         let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
         self.metrics.reads();
-        self.placement.read();
         let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut self.inbox);
         let mut effects = std::mem::take(&mut self.effects);
         self.link.catch_up(&mut self.inbox, &mut effects);

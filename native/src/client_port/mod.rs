@@ -2,7 +2,5 @@
 
 mod connection;
 mod connection_metrics;
-pub mod inline;
-mod inline_listener;
 pub mod listener;
 pub mod port;

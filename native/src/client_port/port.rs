@@ -1,8 +1,6 @@
 //! The client port: accepts connections and checks their limits.
 
 use super::connection::{Connection, Served};
-use super::inline::{InlineSlots, Placement};
-use super::inline_listener::{AcceptRate, lend};
 use crate::context::ServerContext;
 use crate::entropy;
 use crate::net::client_conns::Transport;
@@ -16,13 +14,10 @@ use socket2::SockRef;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::fmt::Display;
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tracing::{debug, warn};
 use zebu_core::auth::x509;
@@ -37,17 +32,6 @@ pub struct ClientPort {
     by_ip: Mutex<HashMap<IpAddr, usize>>,
     descriptors: Descriptors,
     refused: Refused,
-    /// `None` if connections stay on the client threads.
-    runtimes: Option<Runtimes>,
-}
-
-/// The runtimes between which [inline connections](super::inline) move.
-#[derive(Debug)]
-pub struct Runtimes {
-    /// The owner thread's runtime.
-    pub owner: Handle,
-    /// The client threads' runtime.
-    pub clients: Handle,
 }
 
 /// A connection that counts towards the limits. Dropping it releases what the server keeps for it.
@@ -96,41 +80,20 @@ pub enum ListenerMode {
 
 impl ClientPort {
     /// Creates a port without listeners.
-    pub fn new(context: Arc<ServerContext>, descriptors: Descriptors, runtimes: Runtimes) -> ClientPort {
-        // Connections write the audit log themselves, and the owner thread must not wait for a disk.
-        let runtimes = Some(runtimes).filter(|_| context.cfg.inline_connections && context.audit.is_none());
-        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default(), runtimes }
+    pub fn new(context: Arc<ServerContext>, descriptors: Descriptors) -> ClientPort {
+        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default() }
     }
 
     /// Accepts connections forever.
-    pub async fn run(self: Arc<Self>, mut listener: TcpListener, mode: ListenerMode) {
-        let mut rate = AcceptRate::new(Instant::now());
+    pub async fn run(self: Arc<Self>, listener: TcpListener, mode: ListenerMode) {
         loop {
             let (stream, remote) = accept(&listener, "client port").await;
-            self.admit(stream, remote, mode.clone(), Placement::new());
-            let now = Instant::now();
-            if let (ListenerMode::Plain, Some(runtimes)) = (&mode, &self.runtimes)
-                && rate.accepted(now)
-                && self.context.inline.has_room(now)
-                && self.context.serving().is_some()
-            {
-                listener = lend(&self, listener, &runtimes.owner).await;
-            }
+            self.admit(stream, remote, mode.clone());
         }
     }
 
-    pub(super) fn inline_slots(&self) -> &InlineSlots {
-        &self.context.inline
-    }
-
-    /// Starts the task of a new connection on the current runtime, unless a limit is reached.
-    pub(super) fn admit(
-        self: &Arc<Self>,
-        stream: TcpStream,
-        remote: SocketAddr,
-        mode: ListenerMode,
-        placement: Placement,
-    ) {
+    /// Starts the task of a new connection, unless a limit is reached.
+    fn admit(self: &Arc<Self>, stream: TcpStream, remote: SocketAddr, mode: ListenerMode) {
         let ip = remote.ip().to_canonical();
         if !self.descriptors.admit(&stream) {
             self.refuse(remote, &self.refused.descriptors, "no file descriptors left for clients");
@@ -157,7 +120,7 @@ impl ClientPort {
             *count += 1;
         }
         let admitted = Admitted { port: self.clone(), remote: SocketAddr::new(ip, remote.port()), id: None };
-        tokio::spawn(admitted.serve(stream, mode, placement));
+        tokio::spawn(admitted.serve(stream, mode));
     }
 
     fn refuse(&self, remote: SocketAddr, refusals: &Refusals, why: impl Display) {
@@ -167,7 +130,7 @@ impl ClientPort {
 }
 
 impl Admitted {
-    async fn serve(mut self, stream: TcpStream, mode: ListenerMode, placement: Placement) {
+    async fn serve(self, stream: TcpStream, mode: ListenerMode) {
         let remote = self.remote;
         let tls = match mode {
             ListenerMode::Plain => None,
@@ -184,12 +147,19 @@ impl Admitted {
             }
         };
         match tls {
-            None => {
-                let connection = Box::new(self.open(Transport::Plain, None).placed(placement));
-                Plain { connection, admitted: self }.run(stream).await;
-            }
+            None => self.serve_plain(stream).await,
             // Boxed, or the task of every connection would be as large as one with TLS.
             Some(tls) => Box::pin(self.serve_tls(stream, tls)).await,
+        }
+    }
+
+    async fn serve_plain(mut self, mut stream: TcpStream) {
+        let mut connection = self.open(Transport::Plain, None);
+        if connection.serve(&mut stream).await == Served::Closing {
+            // The last response and the end of the stream then share a packet. An error doesn't matter: both are sent
+            // anyway.
+            let _ = SockRef::from(&stream).set_tcp_cork(true);
+            connection.finish(&mut stream).await;
         }
     }
 
@@ -235,45 +205,5 @@ impl Admitted {
             link.identify(x509::identities(&self.port.context.cfg.access, &subject), &mut effects);
         }
         Connection::new(link, effects, handle, self.port.context.clone())
-    }
-}
-
-/// A connection without TLS. It may move between the client threads and the owner thread.
-struct Plain {
-    /// Dropped first, since it still needs its outbox then.
-    connection: Box<Connection>,
-    admitted: Admitted,
-}
-
-impl Plain {
-    /// Serves the connection until it ends, or continues in a task of another runtime.
-    async fn run(mut self, mut stream: TcpStream) {
-        let port = self.admitted.port.clone();
-        let runtime = match (self.connection.serve(&mut stream, port.runtimes.is_some()).await, &port.runtimes) {
-            (Served::MoveToOwner, Some(runtimes)) => &runtimes.owner,
-            (Served::MoveToClients, Some(runtimes)) => &runtimes.clients,
-            (Served::Closing, _) => {
-                // Closing a socket takes longer than sending a response. Other connections and the peers go first.
-                tokio::task::yield_now().await;
-                // The last response and the end of the stream then share a packet. An error doesn't matter: both are
-                // sent anyway.
-                let _ = SockRef::from(&stream).set_tcp_cork(true);
-                return self.connection.finish(&mut stream).await;
-            }
-            (Served::Ended, _) | (_, None) => return,
-        };
-        self.move_to(runtime, stream.into_std());
-    }
-
-    fn move_to(self, runtime: &Handle, stream: io::Result<std::net::TcpStream>) {
-        // The new task registers the socket, so that only its own thread is woken.
-        runtime.spawn(async move {
-            match stream.and_then(TcpStream::from_std) {
-                Ok(stream) => self.run(stream).await,
-                Err(e) => {
-                    warn!("client {}: closing connection, can't move it to another thread: {e}", self.admitted.remote)
-                }
-            }
-        });
     }
 }

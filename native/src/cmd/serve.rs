@@ -2,9 +2,8 @@
 
 use crate::admin;
 use crate::audit::{EphemeralAudit, ServerAudit};
-use crate::client_port::inline::INLINE_MAX;
 use crate::client_port::listener::ClientListener;
-use crate::client_port::port::{ClientPort, ListenerMode, Runtimes};
+use crate::client_port::port::{ClientPort, ListenerMode};
 use crate::config_file::{ConfigError, JavaArgs, MembershipFiles, ServerLine, ZooCfg, warnings};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::cut_links::CutLinks;
@@ -174,11 +173,11 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     };
     let lineage = Some(lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?);
     let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
-    let runtime = runtime_of("zebu-clients", std::thread::available_parallelism().map_or(2, |n| n.get().clamp(2, 8)))?;
+    let runtime = runtime_of("zebu-clients", cfg.client_threads)?;
     // Peers have separate threads, so that busy clients never delay an election or a handshake.
     let peer_runtime = runtime_of("zebu-peers", 2)?;
-    // The interval is long enough that one yield runs every inline connection and every quorum connection.
-    let owner_runtime = Builder::new_current_thread().event_interval(2 * INLINE_MAX as u32).enable_all().build()?;
+    // The interval is long enough that one yield runs every quorum connection.
+    let owner_runtime = Builder::new_current_thread().event_interval(128).enable_all().build()?;
 
     let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
     let admin_scheme = Scheme::for_admin(&cfg)?;
@@ -207,8 +206,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     };
     let owner = context.owner.clone();
     let storage = Storage::start(settings, Arc::new(move |input| owner.push(input)))?;
-    let runtimes = Runtimes { owner: owner_runtime.handle().clone(), clients: runtime.handle().clone() };
-    let port = Arc::new(ClientPort::new(context.clone(), descriptors, runtimes));
+    let port = Arc::new(ClientPort::new(context.clone(), descriptors));
     let mode = match tls.clone().filter(|_| cfg.secure.as_ref().is_some_and(|secure| secure.unified)) {
         Some(tls) => ListenerMode::PlainOrTls(tls),
         None => ListenerMode::Plain,
@@ -281,7 +279,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     let _ = owner.join();
     drop(dirs);
     match halted {
-        Ok(halted) => halted?.map_or(Ok(()), |reason| Err(ServeError::Halted(reason))),
+        Ok(halted) => halted.map_or(Ok(()), |reason| Err(ServeError::Halted(reason))),
         Err(_) => Err(ServeError::Halted(HaltReason::Invariant(
             "internal error: thread zebu-owner panicked, see above".into(),
         ))),
@@ -337,14 +335,14 @@ async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
     Ok(Listeners { client, secure, metrics })
 }
 
-/// How the owner thread ended: with an error of the system or the core, without one, or by a panic.
-type Ended = Result<std::io::Result<Option<HaltReason>>, oneshot::error::RecvError>;
+/// How the owner thread ended: with an error of the core, without one, or by a panic.
+type Ended = Result<Option<HaltReason>, oneshot::error::RecvError>;
 
 /// Waits until the owner thread ends. Stops it if the process gets a signal.
 async fn run_until_stopped(
     context: &ServerContext,
     [mut terminate, mut interrupt]: [Signal; 2],
-    mut end: oneshot::Receiver<std::io::Result<Option<HaltReason>>>,
+    mut end: oneshot::Receiver<Option<HaltReason>>,
 ) -> Ended {
     let name = tokio::select! {
         ended = &mut end => return ended,

@@ -79,6 +79,12 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         Verdict::Ignored,
         "a Zebu leader always writes closeSession transactions in the format of ZooKeeper 3.6 and later",
     ),
+    (
+        "inlineConnections inlineSync",
+        Verdict::Ignored,
+        "this setting of earlier Zebu versions has no effect; remove it",
+    ),
+    ("nio.num*", Verdict::Irrelevant, "it tunes internals of Apache's server; Zebu has the key clientThreads"),
     ("auditlog.*", Verdict::Ignored, "to write the audit log to a file, set audit.file"),
     ("serverCnxnFactory", Verdict::Irrelevant, "Zebu always uses its own network code, which also supports TLS"),
     (
@@ -116,7 +122,7 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
         "Zebu detects dead clients without TCP keepalive, by their session timeout",
     ),
     (
-        "commitProcessor.* nio.num* nio.directBufferBytes nio.shutdownTimeout netty.advancedFlowControl.enabled \
+        "commitProcessor.* nio.directBufferBytes nio.shutdownTimeout netty.advancedFlowControl.enabled \
          netty.server.earlyDropSecureConnectionHandshakes flushDelay maxBatchSize maxWriteQueuePollTime \
          maxResponseCacheSize maxGetChildrenResponseCacheSize watchManagerName watcherClean* bitHashCacheSize \
          maxInProcessingDeadWatchers intBufferStartingSizeBytes learner.asyncSending learner.closeSocketAsync \

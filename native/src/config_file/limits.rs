@@ -2,6 +2,7 @@
 
 use super::error::ConfigError;
 use super::keys::{Keys, MILLIS, millis};
+use crate::memory_limit::usable_memory;
 use std::time::Duration;
 
 /// The limits for clients.
@@ -70,7 +71,7 @@ pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, Config
             .number("netty.server.outstandingHandshake.limit", -1..=i64::from(i32::MAX))?
             .map_or(0, |most| usize::try_from(most).unwrap_or(0)),
         memory: match keys.number("clientMemoryLimitInKb", 0..=1 << 40)? {
-            None => 512 << 20,
+            None => (usable_memory() / 4).min(512 << 20),
             Some(0) => usize::MAX,
             Some(kib) => usize::try_from(kib).unwrap_or(usize::MAX).saturating_mul(1024),
         },

@@ -1,8 +1,7 @@
-//! The keys for the audit log, for purging, for polling, and for the roles in which a server accepts connections.
+//! The keys for the audit log, for purging, for threads, and for the roles in which a server accepts connections.
 
 use super::error::ConfigError;
 use super::keys::Keys;
-use nix::unistd::{SysconfVar, sysconf};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -53,31 +52,10 @@ pub fn purge_interval(keys: &mut Keys<'_>) -> Result<Option<Duration>, ConfigErr
     Ok((ms > 0).then(|| Duration::from_millis(ms.unsigned_abs())))
 }
 
-/// Reads `busyPoll`.
-pub fn busy_poll(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
-    let allowed = std::thread::available_parallelism().map_or(1, usize::from);
-    let online = sysconf(SysconfVar::_NPROCESSORS_ONLN).ok().flatten().and_then(|cores| usize::try_from(cores).ok());
-    keys.flag("busyPoll", polls_by_default(allowed, online))
-}
-
-/// Only a process that may use all of several cores polls by default. In a container with a CPU limit, polling would use
-/// up the time that the requests need.
-fn polls_by_default(allowed_cores: usize, online_cores: Option<usize>) -> bool {
-    allowed_cores >= 2 && online_cores.is_some_and(|online| allowed_cores >= online)
-}
-
-/// Reads `inlineConnections`. With more than two cores, the client threads take no time from the owner thread.
-pub fn inline_connections(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
-    keys.flag("inlineConnections", has_few_cores())
-}
-
-/// Reads `inlineSync`. With more than two cores, the storage thread rarely waits for one.
-pub fn inline_sync(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
-    keys.flag("inlineSync", has_few_cores())
-}
-
-fn has_few_cores() -> bool {
-    std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2)
+/// Reads `clientThreads`. Its default is the only thing in a server that depends on the number of cores.
+pub fn client_threads(keys: &mut Keys<'_>) -> Result<usize, ConfigError> {
+    let default = std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, 8));
+    Ok(keys.number("clientThreads", 1..=256)?.map_or(default, |threads| threads as usize))
 }
 
 /// Reads a key that only the word `no` turns off.
@@ -107,16 +85,4 @@ pub fn observer_master_port(keys: &mut Keys<'_>) -> Result<Option<u16>, ConfigEr
         keys.note(entry, note);
     }
     Ok(port)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_single_core_or_a_cpu_limit_turns_polling_off() {
-        let machines = [(2, Some(2)), (64, Some(64)), (1, Some(1)), (2, Some(64)), (2, None)];
-        let found = machines.map(|(allowed, online)| polls_by_default(allowed, online));
-        assert_eq!(found, [true, true, false, false, false]);
-    }
 }

@@ -43,21 +43,16 @@ fn the_log_size_limit_is_read() {
 }
 
 #[test]
-fn inline_sync_is_read() {
-    for is_on in [false, true] {
-        assert_eq!(read(&format!("{ALONE}inlineSync={is_on}\n")).expect("valid").inline_sync, is_on);
+fn keys_of_earlier_versions_are_accepted_with_a_warning() {
+    for line in ["inlineSync=true", "inlineConnections=false"] {
+        let remarks = read(&format!("{ALONE}{line}\n")).expect("valid").remarks;
+        assert!(matches!(&remarks[..], [remark] if remark.contains("has no effect")), "{remarks:?}");
     }
 }
 
 #[test]
-fn inline_connections_is_read() {
-    for is_on in [false, true] {
-        assert_eq!(read(&format!("{ALONE}inlineConnections={is_on}\n")).expect("valid").inline_connections, is_on);
-    }
-}
-
-#[test]
-fn busy_poll_is_read() {
+fn busy_poll_is_off_unless_it_is_set() {
+    assert!(!read(ALONE).expect("valid").busy_poll);
     for polls in [false, true] {
         assert_eq!(read(&format!("{ALONE}busyPoll={polls}\n")).expect("valid").busy_poll, polls);
     }
@@ -136,6 +131,7 @@ fn every_wrong_value_is_named_with_file_line_key_and_what_is_allowed() {
         ("jute.maxbuffer=12", "a whole number from 1024 to"),
         ("jute.maxbuffer=0xzz", "a whole number from 1024 to"),
         ("forceSync=maybe", "no or yes"),
+        ("clientThreads=0", "a whole number from 1 to 256"),
         ("busyPoll=300", "false or true"),
         ("fsync.warningthresholdms=0", "a whole number from 1 to"),
         ("autopurge.snapRetainCount=x", "a whole number from 3 to"),

@@ -30,7 +30,8 @@ impl ServerContext {
         out.gauge("process_start_time_seconds", self.metrics.start_time);
         process::write_to(&mut out);
         out.gauge("num_alive_connections", self.conns.len());
-        out.gauge("inline_connections", self.inline.used());
+        // Kept for dashboards that use it.
+        out.gauge("inline_connections", 0_usize);
         out.gauge("unsynced_bytes", self.disk.bytes());
         let (local, remote) = self.connections_by_place();
         out.gauge("non_mtls_local_conn_count", local);

@@ -58,7 +58,7 @@ counters! {
     stale_requests_dropped,
     /// Responses for connections that had ended.
     stale_replies,
-    /// Syncs of the log that the owner thread did itself. Apache's server has no such metric.
+    /// Always 0. Kept for dashboards that use it.
     inline_syncs,
     /// Connections closed because the server was not serving clients.
     cnxn_closed_without_zk_server_running,

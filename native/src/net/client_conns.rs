@@ -204,11 +204,6 @@ impl ConnHandle {
         self.evicted.load(Relaxed)
     }
 
-    /// Makes the connection look for work, as if it had got a message.
-    pub fn wake(&self) {
-        self.wake.notify_one();
-    }
-
     /// Waits until there may be messages.
     pub async fn woken(&self) {
         self.wake.notified().await;
@@ -300,12 +295,8 @@ impl ClientConns {
     }
 
     /// Wakes the connections that have got messages. After a whole batch, each sends its responses in one write.
-    /// Returns whether there were any.
-    pub fn wake_queued(&self) -> bool {
-        let mut queued = self.queued.lock();
-        let has_any = !queued.is_empty();
-        queued.drain(..).for_each(|link| link.wake.notify_one());
-        has_any
+    pub fn wake_queued(&self) {
+        self.queued.lock().drain(..).for_each(|link| link.wake.notify_one());
     }
 
     /// Calls [`ClientConns::relieve`] if the memory limit is reached.

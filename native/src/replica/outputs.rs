@@ -88,7 +88,6 @@ pub(super) fn carry_out(
     records: &mut Records,
 ) -> Option<HaltReason> {
     let context = &out.context;
-    let mut of_earlier_batches = records.len();
     let uncommitted = LazyCell::new(|| history.after(history.committed()).map(|entry| entry.txn.len()).sum::<usize>());
     let now = context.clock.now();
     {
@@ -148,7 +147,6 @@ pub(super) fn carry_out(
             Effect::Compact { upto } => {
                 // After the transactions that it covers.
                 out.storage.store(std::mem::take(records));
-                of_earlier_batches = 0;
                 out.storage.compact(upto);
             }
             Effect::Serving(serving) => {
@@ -168,7 +166,7 @@ pub(super) fn carry_out(
                 }
             }
             Effect::Halt(reason) => {
-                records.truncate(of_earlier_batches);
+                records.clear();
                 return Some(reason);
             }
             Effect::Report(note) => log_note(&note, &context.trace),

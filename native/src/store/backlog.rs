@@ -1,6 +1,5 @@
 //! What the disk has been given and has not synced yet. All of it is in memory, so those who bring more have to wait.
 
-use super::inline_sync::txn_bytes;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
@@ -137,7 +136,12 @@ impl DiskBacklog {
 /// What a record adds to the backlog. A leader's snapshot doesn't count: there is one at most, and the transactions
 /// after it have to be received while it is written.
 pub(super) fn weight(record: &Record) -> usize {
-    OVERHEAD + txn_bytes(record).unwrap_or(0)
+    OVERHEAD + txn_bytes(record)
+}
+
+/// The size of a transaction; 0 for other records.
+pub(super) fn txn_bytes(record: &Record) -> usize {
+    if let Record::Txn { txn, .. } = record { txn.len() } else { 0 }
 }
 
 #[cfg(test)]

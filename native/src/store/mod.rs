@@ -15,7 +15,6 @@ pub mod damaged_recovery;
 pub mod dir;
 pub mod dir_marker;
 pub mod epochs;
-pub mod inline_sync;
 pub mod inspect;
 mod install;
 pub mod lineage;

@@ -3,11 +3,11 @@
 mod compression;
 mod data_loss;
 mod dir_marker;
-mod inline_sync;
 mod missing_files;
 mod past_state;
 mod replaced_files;
 mod snapshot_process;
+mod thread;
 
 use super::compactor::compact;
 use super::dir::Dirs;

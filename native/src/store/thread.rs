@@ -1,12 +1,9 @@
 //! The storage thread executes the core's storage effects in order. One sync covers what is queued, up to a
 //! [limit](super::batch_limit).
-//!
-//! While it has nothing to do, the owner thread may use its log for an [inline sync](super::inline_sync).
 
-use super::backlog::{DiskBacklog, weight};
+use super::backlog::{DiskBacklog, txn_bytes, weight};
 use super::batch_limit::BatchLimit;
 use super::compactor::{Compactor, RetryPauses};
-use super::inline_sync::{RecentSyncs, txn_bytes};
 use super::log::LogWriter;
 use super::snapshot_builder::{Budget, SnapshotJob};
 use super::{damage_marker, epochs, install, log_index};
@@ -14,7 +11,6 @@ use crate::config_file::MembershipFiles;
 use crate::files::FileError;
 use crate::metrics::Metrics;
 use crate::shared_tree::SharedTree;
-use parking_lot::{Mutex, MutexGuard};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -85,26 +81,10 @@ enum Work {
 /// A handle to the storage thread.
 pub struct Storage {
     work: Sender<Work>,
-    /// The number of tasks that the executor has not begun. It only decreases while the executor is locked.
+    /// The number of tasks that the thread has not begun.
     waiting: Arc<AtomicU64>,
     backlog: Arc<DiskBacklog>,
-    executor: Arc<Mutex<Executor>>,
     thread: Option<JoinHandle<()>>,
-}
-
-/// Records that the caller stores itself. Tasks that are queued meanwhile wait for them.
-#[must_use]
-pub struct InlineSync<'a> {
-    executor: MutexGuard<'a, Executor>,
-    work: Work,
-}
-
-impl InlineSync<'_> {
-    /// Writes and syncs the records. The result is delivered like one of the storage thread.
-    pub fn run(mut self) {
-        self.executor.run(std::iter::once(self.work));
-        self.executor.settings.metrics.counters.inline_syncs.fetch_add(1, Relaxed);
-    }
 }
 
 impl Storage {
@@ -113,13 +93,12 @@ impl Storage {
         let (work, queue) = channel();
         let waiting = Arc::new(AtomicU64::new(0));
         let backlog = settings.backlog.clone();
-        let executor = Arc::new(Mutex::new(Executor::new(settings, deliver.clone(), waiting.clone())));
-        let shared = executor.clone();
+        let executor = Executor::new(settings, deliver.clone(), waiting.clone());
         let thread = std::thread::Builder::new().name("zebu-storage".into()).spawn(move || {
             let _guard = PanicGuard(deliver);
-            serve(&shared, &queue);
+            executor.run(&queue);
         })?;
-        Ok(Storage { work, waiting, backlog, executor, thread: Some(thread) })
+        Ok(Storage { work, waiting, backlog, thread: Some(thread) })
     }
 
     fn queue(&self, work: Work) {
@@ -128,31 +107,13 @@ impl Storage {
         let _ = self.work.send(work);
     }
 
-    /// Adds effects to the backlog, and returns their task.
-    fn count(&self, records: Records) -> Work {
-        let now = Instant::now();
-        self.backlog.add(records.iter().map(|(_, record)| weight(record)).sum(), now);
-        Work::Records(records, now)
-    }
-
     /// Queues effects.
     pub fn store(&self, records: Records) {
         if !records.is_empty() {
-            self.queue(self.count(records));
+            let now = Instant::now();
+            self.backlog.add(records.iter().map(|(_, record)| weight(record)).sum(), now);
+            self.queue(Work::Records(records, now));
         }
-    }
-
-    /// Like [`Storage::store`], but leaves the effects to the caller if no task is before them and they should be quick.
-    pub fn store_or_inline(&self, records: Records) -> Option<InlineSync<'_>> {
-        if let Some(executor) = self.executor.try_lock()
-            && executor.is_idle()
-            && executor.recent.allow_inline(&records)
-        {
-            self.waiting.fetch_add(1, Relaxed);
-            return Some(InlineSync { executor, work: self.count(records) });
-        }
-        self.store(records);
-        None
     }
 
     /// Requests a snapshot of everything up to `upto`.
@@ -189,84 +150,49 @@ impl Drop for PanicGuard {
     }
 }
 
-/// The storage thread.
-fn serve(executor: &Mutex<Executor>, queue: &Receiver<Work>) {
-    // An inline sync doesn't wake this thread, so it regularly checks whether the log needs a seal.
-    let mut wait = IDLE_BEFORE_SEAL;
-    loop {
-        let received = queue.recv_timeout(wait);
-        let mut executor = executor.lock();
-        match received {
-            Ok(first) => executor.run(std::iter::once(first).chain(queue.try_iter())),
-            Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => executor.has_ended = true,
-        }
-        if executor.has_ended {
-            if let Some(compactor) = executor.compactor.take() {
-                compactor.cancel();
-            }
-            return;
-        }
-        wait = executor.seal_if_due();
-    }
-}
-
-/// Executes tasks, on the storage thread or inline.
+/// The state of the storage thread.
 struct Executor {
     log: LogWriter,
     settings: Settings,
     compactor: Option<Compactor>,
     deliver: Arc<Deliver>,
     waiting: Arc<AtomicU64>,
-    recent: RecentSyncs,
     limit: BatchLimit,
-    last_batch: Instant,
-    /// After a failure, a panic or a stop, nothing may be executed.
-    has_ended: bool,
 }
 
 impl Executor {
     fn new(settings: Settings, deliver: Arc<Deliver>, waiting: Arc<AtomicU64>) -> Executor {
         let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
         let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
-        let (recent, last_batch) = (RecentSyncs::new(), Instant::now());
         let limit = BatchLimit::new(settings.backlog.sync_time());
-        Executor { log, settings, compactor: None, deliver, waiting, recent, limit, last_batch, has_ended: false }
+        Executor { log, settings, compactor: None, deliver, waiting, limit }
     }
 
-    /// Whether no task waits, and no snapshot keeps the disk busy.
-    fn is_idle(&self) -> bool {
-        self.waiting.load(Relaxed) == 0 && self.compactor.as_ref().is_none_or(Compactor::is_finished)
-    }
-
-    /// Executes tasks and reports the result, unless the executor has ended.
-    fn run(&mut self, tasks: impl Iterator<Item = Work>) {
-        // It stays set if a task fails or panics.
-        if std::mem::replace(&mut self.has_ended, true) {
-            return;
+    /// Executes tasks until the thread is stopped, or until the first failure.
+    fn run(mut self, queue: &Receiver<Work>) {
+        if let Err(failure) = self.serve(queue) {
+            self.log.abandon();
+            (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
         }
-        match self.execute_tasks(tasks) {
-            Ok(continues) => self.has_ended = !continues,
-            Err(failure) => self.fail(&failure),
+
+        if let Some(compactor) = self.compactor.take() {
+            compactor.cancel();
         }
     }
 
-    fn fail(&mut self, failure: &FileError) {
-        self.has_ended = true;
-        self.log.abandon();
-        (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
-    }
-
-    /// Seals the log after a time without writes. Returns the time until the next check.
-    fn seal_if_due(&mut self) -> Duration {
-        IDLE_BEFORE_SEAL.checked_sub(self.last_batch.elapsed()).unwrap_or_else(|| {
-            if self.log.wants_seal()
-                && let Err(failure) = self.log.seal()
-            {
-                self.fail(&failure);
+    fn serve(&mut self, queue: &Receiver<Work>) -> Result<(), FileError> {
+        loop {
+            match queue.recv_timeout(IDLE_BEFORE_SEAL) {
+                Ok(first) => {
+                    if !self.execute_tasks(std::iter::once(first).chain(queue.try_iter()))? {
+                        return Ok(());
+                    }
+                }
+                Err(RecvTimeoutError::Timeout) if self.log.wants_seal() => self.log.seal()?,
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
-            IDLE_BEFORE_SEAL
-        })
+        }
     }
 
     /// Executes the tasks in as few batches as possible. Returns `Ok(false)` if the thread should end.
@@ -320,16 +246,14 @@ impl Executor {
     fn sync(&mut self, batch: &Batch) -> Result<(), FileError> {
         let flushing = Instant::now();
         let synced = self.log.sync()?;
-        self.last_batch = Instant::now();
+        let ended = Instant::now();
         if let Some(upto) = batch.last {
             (self.deliver)(Input::Synced { upto });
         }
-        self.settings.backlog.remove(batch.weight, self.last_batch);
+        self.settings.backlog.remove(batch.weight, ended);
 
         if batch.bytes > 0 {
-            let took = self.last_batch - batch.begun;
-            self.recent.add(took, batch.bytes);
-            self.limit.adapt(batch.bytes, took);
+            self.limit.adapt(batch.bytes, ended - batch.begun);
         }
         batch.record(flushing, synced, &self.settings);
         Ok(())
@@ -452,7 +376,7 @@ impl Batch {
     fn add(&mut self, lsn: Lsn, record: &Record) {
         self.last = Some(lsn);
         self.records += 1;
-        self.bytes += txn_bytes(record).unwrap_or(0);
+        self.bytes += txn_bytes(record);
         self.weight += weight(record);
     }
 

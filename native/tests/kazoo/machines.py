@@ -30,8 +30,6 @@ SETTINGS = {
     "syncLimit": 25,
     "maxSessionTimeout": 30000,
     "preAllocSize": 64,
-    # Many servers share the cores.
-    "busyPoll": "false",
     "maxClientCnxns": 0,
     "admin.enableServer": "false",
     "4lw.commands.whitelist": "*",

@@ -24,7 +24,7 @@ impl Connection {
         if self.link.session().is_none() && self.link.pending() == 0 {
             return self.incoming.bytes.get(SESSION_IN_HANDSHAKE).is_some_and(|session| session == [0; 8]);
         }
-        self.incoming.next_header().and_then(|(op, _)| op).is_some_and(needs_disk)
+        self.incoming.next_op().is_some_and(needs_disk)
     }
 }
 

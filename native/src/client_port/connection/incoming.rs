@@ -55,10 +55,10 @@ impl Incoming {
         self.complete().map_while(move |frame| frame.get(size_of::<i32>()..)?.strip_prefix(&op.code().to_be_bytes()))
     }
 
-    /// The operation and the size of the next request, once its header has arrived.
-    pub fn next_header(&self) -> Option<(Option<OpCode>, usize)> {
-        let (&[length, _xid, op, ..], _) = self.bytes.as_chunks::<4>() else { return None };
-        Some((OpCode::from_code(i32::from_be_bytes(op)), u32::from_be_bytes(length) as usize))
+    /// The operation of the next request, once its header has arrived.
+    pub fn next_op(&self) -> Option<OpCode> {
+        let (&[_length, _xid, op, ..], _) = self.bytes.as_chunks::<4>() else { return None };
+        OpCode::from_code(i32::from_be_bytes(op))
     }
 
     /// The complete frames, without their lengths.

@@ -41,7 +41,7 @@ impl ReadAllowance {
 }
 
 /// Whether the owner thread may check the reads of a client with these identities.
-pub fn are_few(identities: &[Id]) -> bool {
+fn are_few(identities: &[Id]) -> bool {
     identities.len() <= MOST_IDENTITIES && identities.iter().all(|id| id.id.len() <= LONGEST_IDENTITY)
 }
 

@@ -25,7 +25,7 @@ use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
 const SESSION: SessionId = SessionId(7);
 
 /// The context of a server without clients, with these limits.
-pub fn context(change: impl Fn(&mut ClientLimits)) -> Arc<ServerContext> {
+fn context(change: impl Fn(&mut ClientLimits)) -> Arc<ServerContext> {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("zoo.cfg");
     std::fs::write(&file, format!("dataDir={}\nclientPort=1\n", folder.path().display())).expect("written");
@@ -100,21 +100,6 @@ fn event(length: usize) -> WatcherEvent {
 
 fn reply(xid: i32) -> ToClient {
     ToClient::Reply { xid, zxid: Zxid(9), outcome: Ok(Response::Empty) }
-}
-
-#[test]
-fn an_inline_connection_stops_before_a_heavy_request() {
-    let list = Request::GetChildren { path: "/".into(), watch: false };
-    for heavy in [request_frame(2, &list), delete(2, 20_000), delete(2, 20_000).slice(..100)] {
-        let context = context(|_| {});
-        let mut connection = connection(&context, 60_000);
-        assert!(connection.must_move() && connection.placement.is_inline());
-        comes(&mut connection, &[request_frame(1, &get()), heavy.clone()].concat(), Instant::now());
-        connection.process();
-        assert_eq!(connection.out, reply_frame(1, Zxid::ZERO, &answer_of(&context)));
-        assert_eq!(connection.incoming.bytes, heavy);
-        assert!(connection.must_move() && !connection.placement.is_inline());
-    }
 }
 
 #[test]
