@@ -5,6 +5,8 @@
 //! own table, so that a change only looks at watches that it fires. [`Watch::in_data`] and [`Watch::in_child`] tell
 //! what Apache's tables would contain, and watches are counted in those terms.
 
+mod table;
+
 use crate::auth;
 use crate::collections::{BTreeMap, BTreeSet, order};
 use crate::config::AccessRules;
@@ -15,11 +17,8 @@ use crate::wire::record::{Id, perms};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
-
-/// The watching connections by path. Never iterated where the order could become visible.
-type Table = HashMap<Arc<str>, BTreeSet<ClientConnId>, FixedState>;
+use core::ops::Bound;
+use table::Table;
 
 /// The kinds of watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,6 +107,8 @@ impl Kinds {
 struct Watcher {
     /// Never contains an empty set.
     paths: BTreeMap<Arc<str>, Kinds>,
+    /// How many of them Apache's table of data watches would contain.
+    in_data: usize,
     /// The identities of the client.
     auth: Box<[Id]>,
 }
@@ -117,10 +118,18 @@ struct Watcher {
 struct Counts {
     data: usize,
     child: usize,
+    /// The connections and the paths in the table of data watches.
+    data_conns: usize,
+    data_paths: usize,
 }
 
 impl Counts {
-    fn moved(&mut self, before: Kinds, after: Kinds) {
+    /// The watches of `watcher` on one path have changed.
+    fn moved(&mut self, watcher: &mut Watcher, before: Kinds, after: Kinds) {
+        self.data_conns -= usize::from(watcher.in_data > 0);
+        watcher.in_data = watcher.in_data + usize::from(after.in_data()) - usize::from(before.in_data());
+        self.data_conns += usize::from(watcher.in_data > 0);
+
         self.data = self.data + usize::from(after.in_data()) - usize::from(before.in_data());
         self.child = self.child + usize::from(after.in_child()) - usize::from(before.in_child());
     }
@@ -151,8 +160,7 @@ impl core::fmt::Debug for WatchRegistry {
 impl WatchRegistry {
     /// No watches.
     pub fn new() -> WatchRegistry {
-        let table = |_| Table::with_hasher(FixedState::with_seed(0));
-        WatchRegistry { tables: [0; 4].map(table), watchers: BTreeMap::new(), counts: Counts::default() }
+        WatchRegistry { tables: Default::default(), watchers: BTreeMap::new(), counts: Counts::default() }
     }
 
     fn table(&self, watch: Watch) -> &Table {
@@ -161,14 +169,13 @@ impl WatchRegistry {
 
     /// False if no change of `path` can fire a watch.
     pub(super) fn may_fire(&self, path: &str) -> bool {
-        !self.table(Watch::Recursive).is_empty() || self.tables.iter().any(|table| table.contains_key(path))
+        !self.table(Watch::Recursive).is_empty() || self.tables.iter().any(|table| table.get(path).is_some())
     }
 
     /// Sets a watch of `conn` on `path`. The znode doesn't have to exist, and the path doesn't have to be valid.
     /// Setting the same watch again has no effect.
     pub fn add(&mut self, conn: ClientConnId, path: &str, watch: Watch) {
-        let table = &mut self.tables[watch as usize];
-        let key = match table.get_key_value_mut(path) {
+        let key = match self.tables[watch as usize].get_mut(path) {
             Some((key, conns)) => {
                 if !conns.insert(conn) {
                     return;
@@ -177,14 +184,23 @@ impl WatchRegistry {
             }
             None => {
                 let key: Arc<str> = path.into();
-                table.insert(key.clone(), BTreeSet::from([conn]));
+                self.tables[watch as usize].insert((key.clone(), BTreeSet::from([conn])));
+                self.counts.data_paths += usize::from(self.is_only_data_kind(watch, path));
                 key
             }
         };
-        let kinds = self.watchers.entry(conn).or_default().paths.entry(key).or_default();
+
+        let watcher = self.watchers.entry(conn).or_default();
+        let kinds = watcher.paths.entry(key).or_default();
         let before = *kinds;
         *kinds = before.with(watch);
-        self.counts.moved(before, *kinds);
+        self.counts.moved(watcher, before, before.with(watch));
+    }
+
+    /// Whether this kind alone decides that the path is in Apache's table of data watches.
+    fn is_only_data_kind(&self, watch: Watch, path: &str) -> bool {
+        let mut others = Watch::ALL.into_iter().filter(|other| other.in_data() && *other != watch);
+        watch.in_data() && others.all(|other| self.table(other).get(path).is_none())
     }
 
     /// Sets the identities of a connection that has watches. The client only gets events for znodes that it may read.
@@ -206,48 +222,70 @@ impl WatchRegistry {
     pub fn remove(&mut self, conn: ClientConnId, path: &str, kind: WatchType) -> bool {
         let mut removed = false;
         for watch in Watch::of_type(kind) {
-            let table = &mut self.tables[*watch as usize];
-            let Some(conns) = table.get_mut(path) else { continue };
-            if conns.remove(&conn) {
+            if self.leave_table(conn, path, *watch) {
                 removed = true;
-                if conns.is_empty() {
-                    table.remove(path);
-                }
                 self.forget(conn, path, *watch);
             }
         }
         removed
     }
 
+    /// Removes a watch from its table. Returns whether it was there.
+    fn leave_table(&mut self, conn: ClientConnId, path: &str, watch: Watch) -> bool {
+        let Some((_, conns)) = self.tables[watch as usize].get_mut(path) else { return false };
+        let was_there = conns.remove(&conn);
+        if conns.is_empty() {
+            self.take_path(watch, path);
+        }
+        was_there
+    }
+
+    /// Removes a path from a table, and returns its connections.
+    fn take_path(&mut self, watch: Watch, path: &str) -> Option<BTreeSet<ClientConnId>> {
+        let conns = self.tables[watch as usize].remove(path)?;
+        self.counts.data_paths -= usize::from(self.is_only_data_kind(watch, path));
+        Some(conns)
+    }
+
     /// Removes a watch from the index by connection, after it was removed from its table.
     fn forget(&mut self, conn: ClientConnId, path: &str, watch: Watch) {
         let Some(watcher) = self.watchers.get_mut(&conn) else { return };
-        let Some(kinds) = watcher.paths.get_mut(path) else { return };
-        let before = *kinds;
-        *kinds = before.without(watch);
-        self.counts.moved(before, *kinds);
-        if kinds.is_empty() {
-            watcher.paths.remove(path);
-            if watcher.paths.is_empty() {
-                self.watchers.remove(&conn);
-            }
+        // It is usually the only kind, and then one search is enough.
+        let Some((path, before)) = watcher.paths.remove_entry(path) else { return };
+        let after = before.without(watch);
+        self.counts.moved(watcher, before, after);
+
+        if !after.is_empty() {
+            watcher.paths.insert(path, after);
+        } else if watcher.paths.is_empty() {
+            self.watchers.remove(&conn);
         }
     }
 
     /// Removes all watches of a connection that ended.
     pub fn remove_conn(&mut self, conn: ClientConnId) {
-        for (path, kinds) in self.watchers.remove(&conn).unwrap_or_default().paths {
-            self.counts.moved(kinds, Kinds::default());
+        self.remove_some(conn, usize::MAX);
+    }
+
+    /// Removes the watches of a connection on at most `most` paths. Returns the number of these paths.
+    pub fn remove_some(&mut self, conn: ClientConnId, most: usize) -> usize {
+        let Some(mut watcher) = self.watchers.remove(&conn) else { return 0 };
+
+        let mut removed = 0;
+        while removed < most
+            && let Some((path, kinds)) = watcher.paths.pop_last()
+        {
+            self.counts.moved(&mut watcher, kinds, Kinds::default());
             for watch in kinds.iter() {
-                let table = &mut self.tables[watch as usize];
-                if let Some(conns) = table.get_mut(&path) {
-                    conns.remove(&conn);
-                    if conns.is_empty() {
-                        table.remove(&path);
-                    }
-                }
+                self.leave_table(conn, &path, watch);
             }
+            removed += 1;
         }
+
+        if !watcher.paths.is_empty() {
+            self.watchers.insert(conn, watcher);
+        }
+        removed
     }
 
     #[deprecated(note = "renamed to `remove_conn`")]
@@ -313,7 +351,7 @@ impl WatchRegistry {
 
     /// Removes all one-shot watches of this kind on the path.
     fn remove_fired(&mut self, watch: Watch, path: &str) {
-        for conn in self.tables[watch as usize].remove(path).unwrap_or_default() {
+        for conn in self.take_path(watch, path).unwrap_or_default() {
             self.forget(conn, path, watch);
         }
     }
@@ -337,14 +375,27 @@ impl WatchRegistry {
         })
     }
 
+    /// The paths that `conn` watches after the path `after` (`None`: all), in order. The flag tells whether Apache's
+    /// table of data watches would contain the watch.
+    pub fn paths_of(&self, conn: ClientConnId, after: Option<&str>) -> impl Iterator<Item = (&Arc<str>, bool)> {
+        let range = (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        let paths = self.watchers.get(&conn).map(|watcher| watcher.paths.range::<str, _>(range));
+        paths.into_iter().flatten().map(|(path, kinds)| (path, kinds.in_data()))
+    }
+
+    /// The number of connections in Apache's table of data watches, as shown by `wchs`.
+    pub fn data_conns(&self) -> usize {
+        self.counts.data_conns
+    }
+
     /// The number of paths in Apache's table of data watches, as shown by `wchs`.
     pub fn data_paths(&self) -> usize {
-        let [data, persistent, recursive] =
-            [Watch::Data, Watch::Persistent, Watch::Recursive].map(|watch| self.table(watch));
-        let only_persistent = persistent.keys().filter(|path| !data.contains_key(*path));
-        let only_recursive =
-            recursive.keys().filter(|path| !data.contains_key(*path) && !persistent.contains_key(*path));
-        data.len() + only_persistent.count() + only_recursive.count()
+        self.counts.data_paths
+    }
+
+    /// The number of watches in Apache's table of data watches, as shown by `wchs`.
+    pub fn data_len(&self) -> usize {
+        self.counts.data
     }
 
     /// The number of watches of all kinds on a path.

@@ -187,3 +187,26 @@ fn a_change_that_fires_a_watch_is_never_ruled_out() {
         }
     }
 }
+
+#[test]
+fn the_counters_always_agree_with_the_list_of_watches() {
+    let (mut watches, mut rng) = (WatchRegistry::new(), crate::rng::Rng::new(1));
+    for _ in 0..5000 {
+        let conn = ClientConnId(rng.below(3));
+        let (path, kind) = (["/", "/a", "/a/b"][rng.below(3) as usize], rng.below(4) as usize);
+        match rng.below(7) {
+            0 => _ = watches.remove(conn, path, TYPES[rng.below(5) as usize]),
+            1 => _ = fire(&mut watches, &change([Created, DataChanged, Deleted, ChildrenChanged][kind], path)),
+            2 => {
+                let before = watches.paths_of(conn, None).count();
+                assert_eq!(watches.remove_some(conn, 2), before.min(2));
+                assert_eq!(watches.paths_of(conn, None).count(), before.saturating_sub(2));
+            }
+            _ => watches.add(conn, path, ALL[kind]),
+        }
+
+        let (conns, paths): (BTreeSet<_>, BTreeSet<_>) = watches.data_watches().unzip();
+        let listed = (conns.len(), paths.len(), watches.data_watches().count());
+        assert_eq!((watches.data_conns(), watches.data_paths(), watches.data_len()), listed);
+    }
+}

@@ -1,0 +1,117 @@
+//! The connections that have one kind of watch, by path.
+//!
+//! A hash table moves all its entries when it grows or shrinks, and every request would wait for that. So a large
+//! table consists of shards, which do so one at a time. The order of the entries never becomes visible.
+
+use crate::collections::BTreeSet;
+use crate::id::ClientConnId;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::hash::BuildHasher as _;
+use foldhash::fast::FixedState;
+use hashbrown::HashTable;
+
+/// The number of shards of a large table. A power of two.
+const SHARDS: usize = 256;
+
+/// A table is split when it has this many paths. Those of the simulator stay small and cheap to copy.
+const SPLIT_AT: usize = 4096;
+
+/// A shard with no more capacity than this doesn't shrink.
+const KEPT: usize = 16;
+
+/// A path and the connections that watch it.
+pub(super) type Entry = (Arc<str>, BTreeSet<ClientConnId>);
+
+#[derive(Clone)]
+pub(super) struct Table {
+    /// One, or [`SHARDS`].
+    shards: Vec<HashTable<Entry>>,
+    len: usize,
+}
+
+impl Default for Table {
+    fn default() -> Table {
+        Table { shards: vec![HashTable::new()], len: 0 }
+    }
+}
+
+impl Table {
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    pub fn get(&self, path: &str) -> Option<&BTreeSet<ClientConnId>> {
+        let (shard, hash) = self.search_at(path)?;
+        self.shards[shard].find(hash, |(key, _)| **key == *path).map(|(_, conns)| conns)
+    }
+
+    pub fn get_mut(&mut self, path: &str) -> Option<&mut Entry> {
+        let (shard, hash) = self.search_at(path)?;
+        self.shards[shard].find_mut(hash, |(key, _)| **key == *path)
+    }
+
+    /// Adds a path that is not in the table.
+    pub fn insert(&mut self, entry: Entry) {
+        if self.len == SPLIT_AT && self.shards.len() == 1 {
+            let whole = core::mem::replace(&mut self.shards, vec![HashTable::new(); SHARDS]);
+            whole.into_iter().flatten().for_each(|entry| self.place(entry));
+        }
+
+        self.place(entry);
+        self.len += 1;
+    }
+
+    pub fn remove(&mut self, path: &str) -> Option<BTreeSet<ClientConnId>> {
+        let (shard, hash) = self.search_at(path)?;
+        let shard = &mut self.shards[shard];
+        let ((_, conns), _) = shard.find_entry(hash, |(key, _)| **key == *path).ok()?.remove();
+        self.len -= 1;
+
+        if shard.capacity() > KEPT.max(8 * shard.len()) {
+            shard.shrink_to(2 * shard.len(), |(key, _)| hash_of(key));
+        }
+        Some(conns)
+    }
+
+    fn place(&mut self, entry: Entry) {
+        let (shard, hash) = self.position(&entry.0);
+        self.shards[shard].insert_unique(hash, entry, |(key, _)| hash_of(key));
+    }
+
+    /// Most tables are empty, and then the path is not hashed.
+    fn search_at(&self, path: &str) -> Option<(usize, u64)> {
+        (!self.is_empty()).then(|| self.position(path))
+    }
+
+    /// The shard and the hash of a path. The shard itself uses the lowest and the highest bits.
+    fn position(&self, path: &str) -> (usize, u64) {
+        let hash = hash_of(path);
+        ((hash >> 32) as usize & (self.shards.len() - 1), hash)
+    }
+}
+
+fn hash_of(path: &str) -> u64 {
+    FixedState::with_seed(0).hash_one(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::format;
+
+    #[test]
+    fn a_large_table_grows_in_small_parts_and_shrinks_again() {
+        let entries = || (0..5 * SPLIT_AT as u64).map(|n| (format!("/{n}"), BTreeSet::from([ClientConnId(n)])));
+        let mut table = Table::default();
+        entries().for_each(|(path, conns)| table.insert((path.into(), conns)));
+        assert!(table.shards.iter().all(|shard| shard.len() < table.len / 50));
+
+        for (path, conns) in entries() {
+            assert_eq!(table.get(&path), Some(&conns));
+            assert_eq!((table.remove(&path), table.remove(&path)), (Some(conns), None));
+        }
+        assert!(table.is_empty() && table.shards.iter().all(|shard| shard.capacity() <= KEPT));
+    }
+}
