@@ -107,6 +107,15 @@ fn is_proved(rules: &AccessRules, id: &Id) -> bool {
 /// the client has proved no identity. [`ZkError::BadArguments`] if the result is too large, since each `auth` stands
 /// for all proved identities.
 pub fn fix_up(rules: &AccessRules, list: Vec<Acl>, ids: &[Id]) -> Result<Vec<Acl>, ZkError> {
+    // The usual case needs no copy.
+    if let [Acl { id, .. }] = &list[..]
+        && id.scheme != "auth"
+        && 4 + encoded_len(id) <= MAX_FIELD
+        && is_valid(rules, id)
+    {
+        return Ok(list);
+    }
+
     let mut fixed: Vec<Acl> = Vec::with_capacity(list.len());
     let mut seen = BTreeSet::new();
     let mut size = 0;

@@ -20,6 +20,9 @@ const SPARE_LENGTH: usize = 16;
 /// The most lists of paths that are kept.
 const SPARE_LISTS: usize = 1024;
 
+/// Room for this many znodes and transactions is kept, so that the tables don't shrink and grow under a steady load.
+const KEPT: usize = 8192;
+
 /// The properties of a znode that are needed to prepare transactions.
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
@@ -120,6 +123,20 @@ impl Overlay {
                 self.sessions.remove(&session);
             }
         }
+        self.shrink();
+    }
+
+    /// Frees what a burst of writes or a large closeSession needed.
+    fn shrink(&mut self) {
+        let nodes = KEPT.max(2 * self.nodes.len());
+        if self.nodes.capacity() > 4 * nodes {
+            self.nodes.shrink_to(nodes);
+        }
+
+        let txns = KEPT.max(2 * self.order.len());
+        if self.order.capacity() > 4 * txns {
+            self.order.shrink_to(txns);
+        }
     }
 
     /// The znode as it will be once everything in flight is applied to `tree`.
@@ -135,23 +152,33 @@ impl Overlay {
         self.order.len()
     }
 
-    fn replace(&mut self, path: Arc<str>, pending: Option<Pending>) -> Option<Pending> {
-        let owner = |pending: &Option<Pending>| pending.as_ref()?.owner();
-        let now = owner(&pending);
-        let old = match pending {
-            Some(pending) => self.nodes.insert(path.clone(), pending),
-            None => self.nodes.remove(&path),
-        };
-        let before = owner(&old);
-        if before != now {
-            if let Some(session) = before {
-                self.owned.remove(&(session, path.clone()));
+    /// Sets the entry of a path. Returns its key and the entry before.
+    fn set(&mut self, path: &str, pending: Pending) -> (Arc<str>, Option<Pending>) {
+        let owner = pending.owner();
+        let (key, old) = match self.nodes.get_key_value_mut(path) {
+            Some((key, entry)) => (key.clone(), Some(core::mem::replace(entry, pending))),
+            None => {
+                let key: Arc<str> = path.into();
+                (key.clone(), self.nodes.insert(key, pending))
             }
-            if let Some(session) = now {
-                self.owned.insert((session, path));
+        };
+
+        let before = old.as_ref().and_then(Pending::owner);
+        if before != owner {
+            if let Some(session) = before {
+                self.owned.remove(&(session, key.clone()));
+            }
+            if let Some(session) = owner {
+                self.owned.insert((session, key.clone()));
             }
         }
-        old
+        (key, old)
+    }
+
+    fn remove(&mut self, path: Arc<str>) {
+        if let Some(session) = self.nodes.remove(&path).and_then(|old| old.owner()) {
+            self.owned.remove(&(session, path));
+        }
     }
 }
 
@@ -161,7 +188,7 @@ pub(super) struct Draft<'a> {
     pub tree: &'a Tree,
     pub zxid: Zxid,
     time_ms: i64,
-    /// The overlay's entries before each change, to undo them.
+    /// The overlay's entry before the first change of each path, to undo the changes.
     undo: Vec<(Arc<str>, Option<Pending>)>,
     digest: i64,
     session: Option<(SessionId, bool)>,
@@ -264,18 +291,20 @@ impl<'a> Draft<'a> {
         if digest::is_counted(path) {
             self.digest = self.digest.wrapping_add(digest_moved);
         }
-        let key: Arc<str> = match self.overlay.nodes.get_key_value(path) {
-            Some((key, _)) => key.clone(),
-            None => path.into(),
-        };
-        let old = self.overlay.replace(key.clone(), Some(Pending { zxid: self.zxid, node }));
-        self.undo.push((key, old));
+
+        let (key, old) = self.overlay.set(path, Pending { zxid: self.zxid, node });
+        if old.as_ref().is_none_or(|old| old.zxid != self.zxid) {
+            self.undo.push((key, old));
+        }
     }
 
     /// Undoes all changes. `digest` is the value of [`Draft::digest`] before them.
     pub fn undo(&mut self, digest: i64) {
         while let Some((path, old)) = self.undo.pop() {
-            self.overlay.replace(path, old);
+            match old {
+                Some(old) => drop(self.overlay.set(&path, old)),
+                None => self.overlay.remove(path),
+            }
         }
         self.digest = digest;
     }
@@ -299,5 +328,25 @@ impl<'a> Draft<'a> {
         overlay.order.push_back(Touched { zxid, paths, session: session.map(|(session, _)| session) });
         overlay.digest = digest;
         digest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::format;
+
+    #[test]
+    fn the_tables_shrink_after_a_burst() {
+        let (mut overlay, tree, last) = (Overlay::default(), Tree::new(), 5 * KEPT as i64);
+        for zxid in 1..=last {
+            let mut draft = Draft::begin(&mut overlay, &tree, Zxid(zxid), 0);
+            draft.put(&format!("/{zxid}"), None, 0);
+            draft.keep();
+        }
+
+        overlay.drop_upto(Zxid(last - 1));
+        assert_eq!((overlay.nodes.len(), overlay.len()), (1, 1));
+        assert!(overlay.nodes.capacity().max(overlay.order.capacity()) <= 2 * KEPT);
     }
 }

@@ -372,10 +372,10 @@ impl TxnBuilder<'_> {
         let acl = auth::fix_up(self.draft.tree.rules(), acl, self.auth)?;
         let parent = self.node(parent_path)?;
         self.check_access(&parent, perms::CREATE)?;
-        let parent_path = parent_path.to_string();
+        let parent_len = parent_path.len();
         if sequential {
             // Before the name is looked up: an Apache leader may have given out the last number.
-            self.raise(Counter::Creates, &parent_path, &parent)?;
+            self.raise(Counter::Creates, parent_path, &parent)?;
             path.push_str(&format!("{:010}", parent.stat.cversion));
         }
         path::validate(&path)?;
@@ -386,9 +386,10 @@ impl TxnBuilder<'_> {
             return Err(ZkError::NoChildrenForEphemerals);
         }
         self.check_quota(&path, 1, data.as_ref().map_or(0, Bytes::len), 0)?;
-        let parent_cversion = self.raise(Counter::Creates, &parent_path, &parent)?;
+        let parent_path = &path[..parent_len];
+        let parent_cversion = self.raise(Counter::Creates, parent_path, &parent)?;
         let content = (data.as_deref(), self.shared(&acl));
-        self.draft.create(&path, (&parent_path, parent), content, kind, parent_cversion);
+        self.draft.create(&path, (parent_path, parent), content, kind, parent_cversion);
         Ok(match kind {
             NodeKind::Container => TxnBody::CreateContainer { path, data, acl, parent_cversion },
             NodeKind::Ttl(ttl_ms) => TxnBody::CreateTtl { path, data, acl, parent_cversion, ttl_ms },

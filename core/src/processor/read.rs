@@ -14,6 +14,7 @@ use crate::wire::txn::Txn;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 /// The largest reply to a multiRead, in bytes of data and children's names. Its operations may all ask for the same
 /// large znode, so the size of the request doesn't limit the reply. This is far more than any client accepts with its
@@ -290,8 +291,9 @@ impl ReadState {
             Some(text) if !matches!(text.trim_matches(|c| c <= ' '), "" | path::ROOT) => text,
             _ => "",
         };
-        let all = self.tree.ephemerals_of(session);
-        all.filter(|path| path.starts_with(prefix)).cloned().collect()
+        let Some(all) = self.tree.ephemerals().get(&session) else { return Vec::new() };
+        let from_prefix = all.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        from_prefix.take_while(|path| path.starts_with(prefix)).cloned().collect()
     }
 
     /// Answers all operations from the same state. One that fails doesn't stop the others.
