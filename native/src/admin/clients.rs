@@ -4,10 +4,11 @@ use super::json::Pairs;
 use super::response::{failure, success};
 use crate::context::ServerContext;
 use crate::introspection::connections::Connection;
-use crate::introspection::sessions::Global;
+use crate::introspection::sessions::{Global, Sessions};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use zebu_core::effect::{CloseReason, ToClient};
 
 /// The short form of a connection.
@@ -87,24 +88,20 @@ pub fn connections(context: &ServerContext) -> impl Serialize + use<> {
     Pairs(vec![("connections", plain), ("secure_connections", secure)])
 }
 
-/// `dump`. `None` if the owner thread does not answer.
-pub async fn dump(context: &ServerContext) -> Option<impl Serialize + use<>> {
+/// `dump`.
+pub fn dump(context: &ServerContext, sessions: Sessions) -> impl Serialize + use<> {
     #[derive(Serialize)]
     struct Dump {
         expiry_time_to_session_ids: Pairs<String, Vec<i64>>,
-        session_id_to_ephemeral_paths: Pairs<String, Vec<String>>,
+        session_id_to_ephemeral_paths: Pairs<String, Vec<Arc<str>>>,
     }
-    let sessions = context.sessions().await?;
     let mut buckets = sessions.local.unwrap_or_default();
     if let Global::Tracked(global) = sessions.global {
         global.into_iter().for_each(|(at, ids)| buckets.entry(at).or_default().extend(ids));
     }
     let expiries = buckets.into_iter().map(|(at, ids)| (at.to_string(), ids.iter().map(|id| id.0).collect())).collect();
     let ephemerals = context.ephemerals().into_iter().map(|(session, paths)| (session.0.to_string(), paths));
-    Some(Dump {
-        expiry_time_to_session_ids: Pairs(expiries),
-        session_id_to_ephemeral_paths: Pairs(ephemerals.collect()),
-    })
+    Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: Pairs(ephemerals.collect()) }
 }
 
 /// `watch_summary`.
@@ -125,10 +122,11 @@ pub fn watches(context: &ServerContext) -> impl Serialize + use<> {
 
 /// `watches_by_path`.
 pub fn watches_by_path(context: &ServerContext) -> impl Serialize + use<> {
-    let ids = |sessions: std::collections::BTreeSet<zebu_core::id::SessionId>| -> Vec<i64> {
-        sessions.into_iter().map(|session| session.0).collect()
-    };
-    let all = context.watches_by_path().into_iter().map(|(path, sessions)| (path, ids(sessions)));
+    let watches = context.watches_by_path();
+    let all = watches.chunk_by(|one, next| one.0 == next.0).map(|of_path| {
+        let ids: Vec<i64> = of_path.iter().map(|(_, session)| session.0).collect();
+        (of_path[0].0.clone(), ids)
+    });
     Pairs(vec![("path_to_session_ids", Pairs(all.collect()))])
 }
 

@@ -8,6 +8,7 @@ use super::{auth, clients, quorum, server};
 use crate::config_file::Admin;
 use crate::context::ServerContext;
 use crate::introspection::NOT_SERVING;
+use crate::introspection::background::{DISK, QUICK, SLOW};
 use axum::body::{Body, to_bytes};
 use axum::http::{Response, StatusCode};
 use std::collections::HashMap;
@@ -185,7 +186,7 @@ impl Commands {
             return failure(&call.name, StatusCode::OK, &what);
         };
         let name = command.name();
-        let context = &*self.context;
+        let context = &self.context;
         let serving = context.serving();
         if command.needs_server() && serving.is_none() {
             return failure(name, StatusCode::OK, NOT_SERVING);
@@ -207,14 +208,14 @@ impl Commands {
         };
         match command {
             Command::Configuration => success(name, &server::configuration(context)),
-            Command::Connections => success(name, &clients::connections(context)),
+            Command::Connections => QUICK.run(context, move |c| success(name, &clients::connections(c))).await,
             Command::ConnectionStatReset => {
-                context.reset_connections();
+                QUICK.run(context, ServerContext::reset_connections).await;
                 success(name, &nothing)
             }
-            Command::Dirs => success(name, &server::dirs(context)),
-            Command::Dump => match clients::dump(context).await {
-                Some(dump) => success(name, &dump),
+            Command::Dirs => DISK.run(context, move |c| success(name, &server::dirs(c))).await,
+            Command::Dump => match context.sessions().await {
+                Some(sessions) => SLOW.run(context, move |c| success(name, &clients::dump(c, sessions))).await,
                 None => failure(name, StatusCode::OK, NOT_SERVING),
             },
             Command::Environment => success(name, &server::environment()),
@@ -235,7 +236,7 @@ impl Commands {
             Command::Observers => success(name, &quorum::observers(context).await),
             Command::Restore => self.restores.clone().run(name, &call.query, call.body).await,
             Command::Ruok => success(name, &nothing),
-            Command::ServerStats => success(name, &server::stats(context, &serving, false)),
+            Command::ServerStats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, false))).await,
             Command::SetTraceMask => self.set_trace_mask(&call),
             Command::ShedConnections => match to_bytes(call.body, BODY_MAX).await {
                 Ok(body) => clients::shed(context, name, &body),
@@ -246,12 +247,12 @@ impl Commands {
                 context.metrics.reset();
                 success(name, &nothing)
             }
-            Command::Stats => success(name, &server::stats(context, &serving, true)),
+            Command::Stats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, true))).await,
             Command::SystemProperties => success(name, &server::system_properties(context)),
             Command::VotingView => success(name, &quorum::voting_view(context)),
             Command::WatchSummary => success(name, &clients::watch_summary(context)),
-            Command::Watches => success(name, &clients::watches(context)),
-            Command::WatchesByPath => success(name, &clients::watches_by_path(context)),
+            Command::Watches => SLOW.run(context, move |c| success(name, &clients::watches(c))).await,
+            Command::WatchesByPath => SLOW.run(context, move |c| success(name, &clients::watches_by_path(c))).await,
             Command::Zabstate => success(name, &quorum::zabstate(context).await),
         }
     }

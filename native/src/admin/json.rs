@@ -7,13 +7,13 @@ use serde_json::ser::Formatter;
 use std::io::{self, Write};
 
 /// Serialises a value.
-pub fn text(value: &impl Serialize) -> String {
+pub fn text(value: &impl Serialize) -> Vec<u8> {
     let mut out = Vec::new();
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, Jackson::default());
     // This fails only for keys that are not strings.
     match value.serialize(&mut serializer) {
-        Ok(()) => String::from_utf8_lossy(&out).into_owned(),
-        Err(e) => format!("{{\n  \"error\" : {:?}\n}}", e.to_string()),
+        Ok(()) => out,
+        Err(e) => format!("{{\n  \"error\" : {:?}\n}}", e.to_string()).into(),
     }
 }
 
@@ -141,7 +141,7 @@ mod tests {
   "none" : [ ],
   "error" : null
 }"#;
-        assert_eq!(text(&value), expected);
-        assert_eq!(text(&Pairs(vec![("b", 1), ("a", 2)])), "{\n  \"b\" : 1,\n  \"a\" : 2\n}");
+        assert_eq!(text(&value), expected.as_bytes());
+        assert_eq!(text(&Pairs(vec![("b", 1), ("a", 2)])), b"{\n  \"b\" : 1,\n  \"a\" : 2\n}");
     }
 }

@@ -29,7 +29,7 @@ pub fn refusal(command: &str, what: &str) -> Response<Body> {
     respond(StatusCode::OK, json::text(&Pairs(vec![("error", what), ("command", command)])))
 }
 
-fn respond(status: StatusCode, text: String) -> Response<Body> {
+fn respond(status: StatusCode, text: Vec<u8>) -> Response<Body> {
     let mut response = Response::new(text.into());
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

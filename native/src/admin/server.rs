@@ -7,6 +7,7 @@ use crate::introspection::statistics::Statistics;
 use crate::introspection::version::version;
 use crate::metrics::report::Number;
 use serde::Serialize;
+use std::sync::Arc;
 use zebu_core::effect::Serving;
 use zebu_core::server::ReadStore as _;
 use zebu_core::tree::digest;
@@ -187,7 +188,7 @@ pub fn stats(context: &ServerContext, serving: &Serving, with_connections: bool)
 }
 
 /// `monitor`.
-pub async fn monitor(context: &ServerContext, serving: &Serving) -> impl Serialize + use<> {
+pub async fn monitor(context: &Arc<ServerContext>, serving: &Serving) -> impl Serialize + use<> {
     #[derive(Serialize)]
     struct Monitor {
         version: &'static str,

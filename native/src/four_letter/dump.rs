@@ -2,17 +2,16 @@
 
 use super::push::push;
 use crate::context::ServerContext;
-use crate::introspection::NOT_SERVING;
 use crate::introspection::connections::{Connection, by_expiry};
 use crate::introspection::sessions::{Expiries, Global, Sessions};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use zebu_core::id::{ClientConnId, SessionId};
 
 /// The response to `dump`.
-pub async fn text(context: &ServerContext, asking: ClientConnId) -> String {
-    let Some(sessions) = context.sessions().await else { return format!("{NOT_SERVING}\n") };
+pub fn text(context: &ServerContext, sessions: &Sessions, asking: ClientConnId) -> String {
     let mut out = String::new();
-    push_sessions(&mut out, &sessions);
+    push_sessions(&mut out, sessions);
     push_ephemerals(&mut out, &context.ephemerals());
     push_connections(&mut out, &context.connections(Some(asking)));
     out
@@ -47,7 +46,7 @@ fn push_expiries(out: &mut String, buckets: &Expiries) {
     }
 }
 
-fn push_ephemerals(out: &mut String, ephemerals: &BTreeMap<SessionId, Vec<String>>) {
+fn push_ephemerals(out: &mut String, ephemerals: &BTreeMap<SessionId, Vec<Arc<str>>>) {
     push(out, format_args!("ephemeral nodes dump:\nSessions with Ephemerals ({}):\n", ephemerals.len()));
     for (session, paths) in ephemerals {
         push(out, format_args!("{session}:\n"));
@@ -102,7 +101,7 @@ mod tests {
             &mut out,
             &Sessions { local: None, global: Global::Tracked(BTreeMap::from([(at, vec![SESSION])])) },
         );
-        push_ephemerals(&mut out, &BTreeMap::from([(SESSION, vec!["/f4v/e".to_string()])]));
+        push_ephemerals(&mut out, &BTreeMap::from([(SESSION, vec!["/f4v/e".into()])]));
         push_connections(&mut out, &[connection(50748, None, at - 7000), connection(50684, Some(SESSION), at + 3500)]);
         let expected = "SessionTracker dump:\nSession Sets (1)/(1):\n1 expire at Mon Nov 23 06:45:18 UTC 2026:\n\
                         \t0x100003cc7b300c0\nephemeral nodes dump:\nSessions with Ephemerals (1):\n\

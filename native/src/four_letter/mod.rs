@@ -13,6 +13,8 @@ mod watches;
 use crate::config_file::words::WORDS;
 use crate::context::ServerContext;
 use crate::introspection::NOT_SERVING;
+use crate::introspection::background::{DISK, QUICK, SLOW};
+use std::sync::Arc;
 use zebu_core::effect::Serving;
 use zebu_core::id::ClientConnId;
 
@@ -30,7 +32,12 @@ pub fn takes_argument(word: [u8; 4]) -> bool {
 }
 
 /// The response to a word from the connection `asking`. `argument` is what follows `stmk`.
-pub async fn answer(context: &ServerContext, word: [u8; 4], argument: Option<[u8; 8]>, asking: ClientConnId) -> String {
+pub async fn answer(
+    context: &Arc<ServerContext>,
+    word: [u8; 4],
+    argument: Option<[u8; 8]>,
+    asking: ClientConnId,
+) -> String {
     // Only telnet's close is not valid text. It gets no response.
     let Ok(word) = std::str::from_utf8(&word) else { return String::new() };
     if !context.cfg.whitelist.contains(word) {
@@ -44,27 +51,30 @@ pub async fn answer(context: &ServerContext, word: [u8; 4], argument: Option<[u8
         ("isro", None) => "null".into(),
         ("hash", None) => NOT_SERVING.into(),
         (_, None) => format!("{NOT_SERVING}\n"),
-        (word, Some(serving)) => answer_serving(context, word, &serving, asking).await,
+        (word, Some(serving)) => answer_serving(context, word, serving, asking).await,
     }
 }
 
 /// The response to a word that needs a server which serves clients.
-async fn answer_serving(context: &ServerContext, word: &str, serving: &Serving, asking: ClientConnId) -> String {
+async fn answer_serving(context: &Arc<ServerContext>, word: &str, serving: Serving, asking: ClientConnId) -> String {
     match word {
         "isro" => if serving.is_read_only() { "ro" } else { "rw" }.into(),
-        "srvr" => statistics::srvr(context, serving),
-        "stat" => statistics::stat(context, serving, asking),
+        "srvr" => statistics::srvr(context, &serving),
+        "stat" => QUICK.run(context, move |context| statistics::stat(context, &serving, asking)).await,
         "srst" => statistics::reset(context),
-        "cons" => connections::cons(context, asking),
-        "crst" => connections::reset(context),
+        "cons" => QUICK.run(context, move |context| connections::cons(context, asking)).await,
+        "crst" => QUICK.run(context, connections::reset).await,
         "conf" => configuration::conf(&context.configuration()),
-        "dirs" => configuration::dirs(context),
-        "dump" => dump::text(context, asking).await,
+        "dirs" => DISK.run(context, configuration::dirs).await,
+        "dump" => match context.sessions().await {
+            Some(sessions) => SLOW.run(context, move |context| dump::text(context, &sessions, asking)).await,
+            None => format!("{NOT_SERVING}\n"),
+        },
         "hash" => monitor::hash(context),
-        "mntr" => monitor::mntr(context, serving).await,
+        "mntr" => monitor::mntr(context, &serving).await,
         "wchs" => watches::summary(context.watch_summary()),
-        "wchc" => watches::by_session(&context.watches_by_session()),
-        "wchp" => watches::by_path(&context.watches_by_path()),
+        "wchc" => SLOW.run(context, |context| watches::by_session(&context.watches_by_session())).await,
+        "wchp" => SLOW.run(context, |context| watches::by_path(&context.watches_by_path())).await,
         _ => String::new(),
     }
 }

@@ -3,11 +3,12 @@
 use super::push::push;
 use crate::context::ServerContext;
 use crate::introspection::version::version;
+use std::sync::Arc;
 use zebu_core::effect::Serving;
 use zebu_core::server::ReadStore as _;
 
 /// All metrics.
-pub async fn mntr(context: &ServerContext, serving: &Serving) -> String {
+pub async fn mntr(context: &Arc<ServerContext>, serving: &Serving) -> String {
     let mut out = String::new();
     let mut line = |key: &str, value: &dyn std::fmt::Display| push(&mut out, format_args!("zk_{key}\t{value}\n"));
     line("version", &version());

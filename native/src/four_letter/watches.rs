@@ -2,7 +2,8 @@
 
 use super::push::push;
 use crate::introspection::watches::WatchSummary;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use zebu_core::id::SessionId;
 
 /// The number of watches.
@@ -12,7 +13,7 @@ pub fn summary(watches: WatchSummary) -> String {
 }
 
 /// The watched paths of each session.
-pub fn by_session(watches: &BTreeMap<SessionId, BTreeSet<String>>) -> String {
+pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
     let mut out = String::new();
     for (session, paths) in watches {
         push(&mut out, format_args!("{session}\n"));
@@ -22,11 +23,11 @@ pub fn by_session(watches: &BTreeMap<SessionId, BTreeSet<String>>) -> String {
 }
 
 /// The watching sessions of each path.
-pub fn by_path(watches: &BTreeMap<String, BTreeSet<SessionId>>) -> String {
+pub fn by_path(watches: &[(Arc<str>, SessionId)]) -> String {
     let mut out = String::new();
-    for (path, sessions) in watches {
-        push(&mut out, format_args!("{path}\n"));
-        sessions.iter().for_each(|session| push(&mut out, format_args!("\t{session}\n")));
+    for of_path in watches.chunk_by(|one, next| one.0 == next.0) {
+        push(&mut out, format_args!("{}\n", of_path[0].0));
+        of_path.iter().for_each(|(_, session)| push(&mut out, format_args!("\t{session}\n")));
     }
     out + "\n"
 }
@@ -40,10 +41,10 @@ mod tests {
         let session = SessionId(0x0100_003c_c7b3_00c0);
         let one = WatchSummary { connections: 1, paths: 1, total: 1 };
         assert_eq!(summary(one), "1 connections watching 1 paths\nTotal watches:1\n");
-        let watches = BTreeMap::from([(session, BTreeSet::from(["/f4v".to_string()]))]);
+        let watches = BTreeMap::from([(session, vec!["/f4v".into()])]);
         assert_eq!(by_session(&watches), "0x100003cc7b300c0\n\t/f4v\n\n");
-        let watches = BTreeMap::from([("/f4v".to_string(), BTreeSet::from([session]))]);
+        let watches = [("/f4v".into(), session)];
         assert_eq!(by_path(&watches), "/f4v\n\t0x100003cc7b300c0\n\n");
-        assert_eq!((by_session(&BTreeMap::new()), by_path(&BTreeMap::new())), ("\n".into(), "\n".into()));
+        assert_eq!((by_session(&BTreeMap::new()), by_path(&[])), ("\n".into(), "\n".into()));
     }
 }

@@ -1,6 +1,7 @@
 //! The facts about a running server for the four-letter words and AdminServer, which only format them. Each subject has
 //! its own file.
 
+pub mod background;
 pub mod configuration;
 pub mod connections;
 pub mod environment;

@@ -1,10 +1,12 @@
 //! All metrics for `mntr`, `monitor` and Prometheus.
 
+use super::background::QUICK;
 use super::environment::file_descriptors;
 use crate::context::ServerContext;
 use crate::metrics::process;
 use crate::metrics::report::{Number, Report};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use zebu_core::effect::Serving;
 use zebu_core::server::ReadStore as _;
 use zebu_core::status::Status;
@@ -20,9 +22,10 @@ struct Now {
 
 impl ServerContext {
     /// All measured values and all values that are looked up now. Some exist only while clients are served.
-    pub async fn report(&self) -> Report {
+    pub async fn report(self: &Arc<Self>) -> Report {
         let mut out = self.metrics.report();
-        let (open, most) = file_descriptors();
+        let ((open, most), (local, remote)) =
+            QUICK.run(self, |context| (file_descriptors(), context.connections_by_place())).await;
         open.into_iter().for_each(|open| out.gauge("open_file_descriptor_count", open));
         most.into_iter().for_each(|most| out.gauge("max_file_descriptor_count", most));
         open.into_iter().for_each(|open| out.gauge("process_open_fds", open));
@@ -33,7 +36,6 @@ impl ServerContext {
         // Kept for dashboards that use it.
         out.gauge("inline_connections", 0_usize);
         out.gauge("unsynced_bytes", self.disk.bytes());
-        let (local, remote) = self.connections_by_place();
         out.gauge("non_mtls_local_conn_count", local);
         out.gauge("non_mtls_remote_conn_count", remote);
         out.gauge("outstanding_tls_handshake", self.limits.handshakes());

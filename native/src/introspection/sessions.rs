@@ -1,7 +1,10 @@
 //! Sessions and their ephemeral znodes.
 
+use super::background::{STEP, in_steps};
 use crate::context::ServerContext;
 use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Unbounded};
+use std::sync::Arc;
 use zebu_core::config::LocalSessions;
 use zebu_core::id::SessionId;
 use zebu_core::processor::SessionTracker;
@@ -49,10 +52,20 @@ impl ServerContext {
     }
 
     /// The ephemeral znodes of each session that has any.
-    pub fn ephemerals(&self) -> BTreeMap<SessionId, Vec<String>> {
-        self.tree.read(|s| {
-            let owners = s.tree.ephemerals().iter();
-            owners.map(|(session, paths)| (*session, paths.iter().map(|path| path.to_string()).collect())).collect()
+    pub fn ephemerals(&self) -> BTreeMap<SessionId, Vec<Arc<str>>> {
+        let owners = in_steps::<SessionId>(&self.tree, |s, last| {
+            let next = s.tree.ephemerals().range((last.copied().map_or(Unbounded, Excluded), Unbounded));
+            next.take(STEP).map(|(session, _)| *session).collect()
+        });
+
+        let all = owners.into_iter().map(|session| (session, self.ephemerals_of(session)));
+        all.filter(|(_, paths)| !paths.is_empty()).collect()
+    }
+
+    fn ephemerals_of(&self, session: SessionId) -> Vec<Arc<str>> {
+        in_steps(&self.tree, |s, last| {
+            let Some(paths) = s.tree.ephemerals().get(&session) else { return Vec::new() };
+            paths.range::<Arc<str>, _>((last.map_or(Unbounded, Excluded), Unbounded)).take(STEP).cloned().collect()
         })
     }
 }

@@ -1,7 +1,9 @@
 //! Data watches. As in Apache's server, watches on children are not included.
 
+use super::background::{STEP, in_steps};
 use crate::context::ServerContext;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use zebu_core::id::SessionId;
 use zebu_core::server::ReadStore as _;
 
@@ -19,41 +21,41 @@ pub struct WatchSummary {
 impl ServerContext {
     /// The number of watches.
     pub fn watch_summary(&self) -> WatchSummary {
-        self.tree.read(|s| {
-            let (mut connections, mut paths, mut total) = (BTreeSet::new(), BTreeSet::new(), 0);
-            for (link, path) in s.watches.data_watches() {
-                connections.insert(link);
-                paths.insert(path);
-                total += 1;
-            }
-            WatchSummary { connections: connections.len(), paths: paths.len(), total }
+        self.tree.read(|s| WatchSummary {
+            connections: s.watches.data_conns(),
+            paths: s.watches.data_paths(),
+            total: s.watches.data_len(),
         })
     }
 
-    fn pairs(&self) -> Vec<(SessionId, String)> {
-        let sessions: BTreeMap<_, _> = self.conns.all().iter().filter_map(|l| Some((l.id, l.session()?))).collect();
-        self.tree.read(|s| {
-            let watches = s.watches.data_watches();
-            // A connection that has just ended has no session, and its watches are about to be removed.
-            watches.filter_map(|(link, path)| Some((*sessions.get(&link)?, path.to_string()))).collect()
-        })
-    }
+    /// The watched paths of each session, in order.
+    pub fn watches_by_session(&self) -> BTreeMap<SessionId, Vec<Arc<str>>> {
+        let mut by_session: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for conn in self.conns.all() {
+            let Some(session) = conn.session() else { continue };
+            let watched = in_steps::<(Arc<str>, bool)>(&self.tree, |s, last| {
+                let next = s.watches.paths_of(conn.id, last.map(|(path, _)| &**path));
+                next.take(STEP).map(|(path, is_data)| (path.clone(), is_data)).collect()
+            });
 
-    /// The watched paths of each session.
-    pub fn watches_by_session(&self) -> BTreeMap<SessionId, BTreeSet<String>> {
-        let mut by_session: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for (session, path) in self.pairs() {
-            by_session.entry(session).or_default().insert(path);
+            // A session that has just reconnected may have two connections.
+            let paths = by_session.entry(session).or_default();
+            paths.extend(watched.into_iter().filter_map(|(path, is_data)| is_data.then_some(path)));
+            paths.sort();
+            paths.dedup();
         }
+
+        by_session.retain(|_, paths| !paths.is_empty());
         by_session
     }
 
-    /// The watching sessions of each path.
-    pub fn watches_by_path(&self) -> BTreeMap<String, BTreeSet<SessionId>> {
-        let mut by_path: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for (session, path) in self.pairs() {
-            by_path.entry(path).or_default().insert(session);
+    /// All watches, in order of path and session.
+    pub fn watches_by_path(&self) -> Vec<(Arc<str>, SessionId)> {
+        let mut all = Vec::new();
+        for (session, paths) in self.watches_by_session() {
+            all.extend(paths.into_iter().map(|path| (path, session)));
         }
-        by_path
+        all.sort();
+        all
     }
 }

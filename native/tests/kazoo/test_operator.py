@@ -275,6 +275,28 @@ class Words(Operated):
         self.assertEqual(after["num_total_watches"], before["num_total_watches"] + 3)
         self.assertIn(f"Total watches:{after['num_total_watches']}\n", self.follower.four_letters("wchs"))
 
+    def test_lists_that_take_several_steps_are_complete(self):
+        client = self.client_of(self.follower)
+        session = client.client_id[0]
+        paths = [f"/many-{number:04}" for number in range(2100)]
+        creation = client.transaction()
+        for path in paths:
+            creation.create(path, ephemeral=True)
+        self.assertEqual(creation.commit(), paths)
+        # The first step finds only watches on children, which are not listed.
+        reads = [client.get_children_async(path, watch=lambda _event: None) for path in paths[:1050]]
+        reads += [client.exists_async(f"{path}/none", watch=lambda _event: None) for path in paths[1050:]]
+        for read in reads:
+            read.get(timeout=PATIENCE)
+
+        watched = [f"{path}/none" for path in paths[1050:]]
+        self.assertEqual(command(self.follower, "dump")["session_id_to_ephemeral_paths"][str(session)], paths)
+        self.assertEqual(command(self.follower, "wchc")["session_id_to_watched_paths"][str(session)], watched)
+        self.assertIn("".join(f"{path}\n\t0x{session:x}\n" for path in watched), self.follower.four_letters("wchp"))
+
+        client.stop()
+        wait_for("the watches are gone", lambda: monitor(self.follower)["watch_count"] == 0)
+
     def test_digests_agree_and_stand_at_every_128th(self):
         client = self.client_of(self.leader)
         client.create("/hashed")
