@@ -42,6 +42,7 @@ mod store;
 mod stream;
 mod tls;
 mod trace_mask;
+mod watch_cleanup;
 
 use std::process::ExitCode;
 

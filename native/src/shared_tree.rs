@@ -83,6 +83,11 @@ impl SharedTree {
         (state.tree.applied(), Vec::new(), Found::Outcome(outcome))
     }
 
+    /// Removes a connection's watches on at most `most` paths. Returns the number of these paths.
+    pub fn remove_watches(&self, link: ClientConnId, most: usize) -> usize {
+        self.state.write().watches.remove_some(link, most)
+    }
+
     /// Updates a connection's identities, which decide which watch events it may receive.
     pub fn identified(&self, link: ClientConnId, auth: &[Id]) {
         self.state.write().watches.set_auth(link, auth);

@@ -290,7 +290,7 @@ impl Connection {
             group.bytes_received_count += 4;
         });
         let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
-        self.out.extend_from_slice(answer.as_bytes());
+        self.out = Bytes::from(answer).into();
         match self.write(stream).await {
             Ok(_) => self.finish(stream).await,
             Err(e) => debug!("client {}: {e}", self.handle.remote),

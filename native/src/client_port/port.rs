@@ -9,6 +9,7 @@ use crate::net::limits::Handshake;
 use crate::net::listen::accept;
 use crate::net::refusals::Refusals;
 use crate::tls::{Tls, is_handshake};
+use crate::watch_cleanup;
 use parking_lot::Mutex;
 use socket2::SockRef;
 use std::collections::HashMap;
@@ -23,7 +24,6 @@ use tracing::{debug, warn};
 use zebu_core::auth::x509;
 use zebu_core::client_conn::ClientConn;
 use zebu_core::id::ClientConnId;
-use zebu_core::input::{Input, Submission};
 
 /// Accepts clients, on one or several listeners.
 pub struct ClientPort {
@@ -47,7 +47,7 @@ impl Drop for Admitted {
         let ClientPort { context, by_ip, .. } = &*self.port;
         if let Some(id) = self.id {
             context.conns.close(id);
-            context.owner.push(Input::Submit { conn: id, request: Submission::Gone });
+            watch_cleanup::connection_ended(context, id);
         }
         context.limits.connection_closed();
         if let Entry::Occupied(mut count) = by_ip.lock().entry(self.remote.ip()) {
