@@ -64,7 +64,8 @@ pub enum Effect {
         record: Record,
     },
     /// Take a snapshot of everything up to `upto` in the background. All of that is committed, applied and durable.
-    /// Answered by `Compacted`.
+    /// Answered by `Compacted`. The driver may instead take a [`crate::tree::SnapshotStream`] of the present tree while
+    /// the server is serving, and answer with its zxid. That file must not appear before the log is durable up to there.
     Compact {
         /// The last transaction in the snapshot.
         upto: Zxid,
@@ -311,7 +312,7 @@ pub enum HistoryRequest {
         /// The end of the learner's log, if the log files may contain what follows it: see
         /// [`crate::zab::sync::joins_log`].
         last: Option<Zxid>,
-        /// The newest snapshot, if it may be sent to the learner.
+        /// The learner may be sent a snapshot at this zxid or a later one.
         snapshot: Option<Zxid>,
         /// Where to end. If the snapshot is newer, the driver ends there. Everything up to here is committed and
         /// durable.

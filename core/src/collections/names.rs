@@ -190,7 +190,12 @@ impl Names {
 
     /// All of them in order.
     pub fn iter(&self) -> Iter<'_> {
-        Iter { names: self, block: 0, at: 0 }
+        self.iter_from((0, 0))
+    }
+
+    /// Continues at an [`Iter::place`].
+    pub(crate) fn iter_from(&self, (block, at): (usize, usize)) -> Iter<'_> {
+        Iter { names: self, block, at }
     }
 
     /// The names of one block. `None` after the last block.
@@ -205,6 +210,13 @@ pub struct Iter<'a> {
     names: &'a Names,
     block: usize,
     at: usize,
+}
+
+impl Iter<'_> {
+    /// The block of the next name, and its index there.
+    pub(crate) fn place(&self) -> (usize, usize) {
+        (self.block, self.at)
+    }
 }
 
 impl<'a> Iterator for Iter<'a> {

@@ -26,6 +26,8 @@ const DBID: i64 = -1;
 const HEADER_SIZE: usize = 16;
 /// The size of a seal in bytes: a long and the mark.
 const SEAL_SIZE: usize = 13;
+/// The size of a digest in bytes: zxid, version and sum.
+const DIGEST_SIZE: usize = 20;
 /// The size of the last zxid with its seal in bytes.
 pub const LAST_ZXID_SIZE: usize = 8 + SEAL_SIZE;
 const MARK: &str = "/";
@@ -79,11 +81,9 @@ impl SnapshotWriter {
 
     /// The parts of a file before and after the body.
     pub fn frame(body: &[u8], digest: Option<SnapshotDigest>) -> (Bytes, Bytes) {
-        let mut writer = SnapshotWriter { out: header(), sum: Adler32::new() };
-        let before = writer.take();
-        writer.sum.update(body);
-        writer.seal_and_digest(digest);
-        (before, writer.out.freeze())
+        let (mut frame, before) = SnapshotFrame::begin();
+        frame.add(body);
+        (before, frame.end(digest, None))
     }
 
     /// What ZooKeeper 3.9 appends to a file whose checksum is `sum`: the last zxid and a seal.
@@ -132,7 +132,39 @@ impl SnapshotWriter {
 
 impl NodeSink for SnapshotWriter {
     fn node(&mut self, path: &str, data: Option<&Bytes>, acl_key: i64, stat: &StatPersisted) {
-        put_node(&mut self.out, path, data, acl_key, stat);
+        put_node(&mut self.out, path, data.map(AsRef::as_ref), acl_key, stat);
+    }
+}
+
+/// What a file has before and after a body that comes in pieces.
+#[derive(Debug)]
+pub struct SnapshotFrame(SnapshotWriter);
+
+impl SnapshotFrame {
+    /// Its size in bytes, with a digest and without the last zxid.
+    pub const SIZE: usize = HEADER_SIZE + SEAL_SIZE + DIGEST_SIZE + SEAL_SIZE;
+
+    /// Also returns the bytes before the body.
+    pub fn begin() -> (SnapshotFrame, Bytes) {
+        let mut writer = SnapshotWriter { out: header(), sum: Adler32::new() };
+        let before = writer.take();
+        (SnapshotFrame(writer), before)
+    }
+
+    /// Adds the next piece of the body to the checksum.
+    pub fn add(&mut self, piece: &[u8]) {
+        self.0.sum.update(piece);
+    }
+
+    /// The bytes after the body. With `last_zxid`, the file has the format of ZooKeeper 3.9.
+    pub fn end(self, digest: Option<SnapshotDigest>, last_zxid: Option<Zxid>) -> Bytes {
+        let SnapshotFrame(mut writer) = self;
+        writer.seal_and_digest(digest);
+        if let Some(zxid) = last_zxid {
+            writer.out.put_i64(zxid.0);
+            writer.seal();
+        }
+        writer.out.freeze()
     }
 }
 

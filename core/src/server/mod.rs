@@ -140,6 +140,13 @@ impl<R: ReadStore> Server<R> {
         self.peer.offer_disk(snapshot);
     }
 
+    /// Tells the server that the driver answers [`Effect::SendHistory`] with a [`crate::tree::SnapshotStream`] of the
+    /// present tree instead of a snapshot file. To be called right after [`Server::offer_disk`]. Then no learner waits
+    /// for a new file, and no client waits for a learner.
+    pub fn offer_snapshot_streams(&mut self) {
+        self.peer.offer_snapshot_streams();
+    }
+
     /// Processes one input. What is to be done is added to `fx`.
     pub fn step(&mut self, now: Now, input: Input, fx: &mut Effects) {
         if self.halted {

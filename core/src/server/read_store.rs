@@ -1,10 +1,13 @@
 //! Access to the data tree and its watches. Reads are answered from here and never pass through the thread that orders
 //! writes.
 
-use crate::id::ClientConnId;
+use crate::id::{ClientConnId, Zxid};
 use crate::processor::ReadState;
+use crate::tree::Tree;
 use crate::wire::client::WatcherEvent;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::error::Error;
 
 /// A watch that fired: the connection to notify, and the event.
 pub type Fired = (ClientConnId, WatcherEvent);
@@ -19,6 +22,14 @@ pub trait ReadStore {
     /// before it admits the next reader, and returns an empty list. Or it returns the list, and the server sends the
     /// events before anything else.
     fn apply<T>(&mut self, f: impl FnOnce(&mut ReadState, &mut Vec<Fired>) -> T) -> (T, Vec<Fired>);
+
+    /// For drivers that receive a large SNAP into a file, and pass a reference to it in place of the body: reads the
+    /// tree at `zxid` from that file. `None` for a real body. The present tree may be dropped first to make room, so an
+    /// error stops the server.
+    fn load_received(&mut self, zxid: Zxid, body: &[u8]) -> Option<Result<Tree, Box<dyn Error>>> {
+        let _ = (zxid, body);
+        None
+    }
 }
 
 /// A store that is not shared between threads.

@@ -121,7 +121,17 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
     }
 
     fn install(&mut self, zxid: Zxid, body: &Bytes) -> Result<(), String> {
-        let tree = Tree::read_body(body.clone(), zxid).map_err(|e| e.to_string())?;
+        let tree = match self.store.load_received(zxid, body) {
+            None => Tree::read_body(body.clone(), zxid).map_err(|e| e.to_string())?,
+            Some(Ok(tree)) => tree,
+            Some(Err(error)) => {
+                self.service.fail(HaltReason::Storage(format!(
+                    "can't load the leader's snapshot at {zxid}: {error}. The data on disk is unchanged; start the \
+                     server again"
+                )));
+                return Err(error.to_string());
+            }
+        };
         self.replace(tree);
         self.service.local.is_state_unconfirmed = true;
         Ok(())

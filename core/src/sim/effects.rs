@@ -3,7 +3,7 @@
 use crate::disk::txn_log::{self, LogEnd, LogScanner};
 use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{CloseReason, Effect, Record, ToClient};
-use crate::id::{ServerId, Zxid};
+use crate::id::ServerId;
 use crate::input::Input;
 use crate::lineage::Lineage;
 use crate::rng::Rng;
@@ -18,7 +18,6 @@ use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::{Place, ReadView};
 use crate::tree::Tree;
 use crate::wire::peer::PeerMsg;
-use crate::wire::txn::Txn;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -59,6 +58,7 @@ impl World {
             Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, &mut fx);
         if self.spec.history_from_disk {
             started.offer_disk(snapshot);
+            started.offer_snapshot_streams();
         }
         self.processes[index].server = Some(started);
         let mut inputs = VecDeque::new();
@@ -166,6 +166,7 @@ impl World {
         self.fx = fx;
         self.be_busy_for_work(index);
         let process = &mut self.processes[index];
+        process.continue_snapshots();
         process.set_timer();
         if process.disk.begin_sync() {
             let wait = self.spec.disk_sync.draw(&mut process.rng) + process.disk.extra;
@@ -218,12 +219,7 @@ impl World {
                     }
                     self.processes[index].disk.store(lsn, record);
                 }
-                Effect::Compact { upto } => {
-                    let process = &mut self.processes[index];
-                    let wait = self.spec.disk_sync.draw(&mut process.rng) * 4;
-                    let run = process.run;
-                    self.queue.push(self.now + wait, Due::CompactDone { server, run, upto });
-                }
+                Effect::Compact { upto } => self.begin_compact(index, upto),
                 Effect::ToClient { conn, msg } => self.pass_to_client_conn(index, conn, msg, inputs),
                 Effect::Serving(serving) => {
                     self.checks.on_serving(index, serving, &self.processes);
@@ -295,36 +291,6 @@ impl World {
             let (server, run) = (process.id, process.run);
             self.queue.push(self.now + wait, Due::DiskDone { server, run });
         }
-    }
-
-    pub(super) fn on_compact_done(&mut self, server: ServerId, run: u32, upto: Zxid) -> Option<(Place, bool)> {
-        let index = self.current_run(server, run)?;
-        if let Err(why) = self.compact(index, upto) {
-            self.checks
-                .violate(Rule::CommittedStays, format!("server {server} can't make a snapshot of {upto}: {why}"));
-            self.report_violations();
-        }
-        self.record(|| TraceEvent::Compacted { server, upto });
-        self.drive(index, Input::Compacted { upto });
-        Some((Place::Server(server), true))
-    }
-
-    /// Makes a new snapshot from the old one and the log up to `upto`, with the same code that applies transactions.
-    fn compact(&mut self, index: usize, upto: Zxid) -> Result<(), String> {
-        let media = &self.processes[index].disk.media;
-        if upto <= media.base() {
-            return Ok(());
-        }
-        if media.entry(upto).is_none() {
-            return Err(format!("its log on disk only covers {} to {}", media.base(), media.last()));
-        }
-        let mut tree = self.snapshot_tree(media)?;
-        for (_, txn) in media.entries.iter().take_while(|(zxid, _)| *zxid <= upto) {
-            tree.apply(&Txn::decode(txn.clone()).map_err(|e| e.to_string())?);
-        }
-        self.checks.on_snapshot(index, upto, tree.digest());
-        self.processes[index].disk.compacted(upto, tree.write_body());
-        Ok(())
     }
 
     pub(super) fn on_report_touched(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {

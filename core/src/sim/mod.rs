@@ -32,6 +32,7 @@ mod process;
 mod queue;
 mod renamed;
 mod rule;
+mod snapshots;
 pub mod spec;
 pub mod sweep;
 mod sync_from_disk;

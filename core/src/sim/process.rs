@@ -10,6 +10,7 @@ use crate::server::{Server, Unshared};
 use crate::sim::client_port::lag::ClientLag;
 use crate::sim::clock::Clock;
 use crate::sim::disk::{Disk, Media};
+use crate::sim::snapshots::RunningSnapshot;
 use crate::sim::view::ReadView;
 use crate::state_hash::StateHash;
 use crate::time::Instant;
@@ -48,6 +49,7 @@ pub(crate) struct Process {
     pub election_conns: BTreeMap<ServerId, ElectionConn>,
     pub client_conns: BTreeMap<ClientConnId, ClientConn>,
     pub client_lag: ClientLag,
+    pub snapshots: Vec<RunningSnapshot>,
     /// Pending reads. They are answered at the end of the step.
     pub reads: VecDeque<(ClientConnId, i32, Request)>,
     /// Sessions whose clients were heard from since the last report.
@@ -108,6 +110,7 @@ impl Process {
             election_conns: BTreeMap::new(),
             client_conns: BTreeMap::new(),
             client_lag: ClientLag::default(),
+            snapshots: Vec::new(),
             reads: VecDeque::new(),
             touched: BTreeSet::new(),
             deadline: None,
@@ -215,6 +218,7 @@ impl Process {
         self.election_conns.clear();
         self.client_conns.clear();
         self.client_lag = ClientLag::default();
+        self.snapshots.clear();
         self.reads.clear();
         self.touched.clear();
     }

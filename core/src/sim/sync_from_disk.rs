@@ -5,12 +5,11 @@ use crate::id::{ConnId, ServerId, Zxid};
 use crate::input::Input;
 use crate::protocol_event::SyncKind;
 use crate::sim::World;
-use crate::sim::command::DiskDamage;
 use crate::sim::disk::Disk;
 use crate::sim::net::Payload;
 use crate::sim::queue::Due;
+use crate::sim::snapshots::Destination;
 use crate::sim::view::Place;
-use crate::tree::Tree;
 use crate::wire::peer::PeerMsg;
 use crate::zab::sync::{HistoryFault, HistoryRequest, joins_log};
 use alloc::vec::Vec;
@@ -18,10 +17,6 @@ use bytes::Bytes;
 
 /// The number of transactions that are sent at once.
 const PIECE: usize = 8;
-
-/// A snapshot is sent if the log to send instead would be more than a third of its size, like Apache's
-/// `snapshotSizeFactor`.
-const STATES_WORTH: usize = 3;
 
 /// What one read from the disk gives.
 struct Piece {
@@ -37,6 +32,9 @@ impl World {
     /// A server wants to send history from its disk.
     pub(super) fn plan_history(&mut self, index: usize, conn: ConnId, request: HistoryRequest) {
         let process = &mut self.processes[index];
+        if let HistoryRequest::Begin { snapshot: Some(_), .. } = request {
+            process.begin_snapshot(Destination::Learner(conn));
+        }
         let wait = self.spec.disk_sync.draw(&mut process.rng);
         let (server, run) = (process.id, process.run);
         self.queue.push(self.now + wait, Due::SendHistory { server, run, conn: conn.0, request });
@@ -50,10 +48,11 @@ impl World {
     ) -> Option<(Place, bool)> {
         let index = self.current_run(server, run)?;
         let place = Place::Server(server);
+        let state = self.finish_snapshot(index, Destination::Learner(conn));
         if !self.net.conns.contains_key(&conn.0) {
             return None;
         }
-        match read(&self.processes[index].disk, request) {
+        match read(&self.processes[index].disk, request, state) {
             Ok(piece) => {
                 if let Some(kind) = piece.kind {
                     self.drive(index, Input::HistoryBegun { conn, kind });
@@ -84,40 +83,30 @@ fn around(disk: &Disk, zxid: Zxid) -> (Option<Zxid>, Option<Zxid>) {
     (before, log(disk).map(|(z, _)| *z).find(|z| *z > zxid))
 }
 
-fn read(disk: &Disk, request: HistoryRequest) -> Result<Piece, HistoryFault> {
+fn read(disk: &Disk, request: HistoryRequest, state: Option<(Zxid, Bytes)>) -> Result<Piece, HistoryFault> {
     match request {
-        HistoryRequest::Begin { last, snapshot, upto } => begin(disk, last, snapshot, upto),
+        HistoryRequest::Begin { last, upto, .. } => {
+            Ok(begin(disk, last, state.ok_or(HistoryFault::Interrupted)?, upto))
+        }
         HistoryRequest::Continue { after, upto } => go_on(disk, after, upto),
     }
 }
 
-fn begin(disk: &Disk, last: Option<Zxid>, snapshot: Option<Zxid>, upto: Zxid) -> Result<Piece, HistoryFault> {
-    let state = match &disk.media.snapshot {
-        Some((zxid, body)) => (*zxid, body.clone()),
-        // The log is complete from its beginning.
-        None => (Zxid::ZERO, Tree::new().write_body()),
-    };
+fn begin(disk: &Disk, last: Option<Zxid>, (zxid, body): (Zxid, Bytes), upto: Zxid) -> Piece {
     let joins = |last: &Zxid| {
         let (before, next) = around(disk, *last);
         next.is_some_and(|next| joins_log(*last, before, next))
     };
     if let Some(from) = last.filter(joins) {
         let missing: usize = log(disk).filter(|(z, _)| *z > from && *z <= upto).map(|(_, txn)| txn.len()).sum();
-        if snapshot.is_none() || missing * STATES_WORTH <= state.1.len() {
+        if missing <= body.len() {
             let packets = Vec::from([PeerMsg::Diff { target: upto }]);
-            return Ok(Piece { kind: Some(SyncKind::Diff), packets, upto: from, goal: upto });
+            return Piece { kind: Some(SyncKind::Diff), packets, upto: from, goal: upto };
         }
     }
-    match snapshot {
-        None => Err(HistoryFault::NotThere),
-        Some(_) if disk.is_damaged(DiskDamage::NewestSnapshot) => Err(HistoryFault::Unreadable),
-        Some(wanted) if state.0 < wanted => Err(HistoryFault::Unreadable),
-        Some(_) => {
-            let (zxid, body) = state;
-            let packets = Vec::from([PeerMsg::Snap { zxid, body }]);
-            Ok(Piece { kind: Some(SyncKind::Snap), packets, upto: zxid, goal: upto.max(zxid) })
-        }
-    }
+
+    let packets = Vec::from([PeerMsg::Snap { zxid, body }]);
+    Piece { kind: Some(SyncKind::Snap), packets, upto: zxid, goal: zxid }
 }
 
 fn go_on(disk: &Disk, after: Zxid, upto: Zxid) -> Result<Piece, HistoryFault> {

@@ -1,12 +1,10 @@
 //! Builds a tree from the znodes of a snapshot, either all or only the necessary ones.
 
-use super::node::COPY_BELOW;
 use super::preload::PRELOAD_COUNT;
 use super::{Node, SnapshotError, Tree, digest, len_of, path};
 use crate::id::Zxid;
 use crate::wire::record::{Acl, SessionEntry};
 use crate::wire::snapshot_body::SnapshotNode;
-use bytes::Bytes;
 
 /// Takes the parts of a snapshot in order: [`TreeLoader::add`] or [`TreeLoader::leave_out`] for each znode, then
 /// [`TreeLoader::finish`].
@@ -47,11 +45,7 @@ impl TreeLoader {
             return Err(SnapshotError::Twice(node.path.clone()));
         }
         tree.acls.acquire_key(node.acl_key);
-        // The data is a slice of the snapshot. Copy it, so that one znode doesn't keep the whole snapshot in memory.
-        // The node copies short data itself.
-        let copy = node.data.as_deref().filter(|data| data.len() >= COPY_BELOW).map(Bytes::copy_from_slice);
-        let data = copy.as_ref().or(node.data.as_ref());
-        tree.insert(path, Node::new(path, data, node.acl_key, node.stat, tree.kinds));
+        tree.insert(path, Node::new(path, node.data.as_ref(), node.acl_key, node.stat, tree.kinds));
         Ok(())
     }
 

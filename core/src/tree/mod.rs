@@ -1,7 +1,7 @@
 //! The data tree: the state that results from the committed transactions. Knows nothing about consensus or clients.
 //!
 //! A server has one [`Tree`]. Only [`Tree::apply`] changes it, apart from reading a snapshot and
-//! [`Tree::install_config`]. Live transactions, the replay at startup and the compaction of snapshots all use it.
+//! [`Tree::install_config`]. Both live transactions and the replay at startup use it.
 
 pub mod acl;
 mod apply;
@@ -15,6 +15,7 @@ mod digest_log;
 pub(crate) mod digest_tolerance;
 mod loader;
 pub mod node;
+mod node_table;
 mod nodes;
 pub mod path;
 #[doc(hidden)]
@@ -22,6 +23,7 @@ pub mod preload;
 pub mod quota;
 pub mod replay;
 mod snapshot;
+mod snapshot_stream;
 mod touched;
 mod walk;
 
@@ -35,6 +37,7 @@ pub use node::Keeper;
 pub use node::{Node, NodeKind, OwnerKinds};
 pub use quota::Quota;
 pub use snapshot::SnapshotError;
+pub use snapshot_stream::{SnapshotStream, SnapshotStreamError};
 pub use touched::Touched;
 pub use walk::Walk;
 

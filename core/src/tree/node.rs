@@ -111,7 +111,7 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
     stat.mtime = time_ms;
 }
 
-/// A znode copies shorter data. So shorter transactions can share a buffer, and no znode keeps that buffer in memory.
+/// Shorter transactions may share a buffer.
 #[doc(hidden)]
 pub const COPY_BELOW: usize = 8 << 10;
 
@@ -389,7 +389,8 @@ impl Node {
             Some((data, Err(_))) => {
                 let extra = self.extra_mut();
                 extra.content = digest::of_content(path, Some(data));
-                extra.data = if data.len() < COPY_BELOW { overwrite(old, data) } else { data.clone() };
+                // A slice would keep its whole multi or snapshot in memory.
+                extra.data = overwrite(old, data);
                 DataPlace::Extra
             }
         };
@@ -403,7 +404,7 @@ impl Node {
 
 /// Copies `data`. Reuses the memory of `old` if no read refers to it, and if little of it would be wasted.
 fn overwrite(old: Bytes, data: &[u8]) -> Bytes {
-    let fits = (data.len()..=data.len() + data.len() / 8).contains(&old.len()) && old.len() < COPY_BELOW;
+    let fits = (data.len()..=data.len() + data.len() / 8).contains(&old.len());
     match fits.then(|| old.try_into_mut()) {
         Some(Ok(mut memory)) if memory.capacity() <= data.len() + data.len() / 8 => {
             memory.clear();
@@ -483,6 +484,17 @@ mod tests {
             assert_eq!((node.path(), node.data_slice(), node.data_now()), ("/é", second.as_deref(), second.clone()));
             assert_eq!((node.data(), node.persisted(), node.stored_stat()), (second.as_ref(), &stat, stat));
             assert_eq!(node.digest(), digest::of_node(digest::of_content("/é", second.as_deref()), &stat));
+        }
+    }
+
+    #[test]
+    fn a_znode_never_keeps_the_buffer_of_its_transaction() {
+        let multi = Bytes::from(alloc::vec![1; 1 << 20]);
+        for size in [10, 1000, 10_000, 500_000] {
+            let mut node = Node::new("/a", Some(&multi.slice(..size)), 1, StatPersisted::default(), OwnerKinds::Plain);
+            assert!(multi.is_unique());
+            node.set_data("/a", Some(&multi.slice(1..size)), |_| {});
+            assert!(multi.is_unique());
         }
     }
 

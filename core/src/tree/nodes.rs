@@ -1,200 +1,162 @@
-//! The nodes of a tree, by path.
+//! The nodes of a tree, and their old versions that running snapshots still need.
 //!
-//! The nodes lie side by side, and a hash table has their numbers. So a node needs no allocation of its own, and an empty
-//! place in the table costs only five bytes. A hash table is 2 to 3 times as fast as a B-tree here, since paths share
-//! long prefixes. The order of the nodes never becomes visible.
+//! Every change of a node goes through here, so none can be missed.
 
 use super::Node;
+use super::node_table::NodeTable;
+use crate::id::Zxid;
+use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::hash::BuildHasher as _;
-use foldhash::fast::FixedState;
-use hashbrown::HashTable;
 
-/// The number of nodes in a chunk. Allocators round sizes up, so a chunk is just below a power of two.
-const CHUNK: usize = (128 << 10) / size_of::<Node>();
+/// The approximate memory of a node without its path and data.
+const NODE_OVERHEAD: usize = 160;
 
 /// All nodes of a tree.
 #[derive(Clone, Default)]
 pub(super) struct Nodes {
-    /// All but the last one are full. A single list would be copied whenever it grows.
-    chunks: Vec<Vec<Node>>,
-    numbers: HashTable<u32>,
+    table: NodeTable,
+    /// No node has a higher czxid. After a restore this can be above the tree's zxid.
+    newest: Zxid,
+    snapshots: Vec<OldVersions>,
 }
 
-/// The seed is fixed, so that equal runs take equal time.
-fn hash(path: &[u8]) -> u64 {
-    FixedState::with_seed(0).hash_one(path)
-}
+/// Identifies a running snapshot by its address, which also differs from those of other trees.
+pub(super) type SnapshotId = Arc<()>;
 
-fn at(chunks: &[Vec<Node>], number: u32) -> &Node {
-    &chunks[number as usize / CHUNK][number as usize % CHUNK]
+/// The nodes that have changed since a snapshot began, as they were then.
+#[derive(Clone)]
+pub(super) struct OldVersions {
+    id: SnapshotId,
+    table: NodeTable,
+    /// Nodes with a higher czxid are not in the snapshot.
+    newest: Zxid,
+    /// The last path that the snapshot has written. Empty at first.
+    passed: String,
+    bytes: usize,
+    limit: usize,
 }
 
 impl Nodes {
     pub(super) fn len(&self) -> usize {
-        self.numbers.len()
+        self.table.len()
     }
 
-    fn number(&self, path: &[u8]) -> Option<u32> {
-        self.numbers.find(hash(path), |number| at(&self.chunks, *number).path_bytes() == path).copied()
-    }
-
-    /// For each path, a node that most likely has it. It may be another one, since only the hash table is read.
+    /// See [`NodeTable::guess`].
     pub(super) fn guess<const N: usize>(&self, paths: [Option<&[u8]>; N]) -> [Option<&Node>; N] {
-        // In separate loops, so that the CPU starts all loads of one kind before it has to wait.
-        let hashes = paths.map(|path| path.map(hash));
-        let numbers = hashes.map(|hash| self.numbers.find(hash?, |_| true));
-        numbers.map(|number| Some(at(&self.chunks, *number?)))
-    }
-
-    fn at_mut(&mut self, number: u32) -> &mut Node {
-        &mut self.chunks[number as usize / CHUNK][number as usize % CHUNK]
+        self.table.guess(paths)
     }
 
     pub(super) fn contains(&self, path: &str) -> bool {
-        self.number(path.as_bytes()).is_some()
+        self.table.contains(path)
     }
 
     pub(super) fn get(&self, path: &str) -> Option<&Node> {
-        self.number(path.as_bytes()).map(|number| at(&self.chunks, number))
+        self.table.get(path)
     }
 
     pub(super) fn get_mut(&mut self, path: &str) -> Option<&mut Node> {
-        self.number(path.as_bytes()).map(|number| self.at_mut(number))
+        let node = self.table.get_mut(path)?;
+        self.snapshots.iter_mut().for_each(|old| old.keep(path, node));
+        Some(node)
     }
 
-    /// Adds a node, or replaces the one with the same path.
-    ///
-    /// # Panics
-    /// If there are already 2³² nodes, which need more than 400 GB.
+    /// Adds a node whose path is not in use.
     pub(super) fn insert(&mut self, node: Node) {
-        if let Some(number) = self.number(node.path_bytes()) {
-            *self.at_mut(number) = node;
+        self.newest = self.newest.max(node.stored_stat().czxid);
+        self.table.insert(node);
+    }
+
+    pub(super) fn remove(&mut self, path: &str) -> Option<Node> {
+        let node = self.table.remove(path)?;
+        self.snapshots.iter_mut().for_each(|old| old.keep(path, &node));
+        Some(node)
+    }
+
+    /// From now on keeps old versions, up to `limit` bytes.
+    pub(super) fn begin_snapshot(&mut self, limit: usize) -> SnapshotId {
+        let (id, table, passed) = (SnapshotId::default(), NodeTable::default(), String::new());
+        self.snapshots.push(OldVersions { id: id.clone(), table, newest: self.newest, passed, bytes: 0, limit });
+        id
+    }
+
+    pub(super) fn old_versions(&self, id: &SnapshotId) -> Option<&OldVersions> {
+        self.snapshots.get(self.position(id)?)
+    }
+
+    pub(super) fn old_versions_mut(&mut self, id: &SnapshotId) -> Option<&mut OldVersions> {
+        self.position(id).and_then(|at| self.snapshots.get_mut(at))
+    }
+
+    pub(super) fn end_snapshot(&mut self, id: &SnapshotId) -> Option<OldVersions> {
+        self.position(id).map(|at| self.snapshots.remove(at))
+    }
+
+    fn position(&self, id: &SnapshotId) -> Option<usize> {
+        self.snapshots.iter().position(|old| Arc::ptr_eq(&old.id, id))
+    }
+}
+
+impl OldVersions {
+    /// Copies a node that is about to change, if the snapshot needs it. The copy shares long data and the children.
+    fn keep(&mut self, path: &str, node: &Node) {
+        if node.stored_stat().czxid > self.newest || self.exceeded_limit().is_some() || self.has_passed(path) {
             return;
         }
-        let number = u32::try_from(self.len()).expect("fewer than 2^32 znodes");
-        if self.len() == self.numbers.capacity() {
-            self.enlarge_table();
-        }
-        self.add_number(number, hash(node.path_bytes()));
-        match self.chunks.last_mut().filter(|chunk| chunk.len() < CHUNK) {
-            Some(chunk) => chunk.push(node),
-            None => {
-                // The first chunk grows step by step, since most trees of the simulator are tiny.
-                let mut chunk = Vec::with_capacity(if number == 0 { 1 } else { CHUNK });
-                chunk.push(node);
-                self.chunks.push(chunk);
-            }
+        if !self.table.contains(path) {
+            self.bytes += memory_of(node);
+            self.table.insert(node.clone());
         }
     }
 
-    fn add_number(&mut self, number: u32, path_hash: u64) {
-        self.numbers.insert_unique(path_hash, number, |other| hash(at(&self.chunks, *other).path_bytes()));
-    }
-
-    /// Builds a larger table from the nodes in their order. If the table grew by itself, it would read them in random
-    /// order, and the server would have to wait longer.
-    fn enlarge_table(&mut self) {
-        let len = self.len();
-        self.numbers = HashTable::with_capacity(len + len / 2 + 1);
-        let (mut hashes, mut number) = ([0; CHUNK], 0);
-        for chunk in 0..self.chunks.len() {
-            // In separate loops, so that the CPU waits for several loads from memory at once.
-            for (path_hash, node) in hashes.iter_mut().zip(&self.chunks[chunk]) {
-                *path_hash = hash(node.path_bytes());
-            }
-            for path_hash in hashes.iter().take(self.chunks[chunk].len()) {
-                self.add_number(number, *path_hash);
-                number += 1;
-            }
+    /// A snapshot writes `/a/b` before `/a-b`, so a slash sorts before all other bytes.
+    fn has_passed(&self, path: &str) -> bool {
+        let rank = |byte: u8| (byte != b'/', byte);
+        match path.bytes().zip(self.passed.bytes()).find(|(own, passed)| own != passed) {
+            Some((own, passed)) => rank(own) < rank(passed),
+            None => path.len() <= self.passed.len(),
         }
     }
 
-    /// Removes a node. The last node takes its place.
-    pub(super) fn remove(&mut self, path: &str) -> Option<Node> {
-        let is_it = |number: &u32| at(&self.chunks, *number).path_bytes() == path.as_bytes();
-        let (number, _) = self.numbers.find_entry(hash(path.as_bytes()), is_it).ok()?.remove();
-        let last = self.chunks.last_mut()?.pop()?;
-        self.chunks.pop_if(|chunk| chunk.is_empty());
-        let last_number = self.len();
-        match self.numbers.find_mut(hash(last.path_bytes()), |other| *other as usize == last_number) {
-            Some(entry) => {
-                *entry = number;
-                Some(core::mem::replace(self.at_mut(number), last))
-            }
-            None => Some(last),
+    pub(super) fn get(&self, path: &str) -> Option<&Node> {
+        self.table.get(path)
+    }
+
+    /// The limit, if versions may be missing because of it.
+    pub(super) fn exceeded_limit(&self) -> Option<usize> {
+        (self.bytes > self.limit).then_some(self.limit)
+    }
+
+    /// The snapshot has written everything up to `passed`, among it these old versions.
+    pub(super) fn release(&mut self, passed: &str, written: impl Iterator<Item = String>) {
+        // Missing versions must stay noticeable.
+        if self.exceeded_limit().is_some() {
+            return;
+        }
+        self.passed.replace_range(.., passed);
+        for node in written.filter_map(|path| self.table.remove(&path)) {
+            self.bytes -= memory_of(&node);
         }
     }
 }
 
-/// In a checkpoint, the nodes are a map from paths to their fields.
+fn memory_of(node: &Node) -> usize {
+    NODE_OVERHEAD + node.path_bytes().len() + node.data_len()
+}
+
+/// A checkpoint has only the present versions.
 #[cfg(feature = "checkpoint")]
-mod checkpoint {
-    use super::{Node, Nodes};
-    use crate::tree::node::SavedNode;
-    use alloc::string::String;
-    use core::fmt;
-    use serde::de::{MapAccess, Visitor};
-    use serde::ser::SerializeMap as _;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    impl Serialize for Nodes {
-        fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-            let mut map = serializer.serialize_map(Some(self.len()))?;
-            self.chunks.iter().flatten().try_for_each(|node| map.serialize_entry(node.path(), &node.save()))?;
-            map.end()
-        }
-    }
-
-    impl<'de> Deserialize<'de> for Nodes {
-        fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Nodes, D::Error> {
-            deserializer.deserialize_map(Nodes::default())
-        }
-    }
-
-    impl<'de> Visitor<'de> for Nodes {
-        type Value = Nodes;
-
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("znodes by path")
-        }
-
-        fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Nodes, A::Error> {
-            while let Some((path, saved)) = map.next_entry::<String, SavedNode>()? {
-                self.insert(Node::restore(&path, saved));
-            }
-            Ok(self)
-        }
+impl serde::Serialize for Nodes {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.table.serialize(serializer)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::rng::Rng;
-    use crate::tree::OwnerKinds;
-    use crate::wire::snapshot_body::StatPersisted;
-    use alloc::collections::BTreeMap;
-    use alloc::format;
-
-    #[test]
-    fn nodes_behave_like_a_map_while_chunks_come_and_go() {
-        let (mut nodes, mut plain, mut rng) = (Nodes::default(), BTreeMap::new(), Rng::new(1));
-        let paths = 4 * CHUNK as u64;
-        for inserts_of_ten in [9, 5, 0] {
-            for step in 0..8 * paths as i64 {
-                let path = format!("/{}", rng.below(paths));
-                if rng.below(10) < inserts_of_ten {
-                    nodes.insert(Node::new(&path, None, step, StatPersisted::default(), OwnerKinds::Plain));
-                    plain.insert(path, step);
-                } else {
-                    assert_eq!(nodes.remove(&path).map(|node| node.acl_key()), plain.remove(&path));
-                }
-            }
-            assert_eq!((nodes.len(), nodes.chunks.len()), (plain.len(), plain.len().div_ceil(CHUNK)));
-            for path in (0..paths).map(|n| format!("/{n}")) {
-                assert_eq!(nodes.get(&path).map(Node::acl_key), plain.get(&path).copied(), "{path}");
-            }
-        }
+#[cfg(feature = "checkpoint")]
+impl<'de> serde::Deserialize<'de> for Nodes {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Nodes, D::Error> {
+        let table = NodeTable::deserialize(deserializer)?;
+        let newest = table.iter().map(|node| node.stored_stat().czxid).max().unwrap_or_default();
+        Ok(Nodes { table, newest, snapshots: Vec::new() })
     }
 }

@@ -4,6 +4,7 @@
 //! the CPU waits for the loads of the same kind together. Nothing here changes any result.
 
 use super::{Node, Tree};
+use alloc::string::String;
 use core::hint::black_box;
 
 /// The most znodes of one call.
@@ -49,6 +50,21 @@ impl Tree {
         for data in nodes.iter().filter_map(|node| (*node)?.data_slice()) {
             let (lines, _) = data.as_chunks::<LINE>();
             black_box(lines.iter().take(DATA_LINES).fold(0, |sum, line| sum ^ line[0]));
+        }
+    }
+
+    /// Loads the first few of the znodes whose paths are `prefix` and one of the names.
+    pub(super) fn preload_children<'a>(&self, prefix: &str, mut names: impl Iterator<Item = &'a str>) {
+        let mut text = String::with_capacity(PRELOAD_COUNT * LONGEST_PATH);
+        let ranges: [_; PRELOAD_COUNT] = core::array::from_fn(|_| {
+            let start = text.len();
+            text.extend([prefix, names.next().filter(|name| prefix.len() + name.len() <= LONGEST_PATH)?]);
+            Some(start..text.len())
+        });
+
+        for node in self.nodes.guess(ranges.map(|range| text.as_bytes().get(range?))).iter().flatten() {
+            let data = node.data_slice().unwrap_or_default();
+            black_box([node.path_bytes().first(), data.first(), data.last()].map(Option::<&u8>::copied));
         }
     }
 

@@ -57,7 +57,7 @@ impl From<SnapshotError> for Violation {
 }
 
 impl Tree {
-    fn session_entries(&self) -> impl Iterator<Item = SessionEntry> {
+    pub(super) fn session_entries(&self) -> impl Iterator<Item = SessionEntry> {
         self.sessions.iter().map(|(id, timeout_ms)| SessionEntry { id: *id, timeout_ms: *timeout_ms })
     }
 

@@ -380,6 +380,12 @@ impl PacketDecoder {
         PacketDecoder { sender, limits, progress: Progress::Head }
     }
 
+    /// While a SNAP is arriving: takes the next part of its body out of `buf`. The message will have only the rest.
+    pub fn take_snapshot_part(&mut self, buf: &mut BytesMut) -> Option<Bytes> {
+        let Progress::Body { scanner, .. } = &mut self.progress else { return None };
+        Some(scanner.take_scanned(buf))
+    }
+
     /// Takes the next message out of `buf`. `Ok(None)` means that more bytes are needed. Between two calls, bytes may
     /// only be appended to `buf`. Buffers in the message share its memory.
     ///

@@ -11,6 +11,12 @@ use bytes::{BufMut, Bytes, BytesMut};
 /// The path in the end mark. No znode has it.
 const END: &str = "/";
 
+/// The size of the end mark in bytes.
+pub(crate) const END_SIZE: usize = 4 + END.len();
+
+/// The encoded size of a znode in bytes, without its path and data.
+pub(crate) const NODE_SIZE: usize = 4 + 4 + 8 + StatPersisted::SIZE;
+
 /// The encoded size of a session in bytes.
 const SESSION_SIZE: usize = 12;
 
@@ -113,20 +119,24 @@ impl<'a> BodyWriter<'a> {
 
     /// Appends the end mark.
     pub fn finish(self) {
-        self.out.put_ustring(END);
+        put_end(self.out);
     }
 }
 
 impl NodeSink for BodyWriter<'_> {
     fn node(&mut self, path: &str, data: Option<&Bytes>, acl_key: i64, stat: &StatPersisted) {
-        put_node(self.out, path, data, acl_key, stat);
+        put_node(self.out, path, data.map(AsRef::as_ref), acl_key, stat);
     }
 }
 
-pub(crate) fn put_node(out: &mut BytesMut, path: &str, data: Option<&Bytes>, acl_key: i64, stat: &StatPersisted) {
+pub(crate) fn put_end(out: &mut BytesMut) {
+    out.put_ustring(END);
+}
+
+pub(crate) fn put_node(out: &mut BytesMut, path: &str, data: Option<&[u8]>, acl_key: i64, stat: &StatPersisted) {
     assert!(path != END, "the root's path in a snapshot is the empty string");
     out.put_ustring(path);
-    out.put_buffer(data.map(|data| data.as_ref()));
+    out.put_buffer(data);
     out.put_i64(acl_key);
     stat.encode(out);
 }
@@ -296,6 +306,14 @@ impl BodyScanner {
     /// If it is not the body of a snapshot, or is too large.
     pub fn scan(&mut self, buf: &[u8]) -> Result<Option<usize>, DecodeError> {
         self.scan_to(buf, false)
+    }
+
+    /// Takes the part of the body that is scanned out of `buf`. It still counts towards the limit.
+    pub(crate) fn take_scanned(&mut self, buf: &mut BytesMut) -> Bytes {
+        let count = self.at.min(buf.len());
+        self.at -= count;
+        self.most = self.most.saturating_sub(count);
+        buf.split_to(count).freeze()
     }
 
     /// Like [`BodyScanner::scan`], but only up to the first znode. Returns the length of the lists before it.

@@ -11,8 +11,11 @@ use crate::id::{Lsn, Zxid};
 use alloc::collections::VecDeque;
 use bytes::Bytes;
 
-/// The limit for memory used by old transactions that are only kept for a learner that is being sent even older ones.
+/// The limit for memory used by old transactions that are only kept for learners.
 const HELD_BYTES: usize = 16 << 20;
+
+/// Room for so many entries is never given back.
+const USUAL_ENTRIES: usize = 4096;
 
 /// One transaction of the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,6 +70,9 @@ pub struct History {
     disk: Disk,
     /// Transactions after this one are kept for a learner.
     held_after: Option<Zxid>,
+    /// Whether the driver sends snapshots from memory, without blocking the server.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) streams_snapshots: bool,
 }
 
 impl History {
@@ -75,8 +81,15 @@ impl History {
     /// # Panics
     /// If the entries don't continue `base` in order. Recovery checks that before.
     pub fn new(base: Zxid, entries: impl IntoIterator<Item = (Zxid, Bytes)>) -> History {
-        let mut history =
-            History { base, entries: VecDeque::new(), committed: base, size: 0, disk: Disk::Unused, held_after: None };
+        let mut history = History {
+            base,
+            entries: VecDeque::new(),
+            committed: base,
+            size: 0,
+            disk: Disk::Unused,
+            held_after: None,
+            streams_snapshots: false,
+        };
         for (zxid, txn) in entries {
             history.push(Entry { zxid, txn, lsn: Lsn(0) });
         }
@@ -170,13 +183,13 @@ impl History {
             Disk::Unused => Disk::Unused,
             Disk::Unreadable | Disk::Readable(_) => Disk::Readable(OnDisk { log_after: base, snapshot: base }),
         };
-        *self = History { disk, ..History::new(base, []) };
+        *self = History { disk, streams_snapshots: self.streams_snapshots, ..History::new(base, []) };
     }
 
-    /// Drops the oldest entries that are committed and durable. Keeps at least `keep` committed ones, and those held
+    /// Drops the oldest entries that are committed and durable. Keeps `keep` committed ones, and those held
     /// for a learner as long as memory allows.
     pub fn trim(&mut self, keep: usize, synced: Lsn) {
-        while self.position_after(self.committed) > keep
+        while self.position_after(self.committed) > self.affordable(keep)
             && self.entries.front().is_some_and(|e| e.lsn <= synced && !self.is_held(e.zxid))
         {
             if let Some(e) = self.entries.pop_front() {
@@ -184,6 +197,15 @@ impl History {
                 self.base = e.zxid;
             }
         }
+
+        if self.entries.capacity() / 8 > self.entries.len().max(USUAL_ENTRIES) {
+            self.entries.shrink_to(2 * self.entries.len());
+        }
+    }
+
+    /// Large transactions are not worth their memory if a learner can catch up without them, and nobody waits for that.
+    fn affordable(&self, keep: usize) -> usize {
+        if self.streams_snapshots && self.size > HELD_BYTES { keep.min(1) } else { keep }
     }
 
     fn is_held(&self, zxid: Zxid) -> bool {
@@ -303,6 +325,18 @@ mod tests {
         h.truncate(z(1, 20));
         h.reset(z(2, 1));
         assert_eq!(h.size, 0);
+    }
+
+    #[test]
+    fn few_large_transactions_are_kept_if_the_driver_streams_snapshots() {
+        let txn = Bytes::from(alloc::vec![0; HELD_BYTES / 8]);
+        for (streams_snapshots, kept) in [(false, 20), (true, 7)] {
+            let entries = (1..=20).map(|counter| (z(1, counter), txn.clone()));
+            let mut h = History { streams_snapshots, ..History::new(Zxid::ZERO, entries) };
+            while h.commit_next().is_some() {}
+            h.trim(500, Lsn(0));
+            assert_eq!(h.entries().len(), kept);
+        }
     }
 
     #[test]

@@ -508,6 +508,11 @@ impl Peer {
         self.state.history.offer_disk(snapshot);
     }
 
+    /// The driver sends learners snapshots from memory.
+    pub(crate) fn offer_snapshot_streams(&mut self) {
+        self.state.history.streams_snapshots = true;
+    }
+
     /// While leading: the last transaction that a new snapshot has to cover, if a learner waits for one.
     pub(crate) fn wanted_snapshot(&self) -> Option<Zxid> {
         if let Role::Leading(l) = &self.role { l.wanted_snapshot() } else { None }

@@ -67,20 +67,21 @@ pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> Plan {
     whole
 }
 
-/// What to request from the disk when [`plan`] finds too little in memory. `None` if the disk doesn't have it either.
+/// What to request from the driver when [`plan`] finds too little in memory. `None` if it doesn't have that either.
 ///
 /// A snapshot replaces everything that a learner has, including copies of committed transactions that may be needed for
 /// their quorum. So a snapshot is only sent to a learner whose log ends before it, unless the snapshot contains
 /// everything that is `committed`. `promised_before` means that the learner had already promised this epoch. If it then
 /// claims an empty log, it may have a longer one and just need the whole state.
 pub fn from_disk(peer: Zxid, promised_before: bool, history: &History, committed: Zxid) -> Option<HistoryRequest> {
-    let on_disk = history.on_disk()?;
-    let upto = history.base();
-    let last = Some(peer).filter(|last| *last != Zxid::ZERO && (on_disk.log_after..upto).contains(last));
+    let (on_disk, upto) = (history.on_disk(), history.base());
+    let is_logged = on_disk.is_some_and(|on_disk| (on_disk.log_after..upto).contains(&peer));
+    let last = (is_logged && peer != Zxid::ZERO).then_some(peer);
+
+    let state = if history.streams_snapshots { history.committed() } else { on_disk?.snapshot };
     let is_empty = peer == Zxid::ZERO && !promised_before;
-    let is_older = peer != Zxid::ZERO && peer <= on_disk.snapshot;
-    let is_all = on_disk.snapshot >= committed;
-    let snapshot = Some(on_disk.snapshot).filter(|_| is_empty || is_older || is_all);
+    let is_older = peer != Zxid::ZERO && peer <= state;
+    let snapshot = (is_empty || is_older || state >= committed).then_some(state);
     (last.is_some() || snapshot.is_some()).then_some(HistoryRequest::Begin { last, snapshot, upto })
 }
 
@@ -176,6 +177,22 @@ mod tests {
         h.snapshot_made(z("2:4"));
         let request = HistoryRequest::Begin { last: None, snapshot: Some(z("2:4")), upto: z("2:3") };
         assert_eq!(from_disk(z("0:0"), true, &h, z("2:4")), Some(request));
+    }
+
+    #[test]
+    fn a_streamed_snapshot_needs_no_files_and_never_takes_transactions_from_a_learner() {
+        let mut h = History::new(z("1:5"), ["1:6", "3:1"].map(|e| (z(e), Bytes::new())));
+        h.streams_snapshots = true;
+        let state = |zxid| Some(HistoryRequest::Begin { last: None, snapshot: Some(z(zxid)), upto: z("1:5") });
+
+        // The leader is not established, so its tree lacks the last transactions.
+        assert_eq!(from_disk(z("1:2"), false, &h, z("3:1")), state("1:5"));
+        assert_eq!(from_disk(z("1:7"), false, &h, z("3:1")), None);
+
+        while h.commit_next().is_some() {}
+        for peer in ["0:0", "1:2", "1:7", "4:0"] {
+            assert_eq!(from_disk(z(peer), true, &h, z("3:1")), state("3:1"));
+        }
     }
 
     #[test]
