@@ -1,6 +1,5 @@
 //! File operations that are atomic and durable, so that a crash never leaves half a file.
 
-use nix::errno::Errno;
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read as _, Write as _};
@@ -38,19 +37,6 @@ impl FileError {
     pub fn is_full(&self) -> bool {
         matches!(self.error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
     }
-
-    /// As [`is_shortage`].
-    pub fn is_shortage(&self) -> bool {
-        is_shortage(&self.error)
-    }
-}
-
-/// Whether the system has too little memory or too few descriptors or processes at the moment. It may have enough later.
-pub fn is_shortage(error: &io::Error) -> bool {
-    matches!(
-        error.raw_os_error().map(Errno::from_raw),
-        Some(Errno::EAGAIN | Errno::ENOMEM | Errno::EMFILE | Errno::ENFILE | Errno::EINTR)
-    )
 }
 
 /// How much is read from a disk at once. Writes to the log may have to wait until such a read is done.

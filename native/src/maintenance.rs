@@ -1,4 +1,4 @@
-//! Carries out snapshots and restores for operators, on the owner thread between two batches.
+//! Carries out restores for operators, on the owner thread between two batches.
 //!
 //! A restore is the last write of a leader's epoch. The leader stores the new state at a zxid of that epoch above all
 //! its proposals, and starts its core again as after a crash. It has the longest history, so it wins the election and
@@ -9,7 +9,7 @@ use crate::context::{OwnerRequest, ServerContext};
 use crate::entropy;
 use crate::mailbox::OwnerMessage;
 use crate::shared_tree::SharedTree;
-use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
+use crate::store::request::{RestoreRefusal, RestoreReply, StagedBackup};
 use crate::store::thread::Storage;
 use zebu_core::config::Config;
 use zebu_core::disk_integrity::DiskIntegrity;
@@ -47,26 +47,13 @@ pub struct Maintenance<'a> {
 }
 
 impl Maintenance<'_> {
-    /// Carries out a request. A restore gets no reply if the disk fails, which stops the server.
-    pub fn run(mut self, request: StoreRequest) {
-        // The sender may have stopped waiting for the reply.
-        match request {
-            StoreRequest::Snapshot(reply) => drop(reply.send(self.snapshot())),
-            StoreRequest::Restore(staged, reply) => {
-                let allowed = self.check(&staged);
-                if allowed.is_err() || self.restore(*staged) {
-                    let _ = reply.send(allowed);
-                }
-            }
+    /// Carries out a restore. It gets no reply if the disk fails, which stops the server.
+    pub fn run(mut self, staged: StagedBackup, reply: RestoreReply) {
+        let allowed = self.check(&staged);
+        if allowed.is_err() || self.restore(staged) {
+            // The sender may have stopped waiting.
+            let _ = reply.send(allowed);
         }
-    }
-
-    fn snapshot(&self) -> Option<Zxid> {
-        self.server.service().serving().filter(|serving| !serving.is_read_only())?;
-        let state = self.server.peer().state();
-        let upto = state.history.committed().min(state.durable());
-        self.storage.compact(upto);
-        Some(upto)
     }
 
     fn check(&self, staged: &StagedBackup) -> Result<(), RestoreRefusal> {
@@ -114,6 +101,7 @@ impl Maintenance<'_> {
         let (lineage, tree, now) = (self.server.peer().lineage(), context.tree.clone(), context.clock.now());
         *self.server = Server::start_with_lineage(config, entropy::seed(), recovered, lineage, tree, now, self.fx);
         self.server.offer_disk(zxid);
+        self.server.offer_snapshot_streams();
         context.last_snapshot.written(zxid);
         true
     }

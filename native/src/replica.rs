@@ -19,7 +19,8 @@ use crate::recording::Recorder;
 use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
 use crate::store::lineage::LineageWriter;
-use crate::store::request::StoreRequest;
+use crate::store::request::{RestoreReply, StagedBackup, StoreRequest};
+use crate::store::snapshot_schedule::SnapshotSchedule;
 use crate::store::thread::Records;
 use crate::stream::Readers;
 use counter_warnings::CounterWarnings;
@@ -58,6 +59,7 @@ pub fn run(
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
+    server.offer_snapshot_streams();
     // The server may have stopped during a reconfiguration. The core only reports changes.
     if server.peer().members().proposed.is_some() {
         outputs.update_transports(server.peer().members());
@@ -83,6 +85,7 @@ pub fn run(
         counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         session_batches: SessionBatches::new(),
+        snapshots: SnapshotSchedule::default(),
         halted: None,
         stopped: false,
     };
@@ -112,6 +115,7 @@ struct Owner<'a> {
     counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
     session_batches: SessionBatches<OwnerRequest>,
+    snapshots: SnapshotSchedule,
     halted: Option<HaltReason>,
     /// Whether a shutdown was requested.
     stopped: bool,
@@ -164,9 +168,6 @@ impl Owner<'_> {
                 let previous = last_ended.take();
                 match message {
                     OwnerMessage::Input(input) => {
-                        if let Input::Compacted { upto } = input {
-                            context.last_snapshot.written(upto);
-                        }
                         let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
                         step(server, now, input, fx, recorder, readers);
                         last_ended = begun.map(|_| Instant::now());
@@ -205,15 +206,24 @@ impl Owner<'_> {
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
-            self.maintain(request);
+            match request {
+                StoreRequest::Snapshot(reply) => self.snapshots.request(reply),
+                StoreRequest::Restore(staged, reply) => self.restore(*staged, reply),
+            }
+        }
+        if self.halted.is_none()
+            && let Some(job) = self.snapshots.next_job(context)
+        {
+            outputs.storage.snapshot(job);
         }
     }
 
-    fn maintain(&mut self, request: StoreRequest) {
+    fn restore(&mut self, staged: StagedBackup, reply: RestoreReply) {
         let Owner { server, fx, messages, outputs: Outputs { context, storage, .. }, .. } = self;
-        Maintenance { server, fx, messages, context, storage }.run(request);
-        // Only a restore has effects. It has replaced the core, so everything that follows the core starts again.
+        Maintenance { server, fx, messages, context, storage }.run(staged, reply);
+        // There are effects if the core was replaced. Then everything that follows the core starts again.
         if !fx.as_slice().is_empty() {
+            self.snapshots = SnapshotSchedule::default();
             self.recorder.take();
             self.recorder = Recorder::start(&context.cfg, server, context.clock.now(), fx.as_slice());
             self.readers.close_all();
@@ -229,7 +239,14 @@ impl Owner<'_> {
             if let Some(audit) = &outputs.audit {
                 audit.observe(fx.as_slice(), &outputs.context.tree);
             }
-            self.halted = outputs::carry_out(fx, &self.server.peer().state().history, outputs, latency, &mut records);
+            self.halted = outputs::carry_out(
+                fx,
+                &self.server.peer().state().history,
+                outputs,
+                latency,
+                &mut records,
+                &mut self.snapshots,
+            );
             if let Some(quorum) = &outputs.quorum {
                 quorum.flush();
             }

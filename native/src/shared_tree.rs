@@ -4,6 +4,7 @@
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
 use crate::net::client_conns::{ClientConns, ConnHandle};
+use crate::store::received;
 use parking_lot::{RwLock, RwLockReadGuard};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use zebu_core::processor::ReadState;
 use zebu_core::processor::read::{Found, Requester, changes_watches};
 use zebu_core::server::ReadStore;
 use zebu_core::server::read_store::Fired;
+use zebu_core::tree::Tree;
 use zebu_core::wire::client::{EventKind, Request, WatcherEvent, event_frame};
 use zebu_core::wire::record::Id;
 
@@ -29,6 +31,11 @@ impl SharedTree {
     /// Creates an empty tree whose watch events go to `links`.
     pub fn new(links: Arc<ClientConns>, metrics: Arc<Metrics>) -> SharedTree {
         SharedTree { state: Arc::default(), links, metrics }
+    }
+
+    /// Changes the tree in a way that fires no watches.
+    pub fn change<T>(&self, f: impl FnOnce(&mut Tree) -> T) -> T {
+        f(&mut self.state.write().tree)
     }
 
     /// Executes a read. Returns the tree's zxid, the events that the read itself triggers, and the result. The caller
@@ -95,6 +102,11 @@ impl SharedTree {
 }
 
 impl ReadStore for SharedTree {
+    fn load_received(&mut self, zxid: Zxid, body: &[u8]) -> Option<Result<Tree, Box<dyn std::error::Error>>> {
+        let (path, compression) = received::file_of(body)?;
+        Some(received::load(path, compression, zxid, self).map_err(Into::into))
+    }
+
     fn read<T>(&self, f: impl FnOnce(&ReadState) -> T) -> T {
         f(&self.state.read())
     }

@@ -487,26 +487,6 @@ fn a_server_does_not_start_if_a_file_cant_be_read() {
     all_have(&ensemble, &kept);
 }
 
-#[test]
-fn a_leader_stops_if_it_cant_read_its_log_for_a_snapshot() {
-    let mut ensemble = Ensemble::new(3, "snapCount=20\n");
-    ensemble.start();
-    let mut kept = write(&ensemble.servers[0], "a", 5);
-    let at = ensemble.leader();
-    let through = (at + 1) % 3;
-    let Some(failing) = Failing::inject(ensemble.servers[at].pid(), "read,pread64:error=EIO") else { return };
-    write_until_it_ends(&mut ensemble, (at, through), "during-", &mut kept);
-    ends_with(
-        &mut ensemble.servers[at],
-        &["can't make a snapshot at", "can't read", "version-2/", "continues from the data that was synced"],
-    );
-    drop(failing);
-    kept.extend(write(&ensemble.servers[through], "without-", 5));
-    ensemble.servers[at].start();
-    ensemble.all_serve();
-    all_have(&ensemble, &kept);
-}
-
 /// A small file system, which is unmounted when this is dropped.
 struct Small(PathBuf);
 

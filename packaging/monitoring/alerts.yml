@@ -49,6 +49,16 @@ groups:
         annotations:
           summary: >-
             A log sync on {{ $labels.instance }} takes more than 100 ms. Give dataLogDir its own disk.
+      # A server without writes needs no new snapshot, so the age alone means nothing.
+      - alert: ZooKeeperSnapshotOld
+        expr: |
+          last_snapshot_age_seconds{job=~"(zebu|zookeeper).*"} > 1800 and snapshot_pending == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} can't complete a snapshot, and its last one is old. Its log says why.
       - alert: ZooKeeperRequestsQueued
         expr: |
           outstanding_requests{job=~"(zebu|zookeeper).*"} > 500

@@ -49,6 +49,8 @@ CASES = [
     ("FrequentElections", {"looking_count": "_", "looking_count_total": "0+1x20"}),
     ("FrequentElections", {"looking_count": "0+1x20", "looking_count_total": "0+1x20"}),
     ("SlowDisk", {"fsynctime_sum": "0+20000x20"}),
+    (None, {"last_snapshot_age_seconds": "9000+60x20", "snapshot_pending": "0x20"}),
+    ("SnapshotOld", {"last_snapshot_age_seconds": "9000+60x20", "snapshot_pending": "1x20"}),
     ("RequestsQueued", {"outstanding_requests": "900x20"}),
     ("FileDescriptorsLow", {"open_file_descriptor_count": "900x20"}),
     ("ConnectionsRefused", {"connection_rejected": "0+1x20"}),
@@ -102,4 +104,5 @@ class Names(MixedTest):
         names = set(monitor(self.led_by_the_last("zebu", "apache", "apache").leader()))
         names |= {f"{name[4:]}_{part}" for name in names if name.startswith("cnt_") for part in ("count", "sum")}
         used = {name.removesuffix("_total") for name in self.used() if not name.startswith("process_")}
-        self.assertEqual(used - names, {"znode_counters_high", "znode_counter_max"})
+        only_zebu = {"znode_counters_high", "znode_counter_max", "last_snapshot_age_seconds", "snapshot_pending"}
+        self.assertEqual(used - names, only_zebu)

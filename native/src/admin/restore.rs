@@ -21,7 +21,7 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -223,7 +223,7 @@ impl Restores {
             tree.install_config(members.text().into(), members.version(), crate::clock::wall_millis());
         }
         let file = self.dir.join(STAGED);
-        snapshots::write_as(&file, &tree, Compression::None, &AtomicBool::new(false))?;
+        snapshots::write_as(&file, &tree, Compression::None)?;
         Ok(StagedBackup { tree, file, accepted: backup.accepted_epoch(), config_version: members.version(), overwrite })
     }
 

@@ -5,33 +5,27 @@ use super::rate_limit::RateLimit;
 use super::response::{failure, success};
 use crate::config_file::Admin;
 use crate::context::{OwnerRequest, ServerContext};
-use crate::files::{self, FileError};
-use crate::store::request::StoreRequest;
-use crate::store::snapshot_builder::{Budget, NewState, SnapshotBuildError, build};
-use crate::store::snapshots::Unusable;
+use crate::store::live_snapshot::LiveSnapshot;
+use crate::store::request::{SnapshotFailure, StoreRequest};
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use bytes::Bytes;
 use futures_core::Stream;
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::path::Path;
+use std::io;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::mpsc::{Receiver, channel};
 use tokio::sync::oneshot;
-use zebu_core::disk::adler::Adler32;
-use zebu_core::disk::snapshot::{LAST_ZXID_SIZE, SnapshotWriter};
+use tracing::warn;
+use zebu_core::disk::snapshot::LAST_ZXID_SIZE;
 use zebu_core::id::Zxid;
-use zebu_core::server::ReadStore as _;
 
 /// How many pieces of about 64 KiB are buffered for a slow reader.
 const PIECES: usize = 16;
-
-/// How long to wait until all applied transactions are on disk.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Takes snapshots, with a minimum interval.
 #[derive(Debug)]
@@ -46,8 +40,7 @@ impl Snapshots {
         Snapshots { enabled: cfg.snapshots, limit: Mutex::new(RateLimit::new(cfg.snapshot_interval)) }
     }
 
-    /// Takes a snapshot of the state at the zxid in the header `last_zxid`. Like the server's own snapshots, it is built
-    /// from files. The tree in memory is not locked, so clients don't wait for it.
+    /// Takes a snapshot of the state at the zxid in the header `last_zxid`.
     pub async fn take(
         &self,
         context: &ServerContext,
@@ -82,30 +75,23 @@ impl Snapshots {
     }
 }
 
-async fn download(context: &ServerContext) -> Result<Response<Body>, BuildError> {
-    let now = Now::durable(context).await.ok_or(BuildError::NotDurable)?;
-    let (snapshots, logs) = (context.cfg.data_dir.join("version-2"), context.cfg.data_log_dir.join("version-2"));
-    let (state, size) = tokio::task::spawn_blocking(move || now.build(&snapshots, &logs)).await??;
-    let zxid = state.zxid();
-    let mut response = Response::new(stream(state));
+async fn download(context: &ServerContext) -> Result<Response<Body>, SnapshotFailure> {
+    // On the owner thread, so that the role and the tree belong together.
+    let begun = context.inspect(|server| server.service().serving().map(|_| LiveSnapshot::begin(server.store()))).await;
+    let snapshot = begun.ok_or(SnapshotFailure::Cancelled)?.ok_or(SnapshotFailure::NoLeader)?;
+
+    let (zxid, size) = (snapshot.zxid(), snapshot.file_size() + LAST_ZXID_SIZE as u64);
+    let mut response = Response::new(stream(snapshot));
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     Ok(with_headers(response, zxid, size))
 }
 
 /// Has the server write a snapshot to its data directory, and waits for the file.
-async fn write_on_server(context: &ServerContext, command: &str) -> Result<Response<Body>, BuildError> {
-    Now::durable(context).await.ok_or(BuildError::NotDurable)?;
-    let (reply, started) = oneshot::channel();
+async fn write_on_server(context: &ServerContext, command: &str) -> Result<Response<Body>, SnapshotFailure> {
+    let (reply, result) = oneshot::channel();
     context.owner.request(OwnerRequest::Store(StoreRequest::Snapshot(reply)));
-    let wanted = started.await.ok().flatten().ok_or(BuildError::NoLeader)?;
-    while context.last_snapshot.get().0 < wanted {
-        context.serving().ok_or(BuildError::NoLeader)?;
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    let newest = files::snapshots(&context.cfg.data_dir.join("version-2"))?.pop();
-    let (zxid, _, path) = newest.ok_or(BuildError::Differs(wanted))?;
-    let size = path.metadata().map_err(FileError::new("can't read", &path))?.len();
-    Ok(with_headers(success(command, &Pairs::<&str, ()>(Vec::new())), zxid, size))
+    let written = result.await.unwrap_or(Err(SnapshotFailure::Cancelled))?;
+    Ok(with_headers(success(command, &Pairs::<&str, ()>(Vec::new())), written.zxid, written.size))
 }
 
 fn with_headers(mut response: Response<Body>, zxid: Zxid, size: u64) -> Response<Body> {
@@ -116,130 +102,30 @@ fn with_headers(mut response: Response<Body>, zxid: Zxid, size: u64) -> Response
     response
 }
 
-/// The requested state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Now {
-    zxid: Zxid,
-    digest: i64,
-}
-
-/// Why the state can't be built from the files.
-#[derive(Debug, thiserror::Error)]
-enum BuildError {
-    /// They can't be read.
-    #[error(transparent)]
-    Files(#[from] SnapshotBuildError),
-    /// The last snapshot can't be read again.
-    #[error(transparent)]
-    Unusable(#[from] Unusable),
-    /// They were replaced meanwhile, or are damaged.
-    #[error("the data on disk differs from the data in memory at zxid {0}")]
-    Differs(Zxid),
-    /// The new file can't be found.
-    #[error(transparent)]
-    File(#[from] FileError),
-    /// The disk is slow.
-    #[error("the latest transactions are not on disk yet; try again")]
-    NotDurable,
-    /// It is unknown what is committed.
-    #[error("this server has no leader; try again when it has one")]
-    NoLeader,
-    /// The thread panicked.
-    #[error(transparent)]
-    Thread(#[from] tokio::task::JoinError),
-}
-
-impl Now {
-    /// The state now, once all of it is on disk. `None` if that takes too long.
-    async fn durable(context: &ServerContext) -> Option<Now> {
-        let begun = Instant::now();
-        let mut wanted = None;
-        while begun.elapsed() < SYNC_TIMEOUT {
-            let tree = context.tree.clone();
-            // Both values are read on the owner thread, which applies transactions, so that they match.
-            let (applied, durable) = context
-                .inspect(move |server| {
-                    let applied = tree.read(|s| Now { zxid: s.tree.applied(), digest: s.tree.digest() });
-                    (applied, server.peer().state().durable())
-                })
-                .await?;
-            let now = *wanted.get_or_insert(applied);
-            if durable >= now.zxid {
-                return Some(now);
-            }
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-        None
-    }
-
-    /// Builds the state from the files, and returns it with the size of its snapshot file. It may be a later state if
-    /// there is already a newer snapshot.
-    fn build(self, snapshots: &Path, logs: &Path) -> Result<(NewState, u64), BuildError> {
-        let never = AtomicBool::new(false);
-        let Some(mut state) = build(snapshots, logs, self.zxid, Budget::ANY, &never)? else {
-            return Err(BuildError::Differs(self.zxid));
-        };
-        if state.zxid() == self.zxid && state.digest() != self.digest {
-            return Err(BuildError::Differs(self.zxid));
-        }
-        let mut size = LAST_ZXID_SIZE as u64;
-        state.write_file(|piece| size += piece.len() as u64)?;
-        Ok((state, size))
-    }
-}
-
 /// Streams the snapshot file. A separate thread writes it as fast as the client reads. If the thread fails, the response
 /// is cut off.
-fn stream(mut state: NewState) -> Body {
+fn stream(snapshot: LiveSnapshot) -> Body {
     let (pieces, queue) = channel(PIECES);
     tokio::task::spawn_blocking(move || {
-        let (mut gone, mut sum) = (false, Adler32::new());
-        let written = state.write_file(|piece| {
-            sum.update(&piece);
-            gone = gone || pieces.blocking_send(Ok(piece)).is_err();
-        });
-        // Apache's `restore` has no file name, so it takes the zxid from here. If sending fails, the client has gone.
-        let _ = pieces.blocking_send(written.map(|()| SnapshotWriter::last_zxid(sum, state.zxid())));
+        let zxid = snapshot.zxid();
+        let send = |piece| pieces.blocking_send(Ok(piece)).map_err(|_| io::Error::other("the client has gone"));
+        // Apache's `restore` has no file name, so it takes the zxid from the end of the file.
+        if let Err(error) = snapshot.write_file(Some(zxid), send) {
+            warn!("the download of the snapshot at {zxid} is incomplete: {error}");
+            // If this fails too, the client has gone.
+            let _ = pieces.blocking_send(Err(error));
+        }
     });
     Body::from_stream(Pieces(queue))
 }
 
 /// The response body.
-struct Pieces(Receiver<Result<Bytes, Unusable>>);
+struct Pieces(Receiver<io::Result<Bytes>>);
 
 impl Stream for Pieces {
-    type Item = Result<Bytes, Unusable>;
+    type Item = io::Result<Bytes>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         self.0.poll_recv(cx)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use zebu_core::disk::names::Compression;
-    use zebu_core::tree::Tree;
-
-    #[tokio::test]
-    async fn the_state_is_built_from_files_and_must_match() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let tree = Tree::new();
-        crate::store::snapshots::write(folder.path(), &tree, Compression::None, &AtomicBool::new(false))
-            .expect("written");
-        let now = Now { zxid: tree.applied(), digest: tree.digest() };
-        let (state, size) = now.build(folder.path(), folder.path()).expect("made");
-        let mut file = Vec::new();
-        tree.write_file(|piece| file.extend_from_slice(&piece));
-        let streamed = axum::body::to_bytes(stream(state), 1 << 20).await.expect("a body");
-        assert!(streamed.starts_with(&file) && streamed.len() as u64 == size);
-        assert_eq!(zebu_core::disk::snapshot::Snapshot::open(streamed).expect("valid").last_zxid, Some(now.zxid));
-        let other = Now { digest: now.digest + 1, ..now };
-        assert!(matches!(other.build(folder.path(), folder.path()), Err(BuildError::Differs(at)) if at == now.zxid));
-        let later = Now { zxid: Zxid(1 << 32 | 1), ..now };
-        assert!(matches!(
-            later.build(folder.path(), folder.path()),
-            Err(BuildError::Files(SnapshotBuildError::Short { .. }))
-        ));
     }
 }

@@ -117,7 +117,7 @@ impl ServerAudit {
             AuditTarget::StandardError => None,
             AuditTarget::File(path) => Some(LogFile::open(path).map_err(FileError::new("can't open", path))?),
         };
-        let user = std::env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string());
+        let user = std::env::var("USER").unwrap_or_else(|_| nix::unistd::getuid().to_string());
         Ok(ServerAudit { log: Arc::new(AuditLog { file: file.map(Mutex::new), user }), has_started: false })
     }
 

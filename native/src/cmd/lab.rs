@@ -195,7 +195,6 @@ mod tests {
     use super::*;
     use crate::store::snapshots;
     use clap::Parser as _;
-    use std::sync::atomic::AtomicBool;
     use zebu_core::disk::names::Compression;
     use zebu_core::disk::txn_log;
     use zebu_core::id::{SessionId, Zxid};
@@ -232,7 +231,7 @@ mod tests {
         std::fs::create_dir(&dir).unwrap();
         let mut tree = Tree::new();
         tree.apply(&txn(1, create("table")));
-        snapshots::write(&dir, &tree, Compression::None, &AtomicBool::new(false)).unwrap();
+        snapshots::write(&dir, &tree, Compression::None).unwrap();
         let bodies = [
             create("table"),
             create("plain"),

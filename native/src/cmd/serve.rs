@@ -116,12 +116,6 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
     }
 }
 
-/// The path of this program, which stays valid after the file was replaced by a newer version.
-fn this_program() -> Option<PathBuf> {
-    let linked = PathBuf::from("/proc/self/exe");
-    if linked.exists() { Some(linked) } else { std::env::current_exe().ok() }
-}
-
 /// Starts logging to standard error. `filter` is the log filter of the command line.
 ///
 /// # Errors
@@ -193,9 +187,6 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         snapshot_dir: dirs.snapshots.clone(),
         log_dir: dirs.logs.clone(),
         compression: cfg.compression,
-        program: this_program(),
-        check_digests: cfg.check_digests,
-        tree: Some(context.tree.clone()),
         pre_alloc: cfg.pre_alloc,
         log_limit: cfg.log_limit,
         force_sync: cfg.force_sync,

@@ -3,7 +3,6 @@ use crate::store::snapshots;
 use bytes::BytesMut;
 use std::fs;
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
 use zebu_core::disk::names::Compression;
 use zebu_core::disk::txn_log;
 use zebu_core::id::{Epoch, SessionId, Zxid};
@@ -24,7 +23,7 @@ fn folder(dir: PathBuf, id: Option<i64>, epoch: i64, count: u32, config: &'stati
     }
     let mut tree = Tree::new();
     tree.install_config(config.into(), 0, 0);
-    snapshots::write(&files, &tree, Compression::None, &AtomicBool::new(false)).unwrap();
+    snapshots::write(&files, &tree, Compression::None).unwrap();
     let mut log = BytesMut::new();
     txn_log::put_header(&mut log);
     for n in 1..=count + 1 {

@@ -32,6 +32,7 @@ impl ServerContext {
         most.into_iter().for_each(|most| out.gauge("process_max_fds", most));
         out.gauge("process_start_time_seconds", self.metrics.start_time);
         process::write_to(&mut out);
+        self.last_snapshot.write_to(&mut out);
         out.gauge("num_alive_connections", self.conns.len());
         // Kept for dashboards that use it.
         out.gauge("inline_connections", 0_usize);

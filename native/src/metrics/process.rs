@@ -9,11 +9,17 @@ pub fn write_to(out: &mut Report) {
     if let Ok(used) = clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID) {
         out.real_counter("process_cpu_seconds_total", Number::rounded(Duration::from(used).as_secs_f64()));
     }
-    let Ok(status) = std::fs::read_to_string("/proc/self/status") else { return };
-    for (name, key) in [("process_resident_memory_bytes", "VmRSS:"), ("process_virtual_memory_bytes", "VmSize:")] {
-        let text = status.lines().find_map(|line| line.strip_prefix(key)?.strip_suffix(" kB"));
-        if let Some(kib) = text.and_then(|text| text.trim().parse::<u64>().ok()) {
-            out.gauge(name, kib << 10);
-        }
-    }
+    resident_bytes().into_iter().for_each(|bytes| out.gauge("process_resident_memory_bytes", bytes));
+    status_bytes("VmSize:").into_iter().for_each(|bytes| out.gauge("process_virtual_memory_bytes", bytes));
+}
+
+/// The memory that this process uses.
+pub fn resident_bytes() -> Option<usize> {
+    status_bytes("VmRSS:")
+}
+
+fn status_bytes(key: &str) -> Option<usize> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let kib = status.lines().find_map(|line| line.strip_prefix(key)?.strip_suffix(" kB"))?;
+    kib.trim().parse::<usize>().ok()?.checked_mul(1024)
 }

@@ -9,7 +9,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use std::os::fd::{AsRawFd, RawFd};
 use tracing::{info, warn};
 
-/// For files and the like: logs, snapshots, epoch files, folders, listeners, the snapshot process, and event handles of
+/// For files and the like: logs, snapshots, epoch files, folders, listeners, and event handles of
 /// threads.
 const FILES: u64 = 64;
 

@@ -5,12 +5,11 @@
 //! accept everything, a task sends the rest, and also all later packets until it has finished. Handshakes and
 //! connections with TLS stay on the threads of the peers, so that the owner thread never encrypts.
 //!
-//! A separate thread ([`history`]) reads old transactions for a learner from the disk, as fast as they can be sent.
+//! A separate thread ([`history`]) produces old transactions or a snapshot for a learner, as fast as they can be sent.
 
 mod history;
 mod log_stream;
 mod retention;
-mod snapshot_body;
 #[cfg(test)]
 mod tests;
 
@@ -20,14 +19,19 @@ use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::mailbox::{Mailbox, packet_weight};
+use crate::memory_limit::usable_memory;
 use crate::metrics::observers::Transport;
+use crate::shared_tree::SharedTree;
 use crate::store::backlog::{DiskBacklog, Source};
+use crate::store::live_snapshot::LiveSnapshot;
+use crate::store::received::Receiving;
 use bytes::{Buf as _, Bytes, BytesMut};
 use history::HistoryFiles;
 use parking_lot::Mutex;
 use retention::Retention;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{
     AtomicBool, AtomicU64, AtomicUsize,
@@ -42,6 +46,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 use zebu_core::config::Membership;
+use zebu_core::disk::names::Compression;
 use zebu_core::disk::txn_log::MAX_ENTRY;
 use zebu_core::effect::DropReason;
 use zebu_core::id::{ConnId, ServerId};
@@ -63,6 +68,9 @@ const EARLY_WRITE_BYTES: usize = 96 << 10;
 
 /// The buffer size for received packets.
 const READ_BYTES: usize = 128 << 10;
+
+/// From this size on, a snapshot is written to a file while it arrives.
+const LARGE_SNAPSHOT: usize = 2 << 20;
 
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
@@ -95,6 +103,8 @@ struct Shared<Q> {
     open: Mutex<BTreeMap<ConnId, Queue>>,
     next: AtomicU64,
     limits: Limits,
+    /// Where and how a leader's large snapshot is written while it arrives. `None` to keep it in memory.
+    large_snapshots: Option<(PathBuf, Compression)>,
     /// `clientMemoryLimitInKb` in bytes, which limits the requests that a learner forwards.
     client_memory: usize,
     /// How long a peer may give no sign of life. The core has shorter limits for peers that it knows.
@@ -178,13 +188,6 @@ impl Limit {
     }
 }
 
-/// The largest snapshot accepted from a leader in bytes: half of the machine's memory, but at least one gigabyte. Building
-/// the tree needs twice the size.
-fn snapshot_limit() -> usize {
-    let total = nix::sys::sysinfo::sysinfo().map_or(0, |info| info.ram_total());
-    usize::try_from(total / 2).unwrap_or(usize::MAX).max(1 << 30)
-}
-
 impl<Q: Send + 'static> Quorum<Q> {
     /// Opens the port. Must be called inside the runtime of the peers; `owner` is that of the owner thread.
     ///
@@ -207,7 +210,9 @@ impl<Q: Send + 'static> Quorum<Q> {
             owner,
             open: Mutex::default(),
             next: AtomicU64::new(0),
-            limits: Limits { field, snapshot: snapshot_limit() },
+            limits: Limits { field, snapshot: usable_memory() },
+            // A replay needs the body itself.
+            large_snapshots: cfg.recording.is_none().then(|| (cfg.data_dir.join("version-2"), cfg.compression)),
             client_memory: cfg.limits.memory,
             silence: core.init_time().max(core.sync_time()),
             security,
@@ -300,8 +305,12 @@ impl<Q: Send + 'static> Quorum<Q> {
         }
     }
 
-    /// Sends a learner transactions from the disk, after all messages that are already queued.
-    pub fn send_history(&self, conn: ConnId, request: HistoryRequest) {
+    /// Sends a learner transactions from the disk or a snapshot of `tree`, after all messages that are already queued.
+    pub fn send_history(&self, conn: ConnId, request: HistoryRequest, tree: &SharedTree) {
+        // It has to begin here: later, the tree may be that of another leader.
+        let snapshot =
+            matches!(request, HistoryRequest::Begin { snapshot: Some(_), .. }).then(|| LiveSnapshot::begin(tree));
+
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         queue.limit = Limit::History;
@@ -309,17 +318,13 @@ impl<Q: Send + 'static> Quorum<Q> {
         let (pieces, taken) = channel(history::PIECES);
         let (files, mailbox) = (self.files.clone(), self.shared.mailbox.clone());
         let thread = std::thread::Builder::new().name("zebu-history".into()).spawn(move || {
-            history::send(&files, conn, request, &pieces, &|input| mailbox.push(input));
+            history::send(&files, conn, request, snapshot, &pieces, &|input| mailbox.push(input));
         });
         match thread {
             Ok(_) => queue.hand_over(Outgoing::History(taken)),
             Err(error) => {
                 warn!("quorum connection {conn}: can't start a thread to read transactions for the learner: {error}");
-                let why = match request {
-                    HistoryRequest::Begin { .. } => HistoryFault::NotThere,
-                    HistoryRequest::Continue { .. } => HistoryFault::Interrupted,
-                };
-                self.shared.mailbox.push(Input::HistoryFailed { conn, why });
+                self.shared.mailbox.push(Input::HistoryFailed { conn, why: HistoryFault::Interrupted });
             }
         }
     }
@@ -499,6 +504,13 @@ impl<Q: Send + 'static> Shared<Q> {
         }
     }
 
+    /// The body of a SNAP for the core: `rest` itself, or the reference to a file.
+    async fn end_snapshot(&self, receiving: Option<Receiving>, rest: Bytes) -> Result<Bytes, String> {
+        let Some(receiving) = receiving else { return Ok(rest) };
+        let body = receiving.finish(rest).await.map_err(|failure| format!("{failure} ({})", failure.advice()));
+        body.inspect_err(|what| self.mailbox.push(Input::StorageFailed { what: what.clone() }))
+    }
+
     async fn receive(&self, conn: ConnId, mut read: Reader, mut buf: BytesMut, other: Sender) -> Result<(), String> {
         let mut decoder = PacketDecoder::new(other, self.limits_for(other));
         let source = match other {
@@ -507,7 +519,7 @@ impl<Q: Send + 'static> Shared<Q> {
         };
         let mut is_first = true;
         let (mut packets, mut retention) = (Vec::new(), Retention::default());
-        let mut reported = Instant::now();
+        let (mut reported, mut receiving) = (Instant::now(), None);
         loop {
             if is_first && !buf.is_empty() {
                 is_first = false;
@@ -515,6 +527,10 @@ impl<Q: Send + 'static> Shared<Q> {
             }
             let malformed = loop {
                 match decoder.next(&mut buf) {
+                    Ok(Some(PeerMsg::Snap { zxid, body })) => {
+                        let body = self.end_snapshot(receiving.take(), body).await?;
+                        packets.push(Input::Packet { conn, msg: PeerMsg::Snap { zxid, body } });
+                    }
                     Ok(Some(msg)) => packets.push(Input::Packet { conn, msg }),
                     Ok(None) => break None,
                     Err(e) => break Some(e.to_string()),
@@ -533,6 +549,11 @@ impl<Q: Send + 'static> Shared<Q> {
             }
             if let Some(why) = malformed {
                 return Err(why);
+            }
+            if let Some((dir, compression)) = self.large_snapshots.as_ref().filter(|_| buf.len() >= LARGE_SNAPSHOT)
+                && let Some(part) = decoder.take_snapshot_part(&mut buf)
+            {
+                receiving.get_or_insert_with(|| Receiving::begin(dir, *compression, conn)).add(part).await;
             }
             if buf.capacity() - buf.len() < READ_BYTES / 4 {
                 buf.reserve(READ_BYTES);

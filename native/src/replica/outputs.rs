@@ -6,6 +6,7 @@ use crate::context::{OwnerRequest, ServerContext, role};
 use crate::latency::LatencyTracker;
 use crate::net::election::Election;
 use crate::net::quorum::Quorum;
+use crate::store::snapshot_schedule::SnapshotSchedule;
 use crate::store::thread::{Records, Storage};
 use crate::trace_mask::{self, TraceMask};
 use std::cell::LazyCell;
@@ -86,6 +87,7 @@ pub(super) fn carry_out(
     out: &Outputs,
     latency: &mut LatencyTracker,
     records: &mut Records,
+    snapshots: &mut SnapshotSchedule,
 ) -> Option<HaltReason> {
     let context = &out.context;
     let uncommitted = LazyCell::new(|| history.after(history.committed()).map(|entry| entry.txn.len()).sum::<usize>());
@@ -136,7 +138,7 @@ pub(super) fn carry_out(
                 None => context.owner.push(Input::DialFailed { to }),
             },
             Effect::SendHistory { conn, request } => match &out.quorum {
-                Some(quorum) => quorum.send_history(conn, request),
+                Some(quorum) => quorum.send_history(conn, request, &context.tree),
                 None => context.owner.push(Input::HistoryFailed { conn, why: HistoryFault::NotThere }),
             },
             Effect::Drop { conn, why } => {
@@ -144,11 +146,7 @@ pub(super) fn carry_out(
                     quorum.drop_conn(conn, &why);
                 }
             }
-            Effect::Compact { upto } => {
-                // After the transactions that it covers.
-                out.storage.store(std::mem::take(records));
-                out.storage.compact(upto);
-            }
+            Effect::Compact { .. } => snapshots.set_due(),
             Effect::Serving(serving) => {
                 *context.serving.lock() = serving;
                 let leads = serving.is_some_and(|s| s.role == ServerState::Leading);

@@ -6,7 +6,7 @@
 
 use super::log_index::LogIndex;
 use super::snapshots::{self, SnapshotFile};
-use super::{containment, damage_marker, replaced_files};
+use super::{containment, damage_marker, received, replaced_files};
 use crate::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
 use tracing::warn;
@@ -24,7 +24,10 @@ pub fn install(
     compression: Compression,
 ) -> Result<(), FileError> {
     let path = snapshot_dir.join(format!("{PREFIX}{:x}{}", zxid.0, compression.suffix()));
-    snapshots::write_around(&path, body, compression)?;
+    match received::file_of(body) {
+        Some((file, _)) => files::rename(file, &path)?,
+        None => snapshots::write_around(&path, body, compression)?,
+    }
 
     let state = Begun { zxid, compression, path };
     keep_old_files(snapshot_dir, log_dir, &state)?;

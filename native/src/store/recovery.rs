@@ -15,7 +15,6 @@ use bytes::Bytes;
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 use tracing::{info, warn};
 use zebu_core::disk::names::{Compression, DataFile};
@@ -179,7 +178,7 @@ pub fn recover(
     if reader.snapshot().is_none() {
         require_no_history(&dirs.snapshots)?;
         // Apache's server does not start without a snapshot either.
-        snapshots::write(&dirs.snapshots, &tree, Compression::None, &AtomicBool::new(false))?;
+        snapshots::write(&dirs.snapshots, &tree, Compression::None)?;
     }
     let snapshot = tree.applied();
     let last = tail.last().map_or(snapshot, |(zxid, _)| *zxid);
@@ -229,7 +228,7 @@ pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
              because this setting can hide the loss of a snapshot",
             dirs.snapshots.display()
         );
-        snapshots::write(&dirs.snapshots, &Tree::new(), Compression::None, &AtomicBool::new(false))?;
+        snapshots::write(&dirs.snapshots, &Tree::new(), Compression::None)?;
     }
     Ok(())
 }
@@ -377,6 +376,8 @@ impl LogReader {
 
     /// The next transaction and its bytes.
     pub fn next_txn(&mut self, repair: Repair) -> Result<Option<(Txn, Bytes)>, RecoveryError> {
+        // Damage doesn't matter if the record after it shows that the snapshot has the damaged transactions.
+        let mut damage = None;
         loop {
             let Some((path, scanner)) = &mut self.open else {
                 let Some((_, path)) = self.files.pop() else { return self.require_none_before(None).map(|()| None) };
@@ -387,11 +388,26 @@ impl LogReader {
             let Some(record) = scanner.next_record()? else {
                 let end = scanner.end().cloned().unwrap_or(LogEnd::Clean { at: HEADER_SIZE });
                 let path = path.clone();
+                if matches!(end, LogEnd::Damaged { .. }) && self.last_entry.is_none() && scanner.skip_damage() {
+                    damage.get_or_insert((path, end));
+                    continue;
+                }
                 self.open = None;
+                let (path, end) = damage.take().unwrap_or((path, end));
                 self.file_ended(path, end, repair)?;
                 continue;
             };
             let zxid = record.zxid;
+            if let Some((path, end)) = damage.take() {
+                if zxid > self.last && self.last.next() != Some(zxid) {
+                    return Err(RecoveryError::Damaged { path, end, last: self.last });
+                }
+                warn!(
+                    "{}: {end}. The snapshot has these transactions, so nothing is lost; check the disk",
+                    path.display()
+                );
+            }
+
             // Up to the snapshot any record is allowed; after it only a repetition of the last one.
             let covered = self.last_entry.is_none() && zxid <= self.last;
             let repeated = zxid == self.last && self.last_entry.as_ref().is_some_and(|last| *last == record.entry);

@@ -1,16 +1,39 @@
 //! Requests of operators that change the files of a running server.
 
+use super::snapshot_thread::Written;
+use crate::files::FileError;
 use std::path::PathBuf;
+use std::sync::Arc;
 use tokio::sync::oneshot;
-use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::id::{Epoch, ServerId};
 use zebu_core::tree::Tree;
 
 /// A request that the owner thread passes to the storage thread, in order with the core's effects.
 pub enum StoreRequest {
-    /// Start a snapshot. The reply is its zxid, or `None` if the server has no leader.
-    Snapshot(oneshot::Sender<Option<Zxid>>),
+    /// Write a snapshot.
+    Snapshot(SnapshotReply),
     /// Replace all data.
-    Restore(Box<StagedBackup>, oneshot::Sender<Result<(), RestoreRefusal>>),
+    Restore(Box<StagedBackup>, RestoreReply),
+}
+
+/// Where an operator waits for a snapshot.
+pub type SnapshotReply = oneshot::Sender<Result<Written, SnapshotFailure>>;
+
+/// Where an operator waits for a restore.
+pub type RestoreReply = oneshot::Sender<Result<(), RestoreRefusal>>;
+
+/// Why there is no snapshot.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum SnapshotFailure {
+    /// It is unknown what is committed.
+    #[error("this server has no leader; try again when it has one")]
+    NoLeader,
+    /// The server had something else to do.
+    #[error("the server is busy, is stopping, or has replaced its data; try again")]
+    Cancelled,
+    /// The file can't be written.
+    #[error(transparent)]
+    File(Arc<FileError>),
 }
 
 /// A backup that is ready to replace all data.

@@ -5,10 +5,11 @@ use super::log_file::LogFile;
 use super::pipeline;
 use super::write_buffer::WriteBuffer;
 use crate::files::{self, AT_ONCE, FileError, ReadAhead};
+use crate::metrics::report::Report;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::fs::{self, File};
-use std::io::{self, BufReader, BufWriter, Read, Seek as _, SeekFrom, Write};
+use std::io::{self, BufReader, Read, Seek as _, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::UNIX_EPOCH;
@@ -42,21 +43,13 @@ pub enum SnapshotsError {
 
 /// Loads the newest valid snapshot like [`load`]; `None` if there is no snapshot.
 pub fn newest(dir: &Path, read_ahead: ReadAhead) -> Result<Option<(DigestCheck, Tree)>, SnapshotsError> {
-    newest_with(dir, |zxid, compression, path| load(zxid, compression, path, read_ahead))
-}
-
-/// Calls `load` for the snapshots, newest first, until one is valid; `None` if there is no snapshot.
-pub(super) fn newest_with<T>(
-    dir: &Path,
-    mut load: impl FnMut(Zxid, Compression, &Path) -> Result<T, Unusable>,
-) -> Result<Option<T>, SnapshotsError> {
     let mut first_fault = None;
     let mut count = 0;
     for (zxid, compression, path) in files::snapshots(dir)?.into_iter().rev() {
         if count == CANDIDATES {
             break;
         }
-        match load(zxid, compression, &path) {
+        match load(zxid, compression, &path, read_ahead) {
             Ok(loaded) => return Ok(Some(loaded)),
             // It may be valid, so it must not be skipped.
             Err(Unusable::Unreadable(error)) => return Err(error.into()),
@@ -75,27 +68,44 @@ pub(super) fn newest_with<T>(
 
 /// The newest snapshot and when it was written, for operators.
 #[derive(Debug)]
-pub struct LastSnapshot(Mutex<(Zxid, i64)>);
+pub struct LastSnapshot {
+    newest: Mutex<(Zxid, i64)>,
+    /// Whether the next one is due or is being written.
+    is_pending: AtomicBool,
+}
 
 impl LastSnapshot {
     /// Finds the newest snapshot up to `state`, with which the server starts; `state` itself if there is no file.
     pub fn found(dir: &Path, state: Zxid) -> LastSnapshot {
         let newest = files::snapshots(dir).unwrap_or_default().into_iter().rfind(|(zxid, ..)| *zxid <= state);
-        let Some((zxid, _, path)) = newest else { return LastSnapshot(Mutex::new((state, 0))) };
-        let modified = fs::metadata(path).and_then(|file| file.modified()).ok();
+        let zxid = newest.as_ref().map_or(state, |(zxid, ..)| *zxid);
+        let modified = newest.and_then(|(.., path)| fs::metadata(path).and_then(|file| file.modified()).ok());
         let since_1970 = modified.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
         let seconds = since_1970.and_then(|time| i64::try_from(time.as_secs()).ok());
-        LastSnapshot(Mutex::new((zxid, seconds.unwrap_or(0))))
+        LastSnapshot { newest: Mutex::new((zxid, seconds.unwrap_or(0))), is_pending: AtomicBool::new(false) }
     }
 
     /// Records that a snapshot was written now.
     pub fn written(&self, zxid: Zxid) {
-        *self.0.lock() = (zxid, crate::clock::wall_millis() / 1000);
+        *self.newest.lock() = (zxid, crate::clock::wall_millis() / 1000);
     }
 
     /// Its zxid, and when it was written, in seconds since 1970.
     pub fn get(&self) -> (Zxid, i64) {
-        *self.0.lock()
+        *self.newest.lock()
+    }
+
+    /// Records whether the next one is due or is being written.
+    pub fn set_pending(&self, is_pending: bool) {
+        self.is_pending.store(is_pending, Relaxed);
+    }
+
+    /// Adds the metrics.
+    pub fn write_to(&self, out: &mut Report) {
+        out.gauge("snapshot_pending", usize::from(self.is_pending.load(Relaxed)));
+        if let (_, written @ 1..) = self.get() {
+            out.gauge("last_snapshot_age_seconds", (crate::clock::wall_millis() / 1000 - written).max(0));
+        }
     }
 }
 
@@ -237,81 +247,65 @@ pub(super) fn load(
     Ok((DigestCheck::new(&tree, digest), tree))
 }
 
-/// Writes `snapshot.<applied>` atomically and durably. If `cancelled` becomes true before the end, no file is written and
-/// the result is `Ok(false)`.
-pub fn write(dir: &Path, tree: &Tree, compression: Compression, cancelled: &AtomicBool) -> Result<bool, FileError> {
-    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression, cancelled)
+/// Writes `snapshot.<applied>` atomically and durably.
+pub fn write(dir: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
+    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression)
 }
 
 /// Like [`write`], with any name.
-pub fn write_as(path: &Path, tree: &Tree, compression: Compression, cancelled: &AtomicBool) -> Result<bool, FileError> {
-    write_whole(path, |file| {
-        let file = pack(file, compression, cancelled, |take| {
-            tree.write_file(take);
-            Ok(())
-        })?;
-        Ok((!cancelled.load(Relaxed)).then_some(file))
-    })
+pub fn write_as(path: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
+    create(path, compression, |out| write_tree(tree, out)).map(drop)
+}
+
+/// Writes the snapshot file of a tree that nobody changes.
+pub fn write_tree(tree: &Tree, out: &mut dyn Write) -> io::Result<()> {
+    let mut result = Ok(());
+    tree.write_file(|piece| {
+        if result.is_ok() {
+            result = out.write_all(&piece);
+        }
+    });
+    result
 }
 
 /// Writes a snapshot file with a body that the leader sent, atomically and durably.
 pub fn write_around(path: &Path, body: &[u8], compression: Compression) -> Result<(), FileError> {
-    let never = AtomicBool::new(false);
-    let pieces = |take: &mut dyn FnMut(Bytes)| {
-        let (before, after) = SnapshotWriter::frame(body, None);
-        take(before);
-        body.chunks(AT_ONCE).for_each(|piece| take(Bytes::copy_from_slice(piece)));
-        take(after);
-        Ok(())
-    };
-    write_whole(path, |file| pack(file, compression, &never, pieces).map(Some))?;
-    Ok(())
+    let (before, after) = SnapshotWriter::frame(body, None);
+    create(path, compression, |out| [&before, body, &after].iter().try_for_each(|part| out.write_all(part))).map(drop)
 }
 
-/// Writes a file that gets its name only when it is complete and durable. `fill` writes the content and returns the file.
-/// If it returns `None`, the file is discarded and the result is `Ok(false)`.
-pub(super) fn write_whole(
+/// Writes a file that gets its name only when it is complete and durable. Returns its size.
+pub(super) fn create(
     path: &Path,
-    fill: impl FnOnce(GrowingFile) -> io::Result<Option<GrowingFile>>,
-) -> Result<bool, FileError> {
+    compression: Compression,
+    fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Result<u64, FileError> {
     let beside = files::beside(path);
     // An earlier try may have left one.
     files::remove(&beside)?;
     let file = WriteBuffer::new(AT_ONCE).and_then(|buffer| LogFile::create(&beside, true, buffer));
-    let filled = fill(GrowingFile(file.map_err(FileError::new("can't create", &beside))?));
-    let Some(GrowingFile(file)) = filled.map_err(FileError::new("can't write", &beside))? else {
-        files::remove(&beside)?;
-        return Ok(false);
-    };
-    file.end().map_err(FileError::new("can't sync", &beside))?;
-    files::rename(&beside, path)?;
-    Ok(true)
-}
+    let file = file.map_err(FileError::new("can't create", &beside))?;
 
-/// Compresses and writes the pieces until `cancelled` becomes true.
-pub(super) fn pack<W: Write>(
-    out: W,
-    compression: Compression,
-    cancelled: &AtomicBool,
-    pieces: impl FnOnce(&mut dyn FnMut(Bytes)) -> io::Result<()>,
-) -> io::Result<W> {
-    let mut packer = Compressor::new(BufWriter::with_capacity(AT_ONCE, out), compression)?;
-    let mut result = Ok(());
-    let all = pieces(&mut |piece| {
-        if result.is_ok() && !cancelled.load(Relaxed) {
-            result = packer.write_all(&piece);
-        }
+    let written = Compressor::new(GrowingFile(file), compression).and_then(|mut out| {
+        fill(&mut out)?;
+        let GrowingFile(file) = out.finish()?;
+        let size = file.len();
+        file.end().map(|()| size)
     });
-    result.and(all).and_then(|()| packer.finish())?.into_inner().map_err(io::IntoInnerError::into_error)
+    match written {
+        Ok(_) => files::rename(&beside, path)?,
+        // The log may need the space.
+        Err(_) => files::remove(&beside)?,
+    }
+    written.map_err(FileError::new("can't write", &beside))
 }
 
 /// A file that is being written.
-pub(super) struct GrowingFile(LogFile);
+struct GrowingFile(LogFile);
 
 impl Write for GrowingFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.append(bytes)?;
-        self.0.write_pending()?;
         Ok(bytes.len())
     }
 

@@ -6,14 +6,14 @@ mod dir_marker;
 mod missing_files;
 mod past_state;
 mod replaced_files;
-mod snapshot_process;
 mod thread;
 
-use super::compactor::compact;
 use super::dir::Dirs;
 use super::inspect::Folders;
+use super::live_snapshot::LiveSnapshot;
+use super::past_state::{Until, rebuild};
 use super::recovery::{ServerMode, recover};
-use super::snapshot_builder::{Budget, SnapshotBuildError, SnapshotJob, build};
+use super::snapshot_thread::SnapshotJob;
 use super::thread::{Settings, Storage};
 use super::{log_index, purge, snapshots};
 use crate::files;
@@ -22,7 +22,6 @@ use bytes::Bytes;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use zebu_core::disk::names::Compression;
@@ -113,9 +112,6 @@ impl Disk {
             snapshot_dir: self.dir(),
             log_dir: self.dir(),
             compression: Compression::None,
-            program: None,
-            check_digests: true,
-            tree: None,
             pre_alloc: 4096,
             log_limit: 0,
             force_sync: true,
@@ -126,20 +122,13 @@ impl Disk {
         }
     }
 
-    fn job(&self, upto: Zxid) -> SnapshotJob {
-        SnapshotJob {
-            snapshot_dir: self.dir(),
-            log_dir: self.dir(),
-            upto,
-            compression: Compression::None,
-            budget: Budget::USUAL,
-            check_digests: true,
-            tree: None,
-        }
+    /// Writes a snapshot of the state at `upto`.
+    fn compact(&self, upto: Zxid) -> Result<(), files::FileError> {
+        snapshots::write(&self.dir(), &self.tree_at(upto), Compression::None)
     }
 
-    fn compact(&self, upto: Zxid) -> Result<bool, SnapshotBuildError> {
-        compact(&self.job(upto), &AtomicBool::new(false))
+    fn tree_at(&self, zxid: Zxid) -> Tree {
+        rebuild(&self.folders(), Until::Zxid(zxid), false).expect("in the log").tree
     }
 
     fn log(&self, zxid: Zxid) -> PathBuf {
@@ -149,6 +138,13 @@ impl Disk {
 
 fn last(recovered: &Recovered) -> Zxid {
     recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid)
+}
+
+/// A snapshot of the first transactions.
+fn job(count: u32) -> SnapshotJob {
+    let mut tree = Tree::new();
+    (1..=count).for_each(|n| drop(tree.apply(&Txn::decode(txn(z(n), 20)).expect("a transaction"))));
+    SnapshotJob { snapshot: LiveSnapshot::of(tree), done: channel().0 }
 }
 
 fn z(counter: u32) -> Zxid {
@@ -274,7 +270,7 @@ fn a_new_log_file_begins_at_the_size_limit() {
     assert_eq!(logs, [z(1), z(4), z(7)]);
     let found = disk.recover().expect("all is well");
     assert_eq!((last(&found), found.entries.len()), (z(8), 8));
-    assert!(disk.compact(z(5)).expect("made"));
+    disk.compact(z(5)).expect("made");
     disk.run([Record::Truncate { to: z(6) }]);
     assert_eq!(disk.last(), Ok(z(6)));
 }
@@ -410,29 +406,17 @@ fn a_leaders_state_replaces_all_data_also_after_an_interruption() {
 }
 
 #[test]
-fn a_new_snapshot_has_exactly_the_state_of_its_zxid() {
-    let (disk, ..) = three();
-    disk.run(records(4..=8));
-    let whole = disk.recover().expect("all is well");
-    let expected = {
-        let upto_6 =
-            Recovered { entries: whole.entries.iter().filter(|(n, _)| *n <= z(6)).cloned().collect(), ..whole.clone() };
-        tree_of(&upto_6)
-    };
-    let never = AtomicBool::new(false);
-    assert!(disk.compact(z(6)).expect("made"));
-    let found = disk.recover().expect("all is well");
-    assert_eq!((found.snapshot, found.tree.digest(), found.entries.len()), (z(6), expected.digest(), 2));
-    assert_eq!(tree_of(&found).digest(), tree_of(&whole).digest());
-    for (wanted, got) in [(5, 6), (6, 6), (7, 7), (8, 8)] {
-        let built =
-            build(&disk.dir(), &disk.dir(), z(wanted), Budget::ANY, &never).expect("made").expect("not cancelled");
-        assert_eq!((built.from, built.zxid()), (z(6), z(got)), "a snapshot that is newer is as good");
+fn a_damaged_record_matters_only_after_the_snapshot() {
+    for (snapshot, opens) in [(1, false), (2, true), (3, true)] {
+        let (disk, mut bytes, _) = three();
+        disk.compact(z(snapshot)).expect("made");
+
+        let second = txn(z(2), 20);
+        let at = bytes.windows(second.len()).position(|part| part == second).expect("in the log");
+        bytes[at + 40] ^= 1;
+        fs::write(disk.log(z(1)), bytes).expect("written");
+        assert_eq!(disk.last().ok(), opens.then_some(z(3)), "snapshot at {snapshot}");
     }
-    assert_eq!(disk.recover().expect("all is well").snapshot, z(6), "building writes nothing");
-    let why = disk.compact(z(9)).expect_err("not in the log").to_string();
-    assert!(why.contains("ends at 1:8") && why.contains("1:9"), "{why}");
-    assert!(!compact(&disk.job(z(8)), &AtomicBool::new(true)).expect("cancelled"));
 }
 
 #[test]
@@ -450,29 +434,13 @@ fn only_the_end_of_a_long_log_is_kept_as_entries() {
 }
 
 #[test]
-fn a_snapshot_that_needs_too_much_memory_is_made_in_steps() {
-    let (disk, ..) = three();
-    disk.run(records(4..=200));
-    let whole = tree_of(&disk.recover().expect("all is well"));
-    let job = SnapshotJob { budget: Budget(1), ..disk.job(z(190)) };
-    let first = build(&disk.dir(), &disk.dir(), z(190), Budget(1), &AtomicBool::new(false));
-    let first = first.expect("made").expect("not cancelled");
-    assert!((z(1)..z(50)).contains(&first.zxid()), "{}", first.zxid());
-    assert!(compact(&job, &AtomicBool::new(false)).expect("made"));
-    let found: Vec<_> = files::snapshots(&disk.dir()).expect("listed").into_iter().map(|(zxid, ..)| zxid).collect();
-    assert_eq!(found, [Zxid::ZERO, z(190)], "those on the way are gone");
-    let found = disk.recover().expect("all is well");
-    assert_eq!((found.snapshot, found.entries.len(), tree_of(&found).digest()), (z(190), 10, whole.digest()));
-}
-
-#[test]
 fn a_snapshot_is_made_during_writes_and_a_new_log_file_begins() {
     let (disk, ..) = three();
     let (storage, said) = disk.storage();
     let mut lsn = (1..).map(Lsn);
     let mut number = |records: Vec<Record>| -> Vec<_> { lsn.by_ref().zip(records).collect() };
     storage.store(number(records(4..=6)));
-    storage.compact(z(5));
+    storage.snapshot(job(5));
     storage.store(number(records(7..=8)));
     let mut waiting = vec![Input::Compacted { upto: z(5) }, Input::Synced { upto: Lsn(5) }];
     while !waiting.is_empty() {

@@ -3,14 +3,12 @@
 
 use super::backlog::{DiskBacklog, txn_bytes, weight};
 use super::batch_limit::BatchLimit;
-use super::compactor::{Compactor, RetryPauses};
 use super::log::LogWriter;
-use super::snapshot_builder::{Budget, SnapshotJob};
+use super::snapshot_thread::{SnapshotJob, SnapshotThread};
 use super::{damage_marker, epochs, install, log_index};
 use crate::config_file::MembershipFiles;
 use crate::files::FileError;
 use crate::metrics::Metrics;
-use crate::shared_tree::SharedTree;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -36,12 +34,6 @@ pub struct Settings {
     pub log_dir: PathBuf,
     /// How snapshots are compressed.
     pub compression: Compression,
-    /// This program's file, to make snapshots in a child process. Without it a thread makes them.
-    pub program: Option<PathBuf>,
-    /// `digest.enabled`.
-    pub check_digests: bool,
-    /// The server's tree, for a snapshot if files are missing.
-    pub tree: Option<SharedTree>,
     /// `preAllocSize` in bytes; 0 to disable preallocation.
     pub pre_alloc: u64,
     /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
@@ -68,7 +60,7 @@ pub type Records = Vec<(Lsn, Record)>;
 enum Work {
     /// Effects, and when they were queued.
     Records(Records, Instant),
-    Compact(Zxid),
+    Snapshot(Box<SnapshotJob>),
     Restore {
         file: PathBuf,
         zxid: Zxid,
@@ -116,9 +108,9 @@ impl Storage {
         }
     }
 
-    /// Requests a snapshot of everything up to `upto`.
-    pub fn compact(&self, upto: Zxid) {
-        self.queue(Work::Compact(upto));
+    /// Has a snapshot written, as soon as the effects before it are durable.
+    pub fn snapshot(&self, job: SnapshotJob) {
+        self.queue(Work::Snapshot(Box::new(job)));
     }
 
     /// Replaces all data by the snapshot `file` after the queued tasks, and waits until that is durable. Nothing is
@@ -154,7 +146,7 @@ impl Drop for PanicGuard {
 struct Executor {
     log: LogWriter,
     settings: Settings,
-    compactor: Option<Compactor>,
+    snapshot: Option<SnapshotThread>,
     deliver: Arc<Deliver>,
     waiting: Arc<AtomicU64>,
     limit: BatchLimit,
@@ -165,7 +157,7 @@ impl Executor {
         let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
         let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
         let limit = BatchLimit::new(settings.backlog.sync_time());
-        Executor { log, settings, compactor: None, deliver, waiting, limit }
+        Executor { log, settings, snapshot: None, deliver, waiting, limit }
     }
 
     /// Executes tasks until the thread is stopped, or until the first failure.
@@ -173,10 +165,6 @@ impl Executor {
         if let Err(failure) = self.serve(queue) {
             self.log.abandon();
             (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
-        }
-
-        if let Some(compactor) = self.compactor.take() {
-            compactor.cancel();
         }
     }
 
@@ -205,7 +193,7 @@ impl Executor {
                     batch.tasks.push((waiting, queued, Instant::now()));
                     self.execute_records(records, &mut batch)?;
                 }
-                Work::Compact(upto) => self.compact(upto)?,
+                Work::Snapshot(job) => self.start_snapshot(*job)?,
                 Work::Restore { file, zxid, accepted, finished } => {
                     self.restore(&file, zxid, accepted)?;
                     batch.last = None;
@@ -283,28 +271,17 @@ impl Executor {
                 Ok(())
             }
             Record::Install { zxid, body } => {
-                info!("replacing all data with the leader's state at {zxid} ({} KiB)", body.len() >> 10);
-                let compactor = self.compactor.take();
-                let compacted = compactor.is_some();
-                if let Some(compactor) = compactor {
-                    compactor.cancel();
-                }
+                info!("replacing all data with the leader's state at {zxid}");
+                self.snapshot = None;
                 self.log.roll()?;
                 let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
-                install::install(snapshot_dir, log_dir, zxid, &body, *compression)?;
-                if compacted {
-                    // This state replaces the snapshot that was requested.
-                    (self.deliver)(Input::Compacted { upto: zxid });
-                }
-                Ok(())
+                install::install(snapshot_dir, log_dir, zxid, &body, *compression)
             }
         }
     }
 
     fn restore(&mut self, file: &Path, zxid: Zxid, accepted: Epoch) -> Result<(), FileError> {
-        if let Some(compactor) = self.compactor.take() {
-            compactor.cancel();
-        }
+        self.snapshot = None;
         // First, so that no crash leaves znodes whose zxids are above those of the next epoch.
         self.write_epoch(epochs::ACCEPTED, accepted)?;
         self.log.roll()?;
@@ -319,36 +296,10 @@ impl Executor {
         Ok(())
     }
 
-    fn compact(&mut self, upto: Zxid) -> Result<(), FileError> {
+    /// A start takes a snapshot for a part of the history, so the log up to it is synced first.
+    fn start_snapshot(&mut self, job: SnapshotJob) -> Result<(), FileError> {
         self.log.roll()?;
-        if let Some(running) = self.compactor.take_if(|c| !c.is_finished()) {
-            running.cancel();
-        }
-        let deliver = self.deliver.clone();
-        let failed = FileError::new("can't start a thread for a snapshot in", &self.settings.snapshot_dir);
-        let job = SnapshotJob {
-            snapshot_dir: self.settings.snapshot_dir.clone(),
-            log_dir: self.settings.log_dir.clone(),
-            upto,
-            compression: self.settings.compression,
-            budget: Budget::USUAL,
-            check_digests: self.settings.check_digests,
-            tree: self.settings.tree.clone(),
-        };
-        let (metrics, begun) = (self.settings.metrics.clone(), Instant::now());
-        let program = self.settings.program.clone();
-        let compactor = Compactor::start(job, program, RetryPauses::default(), move |result| match result {
-            Ok(true) => {
-                metrics.disk.lock().snapshottime.took(begun.elapsed());
-                deliver(Input::Compacted { upto });
-            }
-            // The code that cancelled it reports the result.
-            Ok(false) => {}
-            Err(e) => {
-                deliver(Input::StorageFailed { what: format!("can't make a snapshot at {upto}: {}", e.with_advice()) })
-            }
-        });
-        self.compactor = Some(compactor.map_err(failed)?);
+        self.snapshot = Some(SnapshotThread::start(job, &self.settings, self.deliver.clone()));
         Ok(())
     }
 }

@@ -67,7 +67,7 @@ GAUGES = """
     znode_count watch_count ephemerals_count approximate_data_size global_sessions local_sessions
     open_file_descriptor_count max_file_descriptor_count last_client_response_size max_client_response_size
     min_client_response_size auth_failed_count non_mtls_remote_conn_count non_mtls_local_conn_count quorum_size
-    inline_connections znode_counters_high znode_counter_max unsynced_bytes
+    inline_connections znode_counters_high znode_counter_max unsynced_bytes snapshot_pending last_snapshot_age_seconds
     outstanding_tls_handshake connection_drop_probability process_open_fds process_max_fds process_start_time_seconds
     process_resident_memory_bytes process_virtual_memory_bytes
 """.split()

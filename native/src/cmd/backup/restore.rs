@@ -15,7 +15,6 @@ use crate::store::snapshots::{self, Unusable};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use zebu_core::disk::names;
 use zebu_core::id::{Epoch, ServerId, Zxid};
@@ -88,7 +87,7 @@ fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
-    snapshots::write(&dirs.snapshots, &tree, cfg.compression, &AtomicBool::new(false))?;
+    snapshots::write(&dirs.snapshots, &tree, cfg.compression)?;
     Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.compression)), ..source })
 }
 

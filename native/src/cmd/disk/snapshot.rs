@@ -2,11 +2,11 @@
 
 use super::{CheckStatus, Failed, end, files_among, line, progress, show};
 use crate::cmd::cli::show::{acl_json, data_json};
-use crate::cmd::serve::start_log;
 use crate::files;
-use crate::store::inspect::SnapshotFacts;
-use crate::store::snapshot_builder::{Budget, SnapshotJob};
-use crate::store::snapshot_process;
+use crate::store::compression::Compressor;
+use crate::store::inspect::{Folders, SnapshotFacts};
+use crate::store::past_state::{Until, rebuild};
+use crate::store::snapshots::write_tree;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -54,8 +54,8 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Build a snapshot from the last snapshot and the log, and write it to standard output. A server runs this command
-    /// itself whenever it needs a new snapshot.
+    /// Build a snapshot from the last snapshot and the log, and write it to standard output. Servers of earlier versions
+    /// run this command.
     #[command(hide = true, alias = "fold")]
     Build {
         /// The name of the new snapshot's file.
@@ -93,20 +93,25 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
         Action::Verify { paths, json } => verify(out, &paths, json),
         Action::Diff { one, other, json } => diff(out, &one, &other, json),
         Action::Build { name: (upto, compression), snapshots, logs, ignore_digests } => {
-            start_log(Some("warn"))?;
-            let job = SnapshotJob {
-                snapshot_dir: snapshots,
-                log_dir: logs,
-                upto,
-                compression,
-                budget: Budget::USUAL,
-                check_digests: !ignore_digests,
-                tree: None,
-            };
-            let sent = snapshot_process::run(out, &job).map(|()| CheckStatus::Ok);
-            sent.map_err(|e| format!("can't send the snapshot to the server: {e}"))
+            let state =
+                rebuild(&Folders { snapshots, logs }, Until::Zxid(upto), ignore_digests).map_err(|e| e.to_string())?;
+            write_frames(out, &state.tree, compression).map_err(|e| format!("can't write the snapshot: {e}"))?;
+            Ok(CheckStatus::Ok)
         }
     }
+}
+
+/// Writes the zxid and the number of znodes, the pieces of the file, and an empty piece, each after its length.
+fn write_frames(out: &mut dyn Write, tree: &Tree, compression: Compression) -> std::io::Result<()> {
+    let mut file = Compressor::new(Vec::new(), compression)?;
+    write_tree(tree, &mut file)?;
+
+    let head = [tree.applied().0.to_be_bytes(), (tree.len() as u64).to_be_bytes()].concat();
+    for piece in [&head[..]].into_iter().chain(file.finish()?.chunks(files::AT_ONCE)).chain([&[][..]]) {
+        out.write_all(&(piece.len() as u32).to_be_bytes())?;
+        out.write_all(piece)?;
+    }
+    Ok(())
 }
 
 fn read(path: &Path) -> Result<SnapshotFacts, Failed> {

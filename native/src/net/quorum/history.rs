@@ -1,18 +1,15 @@
-//! Sends a learner committed transactions that are no longer in the leader's memory.
+//! Sends a learner what the leader no longer has as transactions in memory: the log from the disk, or a snapshot.
 //!
-//! A separate thread reads the files piece by piece, as fast as the learner receives them. So even a large sync needs
+//! A separate thread produces both piece by piece, as fast as the learner receives them. So even a large sync needs
 //! little memory and does not slow down clients.
 
 use super::log_stream::{LogStream, LogStreamError};
-use super::snapshot_body;
 use crate::files::{self, FileError};
-use crate::store::snapshot_process::lower_priority;
+use crate::store::live_snapshot::LiveSnapshot;
 use bytes::{Bytes, BytesMut};
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use tokio::sync::mpsc::Sender;
 use tracing::{info, warn};
-use zebu_core::disk::names::Compression;
 use zebu_core::id::{ConnId, Zxid};
 use zebu_core::input::Input;
 use zebu_core::protocol_event::SyncKind;
@@ -25,9 +22,9 @@ const PIECE: usize = 256 << 10;
 /// How many pieces may wait to be sent.
 pub const PIECES: usize = 4;
 
-/// The learner keeps all transactions after a snapshot in memory until it is synced. So a snapshot is not sent if the log
-/// after it is larger than this plus twice the snapshot.
-const LOG_MAX: u64 = 64 << 20;
+/// A learner keeps a DIFF in memory until it is synced. So many bytes of it don't count for `snapshotSizeFactor`, if they
+/// are in the file in which the learner's log ends.
+const FREE_BYTES: u64 = 16 << 20;
 
 /// The files of the history.
 #[derive(Clone, Debug)]
@@ -44,9 +41,7 @@ pub struct HistoryFiles {
 enum Stop {
     /// The connection has ended.
     Gone,
-    /// The files don't contain the requested transactions.
-    NotThere,
-    /// The files are damaged or can't be read.
+    /// The log can't be read, or the snapshot can't be completed.
     Fault(String),
 }
 
@@ -62,27 +57,39 @@ impl From<LogStreamError> for Stop {
     }
 }
 
-/// Reads the requested transactions, passes them to the connection's writer and reports the result to the core.
-pub fn send(files: &HistoryFiles, conn: ConnId, request: HistoryRequest, pieces: &Sender<Bytes>, tell: &dyn Fn(Input)) {
-    lower_priority();
-    let mut out = Out { pieces, buf: BytesMut::new(), begun: matches!(request, HistoryRequest::Continue { .. }) };
-    let began = |kind| tell(Input::HistoryBegun { conn, kind });
-    let done = match request {
-        HistoryRequest::Begin { last, snapshot, upto } => files.begin(&mut out, last, snapshot, upto, &began),
-        HistoryRequest::Continue { after, upto } => files.go_on(&mut out, after, upto),
-    };
-    let failed = match done.and_then(|upto| out.flush().map(|()| upto)) {
-        Ok(upto) => return tell(Input::HistorySent { conn, upto }),
-        // The connection itself reports that to the core.
-        Err(Stop::Gone) => return,
-        Err(Stop::NotThere) => HistoryFault::NotThere,
-        Err(Stop::Fault(why)) => {
-            let then = if out.begun { "closing the connection" } else { "sending a snapshot from memory instead" };
-            warn!("quorum connection {conn}: can't read transactions for a learner: {why}; {then}");
-            if out.begun { HistoryFault::Interrupted } else { HistoryFault::Unreadable }
+/// Passes the requested history to the connection's writer and reports the result to the core. `snapshot` is sent if the
+/// log is not good enough.
+pub fn send(
+    files: &HistoryFiles,
+    conn: ConnId,
+    request: HistoryRequest,
+    snapshot: Option<LiveSnapshot>,
+    pieces: &Sender<Bytes>,
+    tell: &dyn Fn(Input),
+) {
+    let mut out = Out { pieces, buf: BytesMut::new() };
+    let begun = |kind| tell(Input::HistoryBegun { conn, kind });
+    let done = match (request, snapshot) {
+        (HistoryRequest::Begin { last, upto, .. }, Some(snapshot)) => {
+            files.begin(&mut out, last, snapshot, upto, &begun)
         }
+        (HistoryRequest::Begin { .. }, None) => {
+            return tell(Input::HistoryFailed { conn, why: HistoryFault::NotThere });
+        }
+        (HistoryRequest::Continue { after, upto }, _) => files.go_on(&mut out, after, upto),
     };
-    tell(Input::HistoryFailed { conn, why: failed });
+
+    match done.and_then(|upto| out.flush().map(|()| upto)) {
+        Ok(upto) => tell(Input::HistorySent { conn, upto }),
+        // The connection itself reports that to the core.
+        Err(Stop::Gone) => {}
+        Err(Stop::Fault(why)) => {
+            warn!(
+                "quorum connection {conn}: can't bring a learner up to date: {why}. It gets a snapshot when it returns"
+            );
+            tell(Input::HistoryFailed { conn, why: HistoryFault::Interrupted });
+        }
+    }
 }
 
 /// The position in the log from which a learner continues.
@@ -96,8 +103,6 @@ struct Found {
 struct Out<'a> {
     pieces: &'a Sender<Bytes>,
     buf: BytesMut,
-    /// Whether something has been sent to the learner.
-    begun: bool,
 }
 
 impl Out<'_> {
@@ -114,85 +119,58 @@ impl Out<'_> {
         if self.buf.is_empty() {
             return Ok(());
         }
-        self.begun = true;
         let piece = std::mem::take(&mut self.buf).freeze();
         self.pieces.blocking_send(piece).map_err(|_| Stop::Gone)
     }
 }
 
 impl HistoryFiles {
-    /// Sends a learner the log after `last` if possible, otherwise the newest snapshot and the log after it. Returns the
-    /// last transaction that was sent.
+    /// Sends a learner the log after `last` if possible, otherwise the snapshot. Returns the last transaction that was sent.
     fn begin(
         &self,
         out: &mut Out<'_>,
         last: Option<Zxid>,
-        snapshot: Option<Zxid>,
+        snapshot: LiveSnapshot,
         upto: Zxid,
         begun: &dyn Fn(SyncKind),
     ) -> Result<Zxid, Stop> {
-        let newest = files::snapshots(&self.snapshots)?.pop();
         if let Some(last) = last.filter(|_| self.size_factor >= 0.0) {
-            let size = newest.as_ref().and_then(|(.., path)| path.metadata().ok()).map_or(0, |file| file.len());
-            // Without a snapshot the size of the log does not matter.
-            let limit = if snapshot.is_some() { size as f64 * self.size_factor } else { f64::INFINITY };
-            match self.find(last, limit) {
+            match self.find(last, snapshot.file_size() as f64 * self.size_factor) {
                 Ok(Some(Found { first, log })) => {
+                    drop(snapshot);
                     begun(SyncKind::Diff);
                     out.packet(&PeerMsg::Diff { target: upto })?;
                     return send_log(out, log, Some(first), last, upto);
                 }
                 Ok(None) => {}
-                Err(error) if snapshot.is_some() => {
-                    warn!("can't read the log after zxid {last}: {error}; sending the learner a snapshot instead");
+                Err(error) => {
+                    warn!("can't read the log after zxid {last}: {error}; sending the learner a snapshot instead")
                 }
-                Err(error) => return Err(error.into()),
             }
         }
-        let wanted = snapshot.ok_or(Stop::NotThere)?;
-        let Some((zxid, compression, path)) = newest.filter(|(zxid, ..)| *zxid >= wanted) else {
-            return Err(Stop::Fault(format!(
-                "{}: there is no snapshot at zxid {wanted} or later",
-                self.snapshots.display()
-            )));
-        };
-        let size = path.metadata().map_err(FileError::new("can't get the size of", &path))?.len();
-        let log = LogStream::open(&self.logs, zxid)?;
-        if log.further_files() > size.saturating_mul(2).saturating_add(LOG_MAX) {
-            return Err(Stop::NotThere);
-        }
+
         begun(SyncKind::Snap);
-        info!("sending {} to a learner", path.display());
-        send_snapshot(out, &path, compression, zxid)?;
-        if zxid < upto { self.log_after(out, log, zxid, upto, true) } else { Ok(zxid) }
+        send_snapshot(out, snapshot)
     }
 
-    /// Finds the position for a learner whose log ends at `last`. `None` if its log does not match, or if the files after
-    /// that are larger than `limit`.
+    /// Finds the position for a learner whose log ends at `last`. `None` if its log does not match, or if the log after
+    /// that is larger than `limit`.
     fn find(&self, last: Zxid, limit: f64) -> Result<Option<Found>, LogStreamError> {
         let mut log = LogStream::open(&self.logs, last)?;
         if log.further_files() as f64 > limit {
             return Ok(None);
         }
+
         let Some(first) = log.next_entry()? else { return Ok(None) };
-        Ok(joins_log(last, log.before(), first.0).then_some(Found { first, log }))
+        let is_short = log.remaining().saturating_sub(FREE_BYTES) as f64 <= limit;
+        Ok((is_short && joins_log(last, log.before(), first.0)).then_some(Found { first, log }))
     }
 
+    /// Sends the log after a transaction that the learner has. After a snapshot file all log files are kept; otherwise the
+    /// log has to prove that no transaction is missing.
     fn go_on(&self, out: &mut Out<'_>, after: Zxid, upto: Zxid) -> Result<Zxid, Stop> {
         let is_snapshot = files::snapshots(&self.snapshots)?.iter().any(|(zxid, ..)| *zxid == after);
-        self.log_after(out, LogStream::open(&self.logs, after)?, after, upto, is_snapshot)
-    }
-
-    /// Sends the log after a transaction that the learner has. After a snapshot all log files are kept; otherwise the log
-    /// has to prove that no transaction is missing.
-    fn log_after(
-        &self,
-        out: &mut Out<'_>,
-        mut log: LogStream,
-        after: Zxid,
-        upto: Zxid,
-        is_snapshot: bool,
-    ) -> Result<Zxid, Stop> {
+        let mut log = LogStream::open(&self.logs, after)?;
         let first = log.next_entry()?;
         let joins = first
             .as_ref()
@@ -232,25 +210,18 @@ fn send_log(
     }
 }
 
-/// Sends a SNAP. Its end, without which the learner does not use it, is sent only after the whole file was found valid.
-fn send_snapshot(out: &mut Out<'_>, path: &Path, compression: Compression, zxid: Zxid) -> Result<(), Stop> {
-    let frame = SnapFrame::new(zxid);
+/// Sends a SNAP and returns its zxid.
+fn send_snapshot(out: &mut Out<'_>, mut snapshot: LiveSnapshot) -> Result<Zxid, Stop> {
+    info!("sending a snapshot of {} znodes at {} to a learner", snapshot.znodes(), snapshot.zxid());
+    let frame = SnapFrame::new(snapshot.zxid());
     out.buf.extend_from_slice(&frame.before);
-    let mut gone = false;
-    let read = snapshot_body::read(path, compression, &mut |piece| {
-        out.buf.extend_from_slice(piece);
-        out.hand_over_pieces().map_err(|_| {
-            gone = true;
-            io::ErrorKind::BrokenPipe.into()
-        })
-    });
-    match read {
-        Err(_) if gone => return Err(Stop::Gone),
-        Err(error) => return Err(Stop::Fault(format!("{}: {error}", path.display()))),
-        Ok(()) => {}
+
+    while let Some(piece) = snapshot.next_piece().map_err(|error| Stop::Fault(error.to_string()))? {
+        out.buf.extend_from_slice(&piece);
+        out.hand_over_pieces()?;
     }
     out.buf.extend_from_slice(frame.after);
-    out.hand_over_pieces()
+    Ok(snapshot.zxid())
 }
 
 #[cfg(test)]

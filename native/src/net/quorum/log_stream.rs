@@ -32,6 +32,7 @@ pub struct LogStream {
     /// Whether the last file ended with an incomplete record.
     torn: bool,
     further_files: u64,
+    remaining: u64,
     index: LogIndex,
 }
 
@@ -44,15 +45,25 @@ impl LogStream {
         let index = LogIndex::read_own(dir)?;
         let all = files::logs(dir)?;
         let first = all.iter().rposition(|(first, _)| *first <= after).unwrap_or(0);
-        let (mut files, mut further_files) = (VecDeque::new(), 0);
-        for (_, path) in all.into_iter().skip(first) {
-            if !files.is_empty() {
-                let file = std::fs::metadata(&path).map_err(FileError::new("can't get the size of", &path))?;
-                further_files += file.len().min(file.blocks() * 512);
-            }
-            files.push_back(path);
+        let files: VecDeque<_> = all.into_iter().skip(first).map(|(_, path)| path).collect();
+
+        let (mut remaining, mut further_files) = (0, 0);
+        for path in files.iter().rev() {
+            let file = std::fs::metadata(path).map_err(FileError::new("can't get the size of", path))?;
+            further_files = remaining;
+            remaining += file.len().min(file.blocks() * 512);
         }
-        Ok(LogStream { after, before: None, last: None, files, open: None, torn: false, further_files, index })
+        Ok(LogStream {
+            after,
+            before: None,
+            last: None,
+            files,
+            open: None,
+            torn: false,
+            further_files,
+            remaining,
+            index,
+        })
     }
 
     /// The last transaction in the log up to `after`; known after the first call of [`LogStream::next_entry`].
@@ -63,6 +74,11 @@ impl LogStream {
     /// The size of the files on disk, without the first one.
     pub fn further_files(&self) -> u64 {
         self.further_files
+    }
+
+    /// Roughly the size of the log that is not read yet.
+    pub fn remaining(&self) -> u64 {
+        self.remaining
     }
 
     /// The next transaction; `None` at the end. There may be a gap between [`LogStream::before`] and the first one if the
@@ -86,6 +102,7 @@ impl LogStream {
                 }
                 continue;
             };
+            self.remaining = self.remaining.saturating_sub(record.entry.len() as u64);
             let zxid = record.zxid;
             if zxid <= self.after {
                 self.before = Some(zxid);

@@ -51,6 +51,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
         open: Mutex::default(),
         next: AtomicU64::new(0),
         limits: Limits { field: 1 << 20, snapshot: 1 << 20 },
+        large_snapshots: None,
         client_memory: 4 << 20,
         silence: Duration::from_secs(60),
         security: Arc::default(),

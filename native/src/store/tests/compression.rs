@@ -16,8 +16,7 @@ fn mixed() -> (Disk, Vec<i64>) {
         disk.run(records([n]));
         digests.push(tree_of(&disk.recover().expect("all is well")).digest());
         let compression = KINDS[n as usize % 3];
-        let job = SnapshotJob { compression, ..disk.job(z(n)) };
-        assert!(compact(&job, &AtomicBool::new(false)).expect("made"));
+        snapshots::write(&disk.dir(), &disk.tree_at(z(n)), compression).expect("made");
         let name = format!("snapshot.{:x}{}", z(n).0, compression.suffix());
         assert!(disk.dir().join(&name).exists(), "{name}");
     }
@@ -84,13 +83,8 @@ fn purging_counts_valid_snapshots_of_any_compression() {
         }
     }
     // The same state with another compression does not count again.
-    let job = SnapshotJob { compression: Compression::Snappy, ..disk.job(z(9)) };
-    let never = AtomicBool::new(false);
     let (_, tree) = snapshots::newest(&disk.dir(), files::ReadAhead::On).expect("readable").expect("there");
-    let before = names(&disk);
-    let cancelled = snapshots::write(&disk.dir(), &tree, job.compression, &AtomicBool::new(true));
-    assert!(!cancelled.expect("no file failed") && names(&disk) == before, "nothing is left of one that is given up");
-    assert!(snapshots::write(&disk.dir(), &tree, job.compression, &never).expect("written"));
+    snapshots::write(&disk.dir(), &tree, Compression::Snappy).expect("written");
     purge::purge(&disk.dir(), &disk.dir(), 4).expect("purged");
     let kept: Vec<_> = names(&disk).into_iter().map(|(counter, _)| counter).collect();
     assert_eq!(kept, [3, 4, 5, 6, 7, 8, 9, 9], "3, 7, 8 and 9 are whole");

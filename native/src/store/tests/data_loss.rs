@@ -141,14 +141,11 @@ fn names(dir: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_cancelled_snapshot_is_not_reported() {
+fn a_leaders_state_cancels_a_running_snapshot() {
     let (disk, ..) = three();
-    let (storage, said) = disk.storage();
-    storage.compact(z(3));
+    let (storage, _said) = disk.storage();
+    storage.snapshot(job(3));
     storage.store(vec![(Lsn(1), state(9))]);
     storage.stop();
-    let compacted: Vec<_> = said.try_iter().filter(|input| matches!(input, Input::Compacted { .. })).collect();
-    // The first one may have been done before.
-    assert_eq!(compacted.last(), Some(&Input::Compacted { upto: z(9) }), "{compacted:?}");
     assert_eq!(names(&disk.dir()), ["snapshot.100000009"]);
 }

@@ -5,9 +5,9 @@ use crate::store::log::LogWriter;
 use crate::store::log_index::LogIndex;
 use crate::store::{purge, snapshots};
 use std::fs;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
+use zebu_core::disk::names::Compression;
 use zebu_core::id::{Epoch, SessionId};
 use zebu_core::tree::Tree;
 use zebu_core::wire::peer::{Limits, PacketDecoder, Sender};
@@ -34,15 +34,14 @@ fn txn(zxid: Zxid) -> Txn {
 /// Log files of 1:1 to 1:4, 1:5 to 1:8 and 2:1 to 2:4, and a snapshot at 1:8.
 struct Disk {
     folder: tempfile::TempDir,
-    state: Bytes,
+    tree: Tree,
 }
 
 impl Disk {
-    fn new(compression: Compression) -> Disk {
+    fn new() -> Disk {
         let folder = tempfile::tempdir().expect("a folder");
         let mut log = LogWriter::new(folder.path(), 0, 0, false, Duration::from_secs(60));
         let mut tree = Tree::new();
-        let mut state = Bytes::new();
         for (epoch, counters) in [(1, 1..5), (1, 5..9), (2, 1..5)] {
             for zxid in counters.map(|counter| z(epoch, counter)) {
                 let txn = txn(zxid);
@@ -51,11 +50,17 @@ impl Disk {
             }
             log.roll().expect("written");
             if tree.applied() == z(1, 8) {
-                snapshots::write(folder.path(), &tree, compression, &AtomicBool::new(false)).expect("written");
-                state = tree.write_body();
+                snapshots::write(folder.path(), &tree, Compression::None).expect("written");
             }
         }
-        Disk { folder, state }
+        Disk { folder, tree }
+    }
+
+    fn snap(&self) -> (Vec<Input>, Vec<PeerMsg>) {
+        (
+            vec![begun(SyncKind::Snap), sent(z(2, 4))],
+            vec![PeerMsg::Snap { zxid: z(2, 4), body: self.tree.write_body() }],
+        )
     }
 
     fn log(&self, zxid: Zxid) -> PathBuf {
@@ -68,7 +73,9 @@ impl Disk {
         let files = HistoryFiles { snapshots: dir.clone(), logs: dir, size_factor };
         let (pieces, mut taken) = channel(100);
         let inputs = std::cell::RefCell::new(Vec::new());
-        send(&files, ConnId(1), request, &pieces, &|input| inputs.borrow_mut().push(input));
+        send(&files, ConnId(1), request, Some(LiveSnapshot::of(self.tree.clone())), &pieces, &|input| {
+            inputs.borrow_mut().push(input)
+        });
         let mut bytes = BytesMut::new();
         while let Ok(piece) = taken.try_recv() {
             bytes.extend_from_slice(&piece);
@@ -96,112 +103,75 @@ fn sent(upto: Zxid) -> Input {
     Input::HistorySent { conn: ConnId(1), upto }
 }
 
-fn failed(why: HistoryFault) -> (Vec<Input>, Vec<PeerMsg>) {
-    (vec![Input::HistoryFailed { conn: ConnId(1), why }], Vec::new())
+fn interrupted() -> (Vec<Input>, Vec<PeerMsg>) {
+    (vec![Input::HistoryFailed { conn: ConnId(1), why: HistoryFault::Interrupted }], Vec::new())
 }
 
-const SNAPSHOT: Option<Zxid> = Some(Zxid(0x1_0000_0008));
+fn after(last: Option<Zxid>) -> HistoryRequest {
+    HistoryRequest::Begin { last, snapshot: Some(z(2, 4)), upto: z(2, 3) }
+}
 
 #[test]
-fn the_log_is_sent_if_it_is_small_or_there_is_no_snapshot() {
-    let disk = Disk::new(Compression::None);
-    let upto = z(2, 3);
+fn the_log_is_sent_if_it_is_small() {
     let missing = (3..9).map(|n| z(1, n)).chain((1..4).map(|n| z(2, n)));
-    let diff = [PeerMsg::Diff { target: upto }].into_iter().chain(proposals(missing)).collect::<Vec<_>>();
-    let last = Some(z(1, 2));
-    for (factor, snapshot) in [(100.0, SNAPSHOT), (0.0, None)] {
-        let (inputs, packets) = disk.send(factor, HistoryRequest::Begin { last, snapshot, upto });
-        assert_eq!((inputs, &packets), (vec![begun(SyncKind::Diff), sent(upto)], &diff));
+    let diff = [PeerMsg::Diff { target: z(2, 3) }].into_iter().chain(proposals(missing)).collect();
+    assert_eq!(Disk::new().send(100.0, after(Some(z(1, 2)))), (vec![begun(SyncKind::Diff), sent(z(2, 3))], diff));
+}
+
+#[test]
+fn otherwise_the_present_state_is_sent() {
+    let disk = Disk::new();
+    // 1:9 is the last transaction of a former leader, which no other server has.
+    for (last, factor) in [(Some(z(1, 2)), 0.0), (Some(z(2, 1)), -1.0), (None, 100.0), (Some(z(1, 9)), 100.0)] {
+        assert_eq!(disk.send(factor, after(last)), disk.snap());
     }
-    // The last transaction of a former leader, which no other server has. Only a snapshot can replace it.
-    let request = HistoryRequest::Begin { last: Some(z(1, 9)), snapshot: None, upto };
-    assert_eq!(disk.send(0.33, request), failed(HistoryFault::NotThere));
 }
 
 /// Apache's servers keep the log that they had before they were given a state.
 #[test]
 fn a_log_before_a_snapshot_of_the_leader_is_not_used() {
-    let disk = Disk::new(Compression::None);
+    let disk = Disk::new();
     fs::remove_file(disk.log(z(1, 5))).expect("removed");
-    let request = |last, snapshot| HistoryRequest::Begin { last: Some(last), snapshot, upto: z(2, 2) };
-    for last in [z(1, 8), z(1, 9)] {
-        assert_eq!(disk.send(100.0, request(last, None)), failed(HistoryFault::NotThere));
-        let (inputs, packets) = disk.send(100.0, request(last, SNAPSHOT));
-        assert_eq!(inputs, [begun(SyncKind::Snap), sent(z(2, 2))]);
-        let snap = [PeerMsg::Snap { zxid: z(1, 8), body: disk.state.clone() }].into_iter();
-        assert_eq!(packets, snap.chain(proposals([z(2, 1), z(2, 2)])).collect::<Vec<_>>());
-    }
-}
-
-#[test]
-fn a_snapshot_is_followed_by_the_log_after_it() {
-    for compression in [Compression::None, Compression::Gzip, Compression::Snappy] {
-        let disk = Disk::new(compression);
-        let snap = || [PeerMsg::Snap { zxid: z(1, 8), body: disk.state.clone() }].into_iter();
-        for (last, factor) in [(Some(z(1, 2)), 0.0), (Some(z(1, 2)), -1.0), (None, 0.33)] {
-            let request = HistoryRequest::Begin { last, snapshot: SNAPSHOT, upto: z(2, 2) };
-            let (inputs, packets) = disk.send(factor, request);
-            assert_eq!(inputs, [begun(SyncKind::Snap), sent(z(2, 2))]);
-            assert_eq!(packets, snap().chain(proposals([z(2, 1), z(2, 2)])).collect::<Vec<_>>());
-        }
-        // It is newer than what is asked for.
-        let (inputs, packets) =
-            disk.send(0.33, HistoryRequest::Begin { last: None, snapshot: SNAPSHOT, upto: z(1, 5) });
-        assert_eq!(inputs, [begun(SyncKind::Snap), sent(z(1, 8))]);
-        assert_eq!(packets, snap().collect::<Vec<_>>());
-    }
+    assert_eq!(disk.send(100.0, after(Some(z(1, 8)))), disk.snap());
 }
 
 #[test]
 fn a_sync_continues_only_if_no_transaction_is_missing() {
-    let disk = Disk::new(Compression::None);
+    let disk = Disk::new();
     let rest = HistoryRequest::Continue { after: z(1, 6), upto: z(2, 1) };
     let (inputs, packets) = disk.send(0.33, rest);
     assert_eq!(inputs, [sent(z(2, 1))]);
     assert_eq!(packets, proposals([z(1, 7), z(1, 8), z(2, 1)]).collect::<Vec<_>>());
     fs::remove_file(disk.log(z(1, 5))).expect("removed");
-    assert_eq!(disk.send(0.33, rest), failed(HistoryFault::Interrupted));
+    assert_eq!(disk.send(0.33, rest), interrupted());
     let after_snapshot = HistoryRequest::Continue { after: z(1, 8), upto: z(2, 1) };
     assert_eq!(disk.send(0.33, after_snapshot).0, [sent(z(2, 1))]);
     let beyond = HistoryRequest::Continue { after: z(1, 8), upto: z(2, 9) };
-    assert_eq!(disk.send(0.33, beyond), failed(HistoryFault::Interrupted));
+    assert_eq!(disk.send(0.33, beyond), interrupted());
 }
 
 #[test]
-fn missing_or_damaged_files_are_reported() {
-    let disk = Disk::new(Compression::None);
-    let request = |last, snapshot| HistoryRequest::Begin { last, snapshot, upto: z(2, 2) };
-    assert_eq!(disk.send(0.33, request(None, Some(z(2, 1)))), failed(HistoryFault::Unreadable));
-    assert_eq!(disk.send(-1.0, request(Some(z(1, 2)), None)), failed(HistoryFault::NotThere));
+fn a_snapshot_replaces_missing_or_damaged_files() {
+    let disk = Disk::new();
     purge::purge(disk.folder.path(), disk.folder.path(), 1).expect("purged");
-    assert!(!disk.log(z(1, 1)).exists() && disk.log(z(1, 5)).exists());
-    assert_eq!(disk.send(100.0, request(Some(z(1, 2)), None)), failed(HistoryFault::NotThere));
-    assert_eq!(disk.send(100.0, request(Some(z(1, 2)), SNAPSHOT)).0, [begun(SyncKind::Snap), sent(z(2, 2))]);
+    assert_eq!(disk.send(100.0, after(Some(z(1, 2)))), disk.snap());
+
     // A byte of 1:6 has changed.
     let path = disk.log(z(1, 5));
     let mut bytes = fs::read(&path).expect("read");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&path, bytes).expect("written");
-    assert_eq!(disk.send(100.0, request(Some(z(1, 5)), None)), failed(HistoryFault::NotThere));
-    assert_eq!(disk.send(100.0, request(Some(z(1, 5)), SNAPSHOT)).0, [begun(SyncKind::Snap), sent(z(2, 2))]);
-    let snapshot = disk.folder.path().join("snapshot.100000008");
-    let mut bytes = fs::read(&snapshot).expect("read");
-    bytes[200] ^= 1;
-    fs::write(&snapshot, bytes).expect("written");
-    assert_eq!(disk.send(100.0, request(None, SNAPSHOT)).0.last(), failed(HistoryFault::Unreadable).0.first());
+    assert_eq!(disk.send(100.0, after(Some(z(1, 5)))), disk.snap());
 }
 
 #[test]
 fn a_missing_file_before_a_new_epoch_is_not_skipped() {
-    let disk = Disk::new(Compression::None);
+    let disk = Disk::new();
     let mut index = LogIndex::default();
     index.insert(z(1, 5));
     index.write(disk.folder.path()).expect("written");
     fs::remove_file(disk.log(z(1, 5))).expect("removed");
-    for last in [z(1, 2), z(1, 4)] {
-        let (inputs, packets) =
-            disk.send(1.0, HistoryRequest::Begin { last: Some(last), snapshot: None, upto: z(2, 4) });
-        assert_eq!((inputs.last(), packets), (failed(HistoryFault::Unreadable).0.last(), Vec::new()));
-    }
+    assert_eq!(disk.send(100.0, after(Some(z(1, 2)))).0.last(), interrupted().0.last());
+    assert_eq!(disk.send(100.0, after(Some(z(1, 4)))), disk.snap());
 }
