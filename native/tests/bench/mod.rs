@@ -44,11 +44,13 @@ fn every_workload_reports_what_it_did_and_leaves_nothing() {
         ),
         (&["sessions", "--duration", "1", "--connections", "3"], "sessions opened and closed", &["open a session"]),
         (&["sessions", "--duration", "1", "--connections", "1"], "close a session p99", &["open a session"]),
+        (&["multi", "--znodes", "50", "--multis", "101"], "disk traffic", &["multi"]),
+        (&["discovery", "--services", "2", "--instances", "4", "--duration", "1"], "changes", &["join to last list"]),
         (&["idle", "--sessions", "10", "--duration", "1"], "memory of a session", &[]),
         (&["memory", "--znodes", "500"], "resident memory of a znode", &["create"]),
     ];
     for (arguments, figure, latencies) in cases {
-        let wanted = if ["idle", "memory"].contains(&arguments[0]) { "1" } else { "2" };
+        let wanted = if ["idle", "memory", "multi"].contains(&arguments[0]) { "1" } else { "2" };
         let report = report(&[*arguments, &["-s", &to, "--pids", &pids, "--rounds", wanted]].concat());
         let rounds = report["targets"][0]["rounds"].as_array().expect("rounds");
         assert_eq!(rounds.len().to_string(), wanted, "{report}");
@@ -82,6 +84,18 @@ fn every_workload_reports_what_it_did_and_leaves_nothing() {
         unsent < sent || half.iter().all(|ms| *ms > 900.0),
         "half of them waited longer than the load lasted: {round}"
     );
+}
+
+#[test]
+fn multis_are_counted_and_a_failed_one_ends_the_benchmark() {
+    let mut ensemble = Ensemble::new(1, "");
+    ensemble.start();
+    let arguments = ["multi", "--znodes", "60", "--multis", "7", "--keep", "-s", &hosts(&ensemble)];
+    assert_eq!(report(&arguments)["targets"][0]["rounds"][0]["operations"], 7);
+
+    let again = bench(&arguments);
+    let said = String::from_utf8_lossy(&again.stderr);
+    assert!(!again.status.success() && said.contains("refused to run a multi"), "{said}");
 }
 
 #[test]

@@ -87,10 +87,6 @@ impl Workload for Options {
         )
     }
 
-    fn prepare(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
-    }
-
     fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
         let data = template::value(self.size, 3);
         let path = format!("{root}/c");
@@ -118,9 +114,5 @@ impl Workload for Options {
         run(&mut pool, self.connections, &mut creates, pace, None, progress)?;
         workload::close_all(&mut pool, self.connections)?;
         Ok(round)
-    }
-
-    fn clean(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
     }
 }

@@ -26,6 +26,8 @@ pub enum Kind {
     Create,
     /// delete.
     Delete,
+    /// multi.
+    Multi,
 }
 
 impl Kind {
@@ -36,6 +38,7 @@ impl Kind {
             Kind::Write => "write",
             Kind::Create => "create",
             Kind::Delete => "delete",
+            Kind::Multi => "multi",
         }
     }
 }
@@ -181,8 +184,9 @@ pub fn run(
                 match pipeline.under_way.pop_front() {
                     Some((expected, kind, since)) if expected == reply.xid => {
                         result.record(kind, now.saturating_duration_since(since));
-                        if reply.err != 0 {
-                            *result.errors.entry(reply.err).or_insert(0) += 1;
+                        let err = if kind == Kind::Multi { reply.multi_err() } else { reply.err };
+                        if err != 0 {
+                            *result.errors.entry(err).or_insert(0) += 1;
                         }
                         source.answered(n, kind);
                     }

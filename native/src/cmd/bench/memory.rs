@@ -1,14 +1,11 @@
 //! `zebu bench memory`: measures how much memory znodes need and how fast they are created.
 
 use super::error::BenchError;
-use super::load::Kind;
 use super::progress::Progress;
 use super::report::{Better, Round};
 use super::target::Target;
-use super::template::{self, Template};
-use super::workload::{self, Workload, at_least_one};
+use super::workload::{self, Numbers, Workload, at_least_one};
 use std::time::Duration;
-use zebu_core::wire::client::Request;
 
 /// How long to wait before reading the servers' memory usage.
 const SETTLE_TIME: Duration = Duration::from_secs(3);
@@ -38,10 +35,6 @@ impl Workload for Options {
         format!("{} znodes of {} bytes", self.znodes, self.size)
     }
 
-    fn prepare(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
-    }
-
     fn only_once(&self) -> Option<&'static str> {
         Some("servers reuse the memory of deleted znodes")
     }
@@ -49,10 +42,9 @@ impl Workload for Options {
     fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
         let before = target.processes.resident()?;
         let cpu = target.processes.cpu_seconds()?;
-        let data = template::value(self.size, 4);
-        let create = Template::numbered(&format!("{root}/m"), |path| template::create(path, data));
-        let load = (self.connections, self.in_flight);
-        let result = workload::measured(target, self.znodes, (Kind::Create, &create), load, progress)?;
+        let prefix = format!("{root}/m");
+        let mut creates = Numbers::creates(&prefix, self.znodes, self.size);
+        let result = workload::send_all(target, &mut creates, (self.connections, self.in_flight), progress)?;
         result.check_errors(&target.name, "create")?;
         std::thread::sleep(SETTLE_TIME);
         let mut round = Round::default();
@@ -65,19 +57,8 @@ impl Workload for Options {
             round.add("resident memory of a znode", "bytes", each, Better::Less);
         }
         if !self.keep {
-            self.delete(target, root, progress)?;
+            workload::delete_all(target, &prefix, self.znodes, progress)?;
         }
         Ok(round)
-    }
-
-    fn clean(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
-    }
-}
-
-impl Options {
-    fn delete(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
-        let delete = Template::numbered(&format!("{root}/m"), |path| Request::Delete { path, version: -1 });
-        workload::each(target, self.znodes, Kind::Delete, &delete, progress)
     }
 }

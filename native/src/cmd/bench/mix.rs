@@ -52,9 +52,7 @@ impl Workload for Options {
     }
 
     fn prepare(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
-        let data = template::value(self.size, 1);
-        let create = Template::numbered(&format!("{root}/"), |path| template::create(path, data));
-        workload::each(target, self.znodes, Kind::Create, &create, progress)
+        workload::create_all(target, &format!("{root}/"), self.znodes, self.size, progress)
     }
 
     fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
@@ -84,7 +82,6 @@ impl Workload for Options {
     }
 
     fn clean(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
-        let delete = Template::numbered(&format!("{root}/"), |path| Request::Delete { path, version: -1 });
-        workload::each(target, self.znodes, Kind::Delete, &delete, progress)
+        workload::delete_all(target, &format!("{root}/"), self.znodes, progress)
     }
 }

@@ -2,11 +2,13 @@
 //! machine affects both.
 
 mod create;
+mod discovery;
 mod error;
 mod kill;
 mod load;
 mod memory;
 mod mix;
+mod multi;
 mod pool;
 mod processes;
 mod progress;
@@ -76,8 +78,8 @@ struct Common {
     /// of --compare.
     #[arg(long, global = true, value_name = "PID,…")]
     pids: Vec<String>,
-    /// Number of measurements per ensemble [default: 1, or 5 with --compare]. The benchmarks `memory` and `idle` always
-    /// run once.
+    /// Number of measurements per ensemble [default: 1, or 5 with --compare]. The benchmarks `memory`, `multi` and `idle`
+    /// always run once.
     #[arg(long, global = true, value_name = "N", value_parser = workload::at_least_one)]
     rounds: Option<usize>,
     /// Write the results as JSON to this file. With `-`, the JSON replaces the table on standard output.
@@ -97,6 +99,10 @@ enum Load {
     Mix(mix::Options),
     /// Create znodes synchronously and delete them asynchronously.
     Create(create::Options),
+    /// Create and delete znodes of a large tree with multis.
+    Multi(multi::Options),
+    /// Let instances of services join and leave while the others watch.
+    Discovery(discovery::Options),
     /// Send watch events to many sessions at once.
     Watch(watch::Options),
     /// Open and close sessions.
@@ -114,6 +120,8 @@ impl Load {
         match self {
             Load::Mix(options) => options,
             Load::Create(options) => options,
+            Load::Multi(options) => options,
+            Load::Discovery(options) => options,
             Load::Watch(options) => options,
             Load::Sessions(options) => options,
             Load::Idle(options) => options,

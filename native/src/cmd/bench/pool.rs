@@ -30,8 +30,17 @@ pub struct Reply<'a> {
     /// 0, or the error's code.
     pub err: i32,
     /// The encoded body.
-    #[allow(dead_code, reason = "read by tests and by workloads that look at events")]
-    pub body: &'a [u8],
+    body: &'a [u8],
+}
+
+impl Reply<'_> {
+    /// The error code of a multi, or 0. The header of a failed multi may report success. Its body then has 13 bytes for
+    /// each operation, which begin with the type -1 and end with an error code.
+    pub fn multi_err(&self) -> i32 {
+        let failed = self.body.chunks(13).take_while(|result| result.starts_with(&[0xff; 4]));
+        let mut codes = failed.filter_map(|result| result.last_chunk().copied().map(i32::from_be_bytes));
+        codes.find(|code| *code != 0).unwrap_or(self.err)
+    }
 }
 
 /// A connection and its session.

@@ -1,8 +1,9 @@
-//! Reads the CPU time and memory of the servers' processes from /proc.
+//! Reads the CPU time, memory and disk traffic of the servers' processes from /proc.
 
 use super::error::BenchError;
 use nix::unistd::{SysconfVar, sysconf};
 use std::fs;
+use std::time::Duration;
 
 /// The processes of one target.
 #[derive(Clone, Debug, Default)]
@@ -12,7 +13,7 @@ pub struct Processes {
 }
 
 impl Processes {
-    /// User and system time of all of them so far, in seconds.
+    /// User and system time of all of them so far, in seconds. Child processes count once they have ended.
     ///
     /// # Errors
     /// A process has ended.
@@ -31,9 +32,34 @@ impl Processes {
     /// # Errors
     /// A process has ended.
     pub fn resident(&self) -> Result<Vec<u64>, BenchError> {
-        let of = |pid: &i32| resident_bytes(&read(*pid, "status")?).ok_or_else(|| odd(*pid, "status"));
-        self.pids.iter().map(of).collect()
+        self.pids.iter().map(|pid| Ok(1024 * number(*pid, "status", "VmRSS:")?)).collect()
     }
+
+    /// The most resident memory that one of them has ever had, in bytes.
+    pub(super) fn peak_resident(&self) -> Result<Option<u64>, BenchError> {
+        self.pids.iter().try_fold(None, |most, pid| Ok(most.max(Some(1024 * number(*pid, "status", "VmHWM:")?))))
+    }
+
+    /// The bytes that all of them have read from disks and written to disks so far.
+    pub(super) fn disk_bytes(&self) -> Result<u64, BenchError> {
+        self.pids.iter().flat_map(|pid| ["read_bytes:", "write_bytes:"].map(|key| number(*pid, "io", key))).sum()
+    }
+
+    /// Waits until they use less than a tenth of a core. Gives up after 30 s, since they may have other clients.
+    pub(super) fn await_idle(&self) -> Result<(), BenchError> {
+        for _ in 0..30 {
+            let before = self.cpu_seconds()?;
+            std::thread::sleep(Duration::from_secs(1));
+            if self.cpu_seconds()? - before < 0.1 {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn number(pid: i32, file: &str, key: &str) -> Result<u64, BenchError> {
+    number_after(&read(pid, file)?, key).ok_or_else(|| odd(pid, file))
 }
 
 fn read(pid: i32, file: &str) -> Result<String, BenchError> {
@@ -44,18 +70,14 @@ fn odd(pid: i32, file: &str) -> BenchError {
     BenchError::Process { pid, why: format!("/proc/{pid}/{file} has an unknown format") }
 }
 
-/// The sum of utime and stime in `/proc/PID/stat`. The name in parentheses may contain any characters.
+/// The sum of utime, stime, cutime and cstime in `/proc/PID/stat`. The name in parentheses may contain any characters.
 fn cpu_ticks(stat: &str) -> Option<u64> {
     let mut fields = stat.get(stat.rfind(')')? + 1..)?.split_whitespace().skip(11);
-    let user: u64 = fields.next()?.parse().ok()?;
-    let system: u64 = fields.next()?.parse().ok()?;
-    Some(user + system)
+    (0..4).map(|_| fields.next()?.parse::<u64>().ok()).sum()
 }
 
-fn resident_bytes(status: &str) -> Option<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-    let kib: u64 = line.split_whitespace().next()?.parse().ok()?;
-    Some(kib * 1024)
+fn number_after(text: &str, key: &str) -> Option<u64> {
+    text.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
 }
 
 #[cfg(test)]
@@ -64,11 +86,11 @@ mod tests {
 
     #[test]
     fn cpu_time_and_memory_are_parsed_from_proc() {
-        let stat = "7 (a) b (c) S 1 7 7 0 -1 4194560 100 0 0 0 250 50 0 0 20 0 9 0 123 1000 200";
-        assert_eq!(cpu_ticks(stat), Some(300));
+        let stat = "7 (a) b (c) S 1 7 7 0 -1 4194560 100 0 0 0 250 50 7 3 20 0 9 0 123 1000 200";
+        assert_eq!(cpu_ticks(stat), Some(310));
         assert_eq!(cpu_ticks("7 (a"), None);
-        assert_eq!(resident_bytes("Name:\ta\nVmRSS:\t    2048 kB\n"), Some(2 << 20));
-        assert_eq!(resident_bytes("Name:\ta\n"), None);
+        assert_eq!(number_after("Name:\ta\nVmRSS:\t    2048 kB\n", "VmRSS:"), Some(2048));
+        assert_eq!(number_after("Name:\ta\n", "VmRSS:"), None);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The report of a benchmark: the results of each round, and the comparison of two targets.
 
 use super::error::BenchError;
-use super::load::{Kind, LoadResult};
+use super::load::LoadResult;
 use super::target::{Target, error_name};
 use crate::output::say;
 use hdrhistogram::Histogram;
@@ -65,7 +65,7 @@ impl Round {
         self.operations += result.count();
         self.add("throughput", "ops/s", result.count() as f64 / seconds, Better::More);
         for (kind, histogram) in &result.latency {
-            self.add_latency(*kind, histogram);
+            self.add_latency(kind.name(), histogram);
         }
         for (code, count) in &result.errors {
             *self.errors.entry(error_name(*code)).or_insert(0) += count;
@@ -75,8 +75,8 @@ impl Round {
         }
     }
 
-    fn add_latency(&mut self, kind: Kind, histogram: &Histogram<u64>) {
-        let name = kind.name();
+    /// Adds the percentiles of a histogram of microseconds, and the main ones as metrics.
+    pub fn add_latency(&mut self, name: &'static str, histogram: &Histogram<u64>) {
         self.add_percentiles(name, histogram);
         for percentile in [50.0, 99.0, 99.9] {
             let value = histogram.value_at_percentile(percentile) as f64 / 1000.0;

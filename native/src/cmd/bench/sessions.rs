@@ -38,10 +38,6 @@ impl Workload for Churn {
         format!("{} clients open and close sessions for {} s", self.connections, self.duration)
     }
 
-    fn prepare(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
-    }
-
     fn round(&self, target: &Target, _: &str, progress: &Progress) -> Result<Round, BenchError> {
         let mut pool = Pool::new()?;
         let close = Template::fixed(&Request::CloseSession);
@@ -107,19 +103,11 @@ impl Workload for Churn {
         round.add_usage(target, cpu)?;
         Ok(round)
     }
-
-    fn clean(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
-    }
 }
 
 impl Workload for Idle {
     fn describe(&self) -> String {
         format!("{} idle sessions for {} s", self.sessions, self.duration)
-    }
-
-    fn prepare(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
     }
 
     fn only_once(&self) -> Option<&'static str> {
@@ -157,9 +145,5 @@ impl Workload for Idle {
         }
         workload::close_all(&mut pool, self.sessions)?;
         Ok(round)
-    }
-
-    fn clean(&self, _: &Target, _: &str, _: &Progress) -> Result<(), BenchError> {
-        Ok(())
     }
 }

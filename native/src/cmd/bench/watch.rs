@@ -9,6 +9,7 @@ use super::target::{REQUEST_TIMEOUT, Target, error_name};
 use super::template::Template;
 use super::workload::{self, Workload, at_least_one};
 use bytes::Bytes;
+use std::ops::Range;
 use std::time::Instant;
 use zebu_core::wire::client::{AddWatchMode, Request, xid};
 
@@ -30,35 +31,34 @@ impl Options {
     fn path(root: &str) -> String {
         format!("{root}/watched")
     }
+}
 
-    /// Sends the request of each watcher and waits for all responses.
-    fn arm(&self, pool: &mut Pool, request: &Template) -> Result<(), BenchError> {
-        for n in 0..self.watchers {
-            let connection = pool.connection(n)?;
-            let xid = connection.next_xid();
-            request.put(xid, 0, &mut connection.out);
-            pool.flush(n)?;
-        }
-        let mut refused = None;
-        wait_for(pool, self.watchers, "watches to be set", &mut |reply_xid, err, _| {
-            if err != 0 {
-                refused = Some(err);
-            }
-            reply_xid > 0
-        })?;
-        match refused {
-            Some(code) => {
-                let host = "a server".into();
-                Err(BenchError::Refused { host, what: "set a watch", error: error_name(code) })
-            }
-            None => Ok(()),
-        }
+/// Sends a request that must succeed on each of these connections, and waits for all responses.
+pub(super) fn ask_all(
+    pool: &mut Pool,
+    connections: Range<usize>,
+    what: &'static str,
+    request: &Template,
+) -> Result<(), BenchError> {
+    for n in connections.clone() {
+        let connection = pool.connection(n)?;
+        let xid = connection.next_xid();
+        request.put(xid, 0, &mut connection.out);
+        pool.flush(n)?;
     }
+    let mut refused = None;
+    wait_for(pool, connections.len(), "responses", &mut |reply_xid, err, _| {
+        if err != 0 {
+            refused = Some(err);
+        }
+        reply_xid > 0
+    })?;
+    refused.map_or(Ok(()), |code| Err(BenchError::Refused { host: "a server".into(), what, error: error_name(code) }))
 }
 
 /// Reads until `missing` expected messages have arrived. `counts` decides by xid, error code and arrival time whether a
 /// message is an expected one.
-fn wait_for(
+pub(super) fn wait_for(
     pool: &mut Pool,
     mut missing: usize,
     what: &str,
@@ -103,7 +103,8 @@ impl Workload for Options {
         let get = Template::fixed(&Request::GetData { path: path.clone(), watch: true });
         if self.persistent {
             let mode = AddWatchMode::PersistentRecursive;
-            self.arm(&mut pool, &Template::fixed(&Request::AddWatch { path: path.clone(), mode }))?;
+            let add = Template::fixed(&Request::AddWatch { path: path.clone(), mode });
+            ask_all(&mut pool, 0..self.watchers, "set a watch", &add)?;
         }
         let (mut delays, mut spans) = (histogram(), histogram());
         let cpu = target.processes.cpu_seconds()?;
@@ -112,7 +113,7 @@ impl Workload for Options {
         let mut notifying = 0.0;
         for change in 0..self.changes {
             if !self.persistent {
-                self.arm(&mut pool, &get)?;
+                ask_all(&mut pool, 0..self.watchers, "set a watch", &get)?;
             }
             let data = Some(Bytes::from(change.to_string()));
             let set = Template::fixed(&Request::SetData { path: path.clone(), data, version: -1 });

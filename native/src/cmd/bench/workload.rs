@@ -1,14 +1,15 @@
 //! The common parts of all workloads.
 
 use super::error::BenchError;
-use super::load::{Kind, Pace, Source, run};
+use super::load::{Kind, LoadResult, Pace, Source, run};
 use super::pool::Pool;
 use super::progress::Progress;
 use super::report::Round;
 use super::target::Target;
-use super::template::Template;
+use super::template::{self, Template};
 use bytes::BytesMut;
 use std::time::Instant;
+use zebu_core::error::ZkError;
 use zebu_core::wire::client::Request;
 
 /// Connections and requests in flight on each, for preparing and cleaning up.
@@ -23,7 +24,9 @@ pub trait Workload {
     ///
     /// # Errors
     /// A server refuses it.
-    fn prepare(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError>;
+    fn prepare(&self, _target: &Target, _root: &str, _: &Progress) -> Result<(), BenchError> {
+        Ok(())
+    }
 
     /// Why the benchmark can only run once, if so.
     fn only_once(&self) -> Option<&'static str> {
@@ -40,7 +43,9 @@ pub trait Workload {
     ///
     /// # Errors
     /// A server refuses it.
-    fn clean(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError>;
+    fn clean(&self, _target: &Target, _root: &str, _: &Progress) -> Result<(), BenchError> {
+        Ok(())
+    }
 }
 
 /// The options of a load.
@@ -90,14 +95,22 @@ impl Loop {
 }
 
 /// Sends a template once for each number.
-struct Numbers<'a> {
-    template: &'a Template,
+pub struct Numbers {
+    template: Template,
     kind: Kind,
     next: u64,
     end: u64,
 }
 
-impl Source for Numbers<'_> {
+impl Numbers {
+    /// Creates `count` znodes of `size` bytes. Their paths are `prefix` and a number.
+    pub fn creates(prefix: &str, count: u64, size: usize) -> Numbers {
+        let template = Template::numbered(prefix, |path| template::create(path, template::value(size, 1)));
+        Numbers { template, kind: Kind::Create, next: 0, end: count }
+    }
+}
+
+impl Source for Numbers {
     fn next(&mut self, _: usize, xid: i32, out: &mut BytesMut) -> Option<Kind> {
         self.template.put(xid, self.next, out);
         self.next += 1;
@@ -109,45 +122,47 @@ impl Source for Numbers<'_> {
     }
 }
 
-/// Sends a template once for each number below `count`. Creates may fail because the znode exists, and deletes because it
-/// doesn't: an earlier benchmark may have been interrupted.
+/// Sends [`Numbers::creates`]. The znodes may exist: an earlier benchmark may have been interrupted.
 ///
 /// # Errors
 /// Any other error of a server.
-pub fn each(
+pub fn create_all(
     target: &Target,
+    prefix: &str,
     count: u64,
-    kind: Kind,
-    template: &Template,
+    size: usize,
     progress: &Progress,
 ) -> Result<(), BenchError> {
-    use zebu_core::error::ZkError;
-    let (connections, in_flight) = AROUND;
-    let mut pool = Pool::new()?;
-    pool.open(target, connections)?;
-    let mut numbers = Numbers { template, kind, next: 0, end: count };
-    let mut result = run(&mut pool, connections, &mut numbers, Pace::Closed(in_flight), None, progress)?;
-    result.errors.remove(&if kind == Kind::Create { ZkError::NodeExists } else { ZkError::NoNode }.code());
-    result.check_errors(&target.name, kind.name())?;
-    close_all(&mut pool, connections)
+    let mut result = send_all(target, &mut Numbers::creates(prefix, count, size), AROUND, progress)?;
+    result.errors.remove(&ZkError::NodeExists.code());
+    result.check_errors(&target.name, "create")
 }
 
-/// As [`each`], but measured. `load` is the number of connections and of requests in flight on each.
+/// Deletes the znodes of [`create_all`], if they exist.
+///
+/// # Errors
+/// Any other error of a server.
+pub fn delete_all(target: &Target, prefix: &str, count: u64, progress: &Progress) -> Result<(), BenchError> {
+    let template = Template::numbered(prefix, |path| Request::Delete { path, version: -1 });
+    let mut deletes = Numbers { template, kind: Kind::Delete, next: 0, end: count };
+    let mut result = send_all(target, &mut deletes, AROUND, progress)?;
+    result.errors.remove(&ZkError::NoNode.code());
+    result.check_errors(&target.name, "delete")
+}
+
+/// Sends all requests of `source` in new sessions.
 ///
 /// # Errors
 /// A connection fails.
-pub fn measured(
+pub fn send_all(
     target: &Target,
-    count: u64,
-    (kind, template): (Kind, &Template),
-    load: (usize, usize),
+    source: &mut impl Source,
+    (connections, in_flight): (usize, usize),
     progress: &Progress,
-) -> Result<super::load::LoadResult, BenchError> {
-    let (connections, in_flight) = load;
+) -> Result<LoadResult, BenchError> {
     let mut pool = Pool::new()?;
     pool.open(target, connections)?;
-    let mut numbers = Numbers { template, kind, next: 0, end: count };
-    let result = run(&mut pool, connections, &mut numbers, Pace::Closed(in_flight), None, progress)?;
+    let result = run(&mut pool, connections, source, Pace::Closed(in_flight), None, progress)?;
     close_all(&mut pool, connections)?;
     Ok(result)
 }
