@@ -69,7 +69,7 @@ enum Command {
     ///
     /// To test a binary other than the release build, set ZEBU to its path.
     Compat(stage::Args),
-    /// Benchmark three Zebu servers against three Apache ZooKeeper servers.
+    /// Benchmark Zebu against Apache ZooKeeper, both with default settings.
     ///
     /// Measures the program that `cargo xtask package` builds. To measure another one, set ZEBU to its path.
     Bench(bench::Args),

@@ -3,6 +3,7 @@
 h2load repeats one request, so each etcd server gets requests for one key. Zebu gets them for three znodes.
 """
 
+import contextlib
 import json
 import pathlib
 import re
@@ -13,7 +14,7 @@ import sys
 import urllib.request
 from typing import NamedTuple
 
-from bench import ROUNDS, SECONDS, SETTINGS, bench, hosts, median  # first, because it extends the path
+from harness import FOLDER, ROUNDS, SECONDS, bench, hosts, median, running  # first, because it extends the path
 
 # isort: split
 from ensemble import Ensemble, end_with_parent, free_ports, wait_for
@@ -116,23 +117,17 @@ def zebu_rate(ensemble: Ensemble, workload: Workload) -> float:
 
 
 def main() -> None:
-    ensemble = Ensemble("zebu", **SETTINGS)
-    etcd = Etcd(ensemble.folder / "etcd")
     lines = []
-    try:
-        ensemble.start()
+    with contextlib.closing(Etcd(FOLDER / "etcd")) as etcd, running("zebu") as [ensemble]:
         etcd.start()
         for workload in WORKLOADS:
             pairs = [(zebu_rate(ensemble, workload), etcd.rate(workload)) for _ in range(ROUNDS)]
             ours, theirs = map(statistics.median, zip(*pairs, strict=True))
             ratios = sorted(one / other for one, other in pairs)
-            spread = f"{statistics.median(ratios):7.1f}   {ratios[0]:.1f} to {ratios[-1]:.1f}"
-            lines.append(f"{workload.name:24} {ours:12,.0f} {theirs:12,.0f} {spread}")
-    finally:
-        etcd.close()
-        ensemble.close()
+            spread = f"{statistics.median(ratios):.1f} | {ratios[0]:.1f} to {ratios[-1]:.1f}"
+            lines.append(f"| {workload.name} | {ours:,.0f} | {theirs:,.0f} | {spread} |")
     print(subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout.splitlines()[0])
-    print(f"{'per second':24} {'zebu':>12} {'etcd':>12}   ratio   all rounds", *lines, sep="\n")
+    print("| Per second | Zebu | etcd | Ratio | All rounds |", "|---|---:|---:|---:|---|", *lines, sep="\n")
     print(f"{len(lines)} passed, 0 failed")
 
 

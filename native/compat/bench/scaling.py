@@ -3,44 +3,41 @@
 Half of the operations are reads. Each series changes one option and keeps the others.
 """
 
-import resource
-
-from bench import QUICK, ROUNDS, SECONDS, Pair, bench, hosts, median
+from harness import QUICK, ROUNDS, SECONDS, WARM_UP, bench, compare, hosts, median, running
 
 # Fewer rounds than usual, since there are many points.
-SHORT = ("--reads", 50, "--duration", SECONDS, "--warm-up", 1, "--rounds", max(1, ROUNDS // 3))
+SHORT = ("--duration", SECONDS, "--warm-up", 1, "--rounds", max(1, ROUNDS // 3))
+# Large values at full speed would exceed the disk limit before a snapshot is due.
+PACED = ("--rate", 200, "--duration", 3, "--warm-up", 0, "--rounds", 3)
 SERVERS = (3,) if QUICK else (3, 5, 7)
 # The name of a series, its option, the values of that option, and other options.
 SERIES = [
-    ("connections", "--connections", (32, 1000, 10_000), ("--in-flight", 1, "--size", 100)),
-    ("bytes of data", "--size", (100, 10_000, 500_000), ("--in-flight", 4, "--znodes", 100)),
-    ("znodes", "--znodes", (1000, 100_000, 1_000_000), ("--size", 100)),
+    ("connections", "--connections", (32, 1000, 10_000), ("--in-flight", 1, "--size", 100, *SHORT)),
+    ("bytes of data", "--size", (100, 10_000, 500_000), ("--znodes", 100, *PACED)),
+    ("znodes", "--znodes", (1000, 100_000, 1_000_000), ("--size", 100, *SHORT)),
 ]
 
 
-def point(pair: Pair, name: str, *options: object) -> str:
+def point(pair: list, name: str, *options: object) -> str:
     """Measures both systems and returns a line of the table."""
-    report = pair.compare("mix", *SHORT, *options)
+    report = compare(pair, "mix", *options)
     rates, costs = (
         [median(report, system, metric) for system in ("zebu", "apache")] for metric in ("throughput", "server CPU")
     )
-    return f"{name:24} {rates[0]:12,.0f} {rates[1]:12,.0f} {costs[0]:12,.1f} {costs[1]:12,.1f}"
+    return f"| {name} | {rates[0]:,.0f} | {rates[1]:,.0f} | {costs[0]:,.1f} | {costs[1]:,.1f} |"
 
 
 def main() -> None:
-    # Apache's servers inherit the limit.
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     lines = []
     for servers in SERVERS:
-        with Pair(servers) as pair:
-            bench("mix", "--duration", 3 if QUICK else 10 * servers, "-s", hosts(pair.apache), "--name", "warming up")
-            lines.append(point(pair, f"{servers} servers"))
+        with running("zebu", "apache", size=servers) as pair:
+            bench("mix", "--duration", WARM_UP * servers, "-s", hosts(pair[1]), "--name", "warming up")
+            lines.append(point(pair, f"{servers} servers", *SHORT))
             for name, option, values, others in SERIES if servers == SERVERS[0] else []:
                 for value in values[:1] if QUICK else values:
                     lines.append(point(pair, f"{value:,} {name}", option, value, *others))
-    print(f"{'':24} {'operations per second':>25} {'server CPU, µs/op':>25}")
-    print(f"{'':24}" + f" {'zebu':>12} {'apache':>12}" * 2, *sorted(lines, key=lambda line: line.split()[1]), sep="\n")
+    print("| | Zebu, per second | Apache, per second | Zebu, µs of CPU each | Apache, µs of CPU each |")
+    print("|---|---:|---:|---:|---:|", *sorted(lines, key=lambda line: line.split()[2]), sep="\n")
     print(f"{len(lines)} passed, 0 failed")
 
 

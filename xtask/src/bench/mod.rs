@@ -14,11 +14,10 @@ use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu_or};
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{self, Outcome, Stage};
-use crate::workspace::{cargo, root};
+use crate::workspace::{cargo, root, target};
 use crate::{count, pgo, run, setup};
 
-/// A part repeats the measurements during which the machine was not quiet.
-const PART_TIMEOUT: Duration = Duration::from_secs(3 * 3600);
+const PART_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Selects what to measure.
 #[derive(Debug, clap::Args)]
@@ -44,12 +43,12 @@ const PROFILE: &[Stage] = &[Stage { name: "profile", about: "CPU time by thread 
 /// All stages in the order in which they run.
 const STAGES: &[Stage] = &[
     Stage { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
-    Stage { name: "load", about: "throughput, CPU time, creates, watches and sessions", run: load },
-    Stage { name: "limits", about: "the same for a server that does only unavoidable work", run: limits },
+    Stage { name: "load", about: "reads, writes, watches, sessions and service discovery", run: load },
+    Stage { name: "multi", about: "CPU time, disk traffic and memory for multis on a large tree", run: multi },
     Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
     Stage { name: "memory", about: "memory per znode", run: memory },
-    Stage { name: "large-tree", about: "memory and start time with ten million znodes", run: large_tree },
-    Stage { name: "snapshot", about: "write latency while a snapshot is taken", run: snapshot },
+    Stage { name: "large-tree", about: "latency, snapshots and start with ten million znodes", run: large_tree },
+    Stage { name: "catch-up", about: "peak memory while a follower catches up", run: catch_up },
     Stage { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
     Stage { name: "etcd", about: "throughput compared with etcd", run: etcd },
     Stage { name: "lab", about: "frame rate, seek time and memory of the lab", run: lab::run },
@@ -59,11 +58,8 @@ fn load(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("load", progress)
 }
 
-fn limits(progress: &ProgressLine) -> Result<Outcome> {
-    let apache = setup::apache(progress)?;
-    let bare_server = build(&["--package", "zebu", "--example", "bare_server"], progress)?;
-    let variables = [("APACHE_CLASS_PATH", &*apache.class_path), ("BARE_SERVER", &bare_server.to_string_lossy())];
-    script(&["limits.py"], &variables, progress)
+fn multi(progress: &ProgressLine) -> Result<Outcome> {
+    benchmark("multi", progress)
 }
 
 fn gap(progress: &ProgressLine) -> Result<Outcome> {
@@ -74,12 +70,12 @@ fn memory(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("memory", progress)
 }
 
-fn snapshot(progress: &ProgressLine) -> Result<Outcome> {
-    benchmark("snapshot", progress)
+fn catch_up(progress: &ProgressLine) -> Result<Outcome> {
+    script(&["bench.py", "catch-up"], &[], progress)
 }
 
 fn large_tree(progress: &ProgressLine) -> Result<Outcome> {
-    script(&["large_tree.py"], &[], progress)
+    script(&["bench.py", "large-tree"], &[], progress)
 }
 
 fn scaling(progress: &ProgressLine) -> Result<Outcome> {
@@ -113,7 +109,7 @@ fn build(options: &[&str], progress: &ProgressLine) -> Result<PathBuf> {
     program.context("cargo didn't report the path of the benchmark")
 }
 
-/// Runs one benchmark and prints its tables. Each figure with a required value counts as a test.
+/// Runs one benchmark and prints its tables. Each figure with a target counts as a test.
 fn benchmark(name: &str, progress: &ProgressLine) -> Result<Outcome> {
     let apache = setup::apache(progress)?;
     script(&["bench.py", name], &[("APACHE_CLASS_PATH", &apache.class_path)], progress)
@@ -124,7 +120,7 @@ fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLin
     let mut command = Command::new(setup::python(progress)?);
     command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
     command.envs(variables.iter().copied()).env("ZEBU", zebu_or(optimised, progress)?);
-    command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
+    command.env("ZEBU_TEST_DIR", &dir).env("ZEBU_BENCH_RESULTS", target().join("bench")).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, PART_TIMEOUT)?, count::summary_line);
     say!("{}", outcome.output.trim_end());
     clear(&dir, &mut outcome)?;

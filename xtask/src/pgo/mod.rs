@@ -40,8 +40,7 @@ pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
         // An interrupted merge must not look like a finished profile.
         let merged = profile.with_extension("new");
         let mut merge = Command::new(profdata);
-        // A server may kill the process that makes its snapshot, which then leaves an incomplete file.
-        merge.args(["merge", "--failure-mode=all", "--output"]).arg(&merged).arg(&counts);
+        merge.args(["merge", "--output"]).arg(&merged).arg(&counts);
         run::require_success(&mut merge, progress, COMMAND_TIMEOUT)?;
         std::fs::rename(&merged, &profile).with_context(|| format!("can't write {}", profile.display()))?;
         empty(&counts)?;

@@ -24,6 +24,7 @@ const SERVERS: [(u16, &str); 3] = [(1, ""), (2, "snappy"), (3, "gz")];
 /// Arguments of `zebu bench`. The first load leaves enough znodes for a snapshot, which the restart has to read.
 const BEFORE_RESTART: [&str; 1] = ["memory --znodes 60000 --keep --root /kept"];
 
+/// `multi`, `discovery` and fixed rates are left out, so that the benchmark also has loads that the build has not seen.
 const AFTER_RESTART: [&str; 8] = [
     "mix --reads 0 --connections 32 --in-flight 16 --duration 2 --warm-up 0",
     "mix --reads 50 --connections 32 --in-flight 16 --duration 2 --warm-up 0",
@@ -68,7 +69,6 @@ pub fn run(zebu: &Path, dir: &Path, counts: &Path, progress: &ProgressLine) -> R
                 run::require_success(&mut bench, progress, TIMEOUT).map(drop)
             })
         });
-        let zxid = loaded.and_then(|()| last_zxid(&addresses[0]));
         let (mut logs, mut all_succeeded) = (String::new(), true);
         for ((id, _), server) in SERVERS.into_iter().zip(servers) {
             // A killed server would write no profile.
@@ -76,13 +76,8 @@ pub fn run(zebu: &Path, dir: &Path, counts: &Path, progress: &ProgressLine) -> R
             logs += &format!("\n\nServer {id} ended with {status}. Its log:\n{}", output.trim_end());
             all_succeeded &= status.success();
         }
-        let zxid = zxid.map_err(|error| anyhow!("{error:#}{logs}"))?;
+        loaded.map_err(|error| anyhow!("{error:#}{logs}"))?;
         ensure!(all_succeeded, "a server of the training failed{logs}");
-        // A server kills the process that has made its snapshot, so the same command is run here.
-        let mut snapshot = command("snapshot");
-        snapshot.args(["snapshot", "build", &format!("snapshot.{zxid}"), "version-2", "version-2"]);
-        let built = snapshot.current_dir(dir.join("1")).output().context("can't start `zebu snapshot build`")?;
-        ensure!(built.status.success(), "`zebu snapshot build` failed: {}", String::from_utf8_lossy(&built.stderr));
     }
     std::fs::remove_dir_all(dir).with_context(|| format!("can't remove {}", dir.display()))
 }
@@ -108,13 +103,6 @@ fn await_service(servers: &mut [Running], addresses: &[String]) -> Result<()> {
         std::thread::sleep(Duration::from_millis(100));
     }
     Ok(())
-}
-
-/// The zxid of a server's last transaction, in hexadecimal digits.
-fn last_zxid(address: &str) -> Result<String> {
-    let status = status(address).with_context(|| format!("the server at {address} does not answer `srvr`"))?;
-    let zxid = status.lines().find_map(|line| line.strip_prefix("Zxid: 0x"));
-    zxid.map(str::to_owned).with_context(|| format!("the server at {address} reports no zxid: {status}"))
 }
 
 fn status(address: &str) -> std::io::Result<String> {
