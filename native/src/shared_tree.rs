@@ -4,20 +4,21 @@
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
 use crate::net::client_conns::{ClientConns, ConnHandle};
+use crate::net::events::RunBuilder;
+use crate::net::message_queue::MessageQueue;
 use crate::store::received;
 use parking_lot::{RwLock, RwLockReadGuard};
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
-use zebu_core::client_conn::Message;
 use zebu_core::id::{ClientConnId, Zxid};
 use zebu_core::processor::ReadState;
 use zebu_core::processor::read::{Found, Requester, changes_watches};
 use zebu_core::server::ReadStore;
 use zebu_core::server::read_store::Fired;
-use zebu_core::tree::Tree;
-use zebu_core::wire::client::{EventKind, Request, WatcherEvent, event_frame};
+use zebu_core::tree::{Applied, Tree};
+use zebu_core::wire::client::{EventKind, Request, WatcherEvent};
 use zebu_core::wire::record::Id;
+use zebu_core::wire::txn::Txn;
 
 /// The shared tree. Clones refer to the same tree.
 #[derive(Clone, Debug)]
@@ -49,7 +50,7 @@ impl SharedTree {
         requester: Requester<'_>,
         request: &Request,
         outbox: &ConnHandle,
-        messages: &mut VecDeque<Message>,
+        messages: &mut MessageQueue,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         if let Request::GetAllChildrenNumber { path } = request {
             return self.count(requester, path, outbox, messages);
@@ -75,7 +76,7 @@ impl SharedTree {
         requester: Requester<'_>,
         path: &str,
         outbox: &ConnHandle,
-        messages: &mut VecDeque<Message>,
+        messages: &mut MessageQueue,
     ) -> (Zxid, Vec<WatcherEvent>, Found) {
         let mut state = self.state.read();
         let mut count = state.count(requester, path);
@@ -99,6 +100,17 @@ impl SharedTree {
     pub fn identified(&self, link: ClientConnId, auth: &[Id]) {
         self.state.write().watches.set_auth(link, auth);
     }
+
+    /// Sends one event, which is given once for each of its watchers. The caller has to queue the last run.
+    fn notify(&self, zxid: Zxid, fired: &[Fired], run: &mut RunBuilder) {
+        let Some((_, event)) = fired.first() else { return };
+        count_fired(event.kind, fired.len(), &mut self.metrics.applied.lock());
+
+        if !run.is_continued_by(fired) {
+            self.links.queue_events(zxid, run);
+        }
+        run.add(zxid, fired);
+    }
 }
 
 impl ReadStore for SharedTree {
@@ -112,37 +124,34 @@ impl ReadStore for SharedTree {
     }
 
     fn apply<T>(&mut self, f: impl FnOnce(&mut ReadState, &mut Vec<Fired>) -> T) -> (T, Vec<Fired>) {
-        let mut fired = Vec::new();
-        let begun = Instant::now();
+        let (mut fired, mut run) = (Vec::new(), RunBuilder::default());
         let mut state = self.state.write();
         let result = f(&mut state, &mut fired);
-        count_fired(begun, &fired, &mut self.metrics.applied.lock());
+
         let zxid = state.tree.applied();
-        for watchers in fired.chunk_by(|(_, one), (_, next)| one == next) {
-            let Some((_, event)) = watchers.first() else { continue };
-            let frame = event_frame(zxid, event);
-            for (link, event) in watchers {
-                // If the connection is closed, its watches are about to be removed.
-                let _ = self.links.queue(*link, Message::event(event.clone(), zxid, frame.clone()));
-            }
-        }
+        fired.chunk_by(|(_, one), (_, next)| one == next).for_each(|fired| self.notify(zxid, fired, &mut run));
+        self.links.queue_events(zxid, &mut run);
+        (result, Vec::new())
+    }
+
+    fn apply_txn(&mut self, txn: &Txn) -> (Applied, Vec<Fired>) {
+        let (begun, zxid, mut run) = (Instant::now(), txn.header.zxid, RunBuilder::default());
+        let mut state = self.state.write();
+        let applied = state.apply_notifying(txn, |fired| self.notify(zxid, fired, &mut run));
+        self.links.queue_events(zxid, &mut run);
         drop(state);
-        fired.clear();
-        (result, fired)
+
+        self.metrics.applied.lock().commit_process_time.took(begun.elapsed());
+        (applied, Vec::new())
     }
 }
 
-/// Counts the fired watches of each event. The events of one change are adjacent.
-fn count_fired(begun: Instant, fired: &[Fired], group: &mut ApplyMetrics) {
-    group.commit_process_time.took(begun.elapsed());
-    for same in fired.chunk_by(|(_, one), (_, next)| one == next) {
-        let Some((_, event)) = same.first() else { continue };
-        let summary = match event.kind {
-            EventKind::Created => &mut group.node_created_watch_count,
-            EventKind::Deleted => &mut group.node_deleted_watch_count,
-            EventKind::DataChanged => &mut group.node_changed_watch_count,
-            EventKind::ChildrenChanged => &mut group.node_children_watch_count,
-        };
-        summary.add(same.len() as u64);
-    }
+fn count_fired(kind: EventKind, watchers: usize, group: &mut ApplyMetrics) {
+    let summary = match kind {
+        EventKind::Created => &mut group.node_created_watch_count,
+        EventKind::Deleted => &mut group.node_deleted_watch_count,
+        EventKind::DataChanged => &mut group.node_changed_watch_count,
+        EventKind::ChildrenChanged => &mut group.node_children_watch_count,
+    };
+    summary.add(watchers as u64);
 }

@@ -179,6 +179,11 @@ impl ClientConn {
         }
     }
 
+    /// Releases the memory that a burst of requests has left.
+    pub fn shrink_to_fit(&mut self) {
+        self.queue.shrink_to_fit();
+    }
+
     /// Whether the connection has ended.
     pub fn is_closed(&self) -> bool {
         self.state == State::Closed

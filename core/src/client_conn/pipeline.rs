@@ -64,6 +64,7 @@ impl ClientConn {
     }
 
     /// Like [`ClientConn::on_event`], for a driver that calls [`event_frame`] once for all watchers of an event.
+    /// `frame` may also be several frames of one transaction.
     pub fn on_encoded_event(&mut self, fired_by: Zxid, frame: Bytes, out: &mut Vec<ClientConnEffect>) {
         if self.is_closed() {
             return;

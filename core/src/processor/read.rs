@@ -137,6 +137,20 @@ impl ReadState {
         self.fire(applied, fired)
     }
 
+    /// Applies a transaction, and calls `notify` for each change with its event, once in the list for each watcher.
+    /// The result may lack changes that nobody watches.
+    pub fn apply_notifying(&mut self, txn: &Txn, mut notify: impl FnMut(&[(ClientConnId, WatcherEvent)])) -> Applied {
+        let applied = self.tree.apply_for(txn, &|path| self.watches.may_fire(path));
+
+        let mut fired = Vec::new();
+        for change in &applied.changes {
+            self.watches.fire(self.tree.rules(), change, &mut fired);
+            notify(&fired);
+            fired.clear();
+        }
+        applied
+    }
+
     fn fire(&mut self, applied: Applied, fired: &mut Vec<(ClientConnId, WatcherEvent)>) -> Applied {
         if !self.watches.is_empty() {
             let rules = self.tree.rules();

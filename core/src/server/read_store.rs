@@ -3,8 +3,9 @@
 
 use crate::id::{ClientConnId, Zxid};
 use crate::processor::ReadState;
-use crate::tree::Tree;
+use crate::tree::{Applied, Tree};
 use crate::wire::client::WatcherEvent;
+use crate::wire::txn::Txn;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::error::Error;
@@ -29,6 +30,12 @@ pub trait ReadStore {
     fn load_received(&mut self, zxid: Zxid, body: &[u8]) -> Option<Result<Tree, Box<dyn Error>>> {
         let _ = (zxid, body);
         None
+    }
+
+    /// Applies a committed transaction, with the same rules for its events. A store that delivers them itself can use
+    /// [`ReadState::apply_notifying`], and needs no list of all events for all watchers.
+    fn apply_txn(&mut self, txn: &Txn) -> (Applied, Vec<Fired>) {
+        self.apply(|state, fired| state.apply_watched(txn, fired))
     }
 }
 

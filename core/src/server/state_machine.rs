@@ -64,7 +64,7 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
             Ok(txn) => txn,
             Err(e) => return self.fail(format!("committed transaction {zxid} can't be decoded: {e}")),
         };
-        let (applied, fired) = self.store.apply(|state, fired| state.apply_watched(&txn, fired));
+        let (applied, fired) = self.store.apply_txn(&txn);
         if !applied.diverged || self.service.config.ignore_digests {
             self.service.digest_tolerance.on_match();
         } else {

@@ -4,7 +4,9 @@ mod disk_wait;
 mod finishing;
 mod incoming;
 mod kerberos;
+mod memory;
 mod read_allowance;
+mod reading;
 mod sizes;
 mod spare;
 mod steps;
@@ -18,13 +20,15 @@ use crate::audit::WriteAudit;
 use crate::context::ServerContext;
 use crate::four_letter;
 use crate::kerberos::{Acceptor, Exchange};
-use crate::net::client_conns::{ConnHandle, MESSAGES_KEPT, OUTBOX_MAX, size};
-use crate::net::memory::SMALL;
+use crate::net::client_conns::ConnHandle;
+use crate::net::events::{EventRun, frames};
+use crate::net::message_queue::{MessageQueue, Queued};
 use crate::store::backlog::Source;
 use crate::trace_mask::Kind;
 use bytes::{Bytes, BytesMut};
 use incoming::Incoming;
 use read_allowance::ReadAllowance;
+use reading::FoundRead;
 use sizes::WRITE_SIZE;
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -35,16 +39,14 @@ use steps::{Step, Steps};
 use stream::{Stream, WriteError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
-use tracing::{debug, trace, warn};
+use tracing::{Level, debug, enabled, trace, warn};
 use zebu_core::client_conn::{ClientConn, ClientConnEffect, Message};
 use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::error::ZkError;
-use zebu_core::id::{ClientConnId, Zxid};
+use zebu_core::id::ClientConnId;
 use zebu_core::input::{Input, Submission};
-use zebu_core::processor::read::{Found, Requester};
 use zebu_core::server::ReadStore as _;
 use zebu_core::tree::preload::PRELOAD_COUNT;
-use zebu_core::wire::client::{Listing, Request, put_reply, reply_frame};
+use zebu_core::wire::client::{put_reply, reply_frame};
 use zebu_core::wire::op::OpCode;
 
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
@@ -83,14 +85,15 @@ pub struct Connection {
     /// An empty list for the link's effects, so that none has to be allocated for each request.
     effects: Vec<ClientConnEffect>,
     /// Messages from the server that are not processed yet.
-    inbox: VecDeque<Message>,
-    /// Their size in bytes.
-    inbox_bytes: usize,
+    inbox: MessageQueue,
+    /// A read whose response follows the messages in `inbox`, and precedes all later ones.
+    found: Option<Box<FoundRead>>,
     /// The memory of a response that is being sent in pieces, and when to measure it again.
     listing_bytes: usize,
     look_at: Instant,
-    /// The memory of this connection as [`ClientConns`](super::client_conns::ClientConns) knows it.
-    reported: usize,
+    /// Whether the handle has a report that must be kept up to date.
+    has_reported: bool,
+    trim_at: Option<Instant>,
     submits: Vec<Input>,
     allowance: ReadAllowance,
     metrics: ConnectionMetrics,
@@ -114,7 +117,8 @@ pub struct Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         if let Some(audit) = &mut self.audit {
-            self.inbox.drain(..).chain(self.handle.drain()).for_each(|msg| audit.answered(&msg.content));
+            self.handle.drain_into(&mut self.inbox);
+            self.inbox.own().for_each(|msg| audit.answered(msg));
         }
         if self.context.limits.throttles() {
             self.context.metrics.counters.stale_requests_dropped.fetch_add(self.incoming.frames(), Relaxed);
@@ -148,11 +152,12 @@ impl Connection {
             out: BytesMut::new(),
             steps,
             effects: Vec::new(),
-            inbox: VecDeque::new(),
-            inbox_bytes: 0,
+            inbox: MessageQueue::default(),
+            found: None,
             listing_bytes: 0,
             look_at: now,
-            reported: 0,
+            has_reported: false,
+            trim_at: None,
             submits: Vec::new(),
             metrics: ConnectionMetrics::new(now),
             counted: 0,
@@ -180,14 +185,15 @@ impl Connection {
     pub async fn serve(&mut self, stream: &mut impl Stream) -> Served {
         let (remote, opened) = (self.handle.remote, self.opened);
         // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
-        let mut silence = pin!(sleep_until(opened.into()));
+        let mut timer = pin!(sleep_until(opened.into()));
         loop {
             let limit = match self.link.session() {
                 Some(_) => self.incoming.heard + self.silence_limit(),
                 None => opened + self.silence_limit(),
             };
-            if silence.deadline() != limit.into() {
-                silence.as_mut().reset(limit.into());
+            let wake_at = self.next_trim().map_or(limit, |at| at.min(limit));
+            if timer.deadline() != wake_at.into() {
+                timer.as_mut().reset(wake_at.into());
             }
             let stalled = self.is_stalled();
             // While requests are throttled, a little is read ahead to detect closed connections and to know how long
@@ -218,7 +224,11 @@ impl Connection {
                     }
                 }
                 () = self.context.disk.room_for(Source::Client), if self.waits_for_disk => {}
-                () = &mut silence => {
+                () = &mut timer => {
+                    if wake_at < limit {
+                        self.trim();
+                        continue;
+                    }
                     if self.link.session().is_none() {
                         self.context.metrics.counters.sessionless_connections_expired.fetch_add(1, Relaxed);
                     }
@@ -241,10 +251,6 @@ impl Connection {
                 }
             }
             if self.handle.is_evicted() {
-                break;
-            }
-            if self.handle.is_overrun() || self.link.waiting_event_bytes() > OUTBOX_MAX {
-                warn!("client {remote}: closing connection, {}", WriteError::SlowReader);
                 break;
             }
             self.take_messages();
@@ -329,9 +335,6 @@ impl Connection {
         if self.out.is_empty() {
             spare::give_back(&mut self.out);
         }
-        if self.inbox.is_empty() && self.inbox.capacity() > MESSAGES_KEPT {
-            self.inbox = VecDeque::new();
-        }
         self.count();
         self.metrics.flush(&self.handle, &self.context.metrics);
     }
@@ -373,19 +376,8 @@ impl Connection {
 
     /// Takes the messages from the server.
     fn take_messages(&mut self) {
-        self.inbox_bytes += self.handle.drain_into(&mut self.inbox);
-    }
-
-    /// Reports how much memory this connection uses, and since when its client has hardly read anything.
-    fn report(&mut self, unread_since: Option<Instant>) {
-        let unanswered = self.incoming.bytes.len() + self.metrics.waiting_bytes();
-        let listing = self.steps.listing().map_or(0, |_| self.listing_bytes);
-        let messages = self.inbox_bytes + self.link.waiting_event_bytes();
-        let held = unanswered + messages + self.steps.bytes() + listing + self.out.len();
-        if held > SMALL || self.reported > SMALL {
-            self.handle.holds(held, unread_since);
-            self.context.conns.relieve_if_full();
-            self.reported = held;
+        if self.found.is_none() {
+            self.handle.drain_into(&mut self.inbox);
         }
     }
 
@@ -512,11 +504,14 @@ impl Connection {
                         self.steps.put_back(Step::List(listing));
                     }
                 }
-                None => {
-                    let Some(msg) = self.inbox.pop_front() else { return };
-                    self.inbox_bytes = self.inbox_bytes.saturating_sub(size(&msg));
-                    self.on_server(msg);
-                }
+                None => match self.inbox.pop_front() {
+                    Some(Queued::Events(run)) => self.on_events(&run),
+                    Some(Queued::Own(msg)) => self.on_server(msg),
+                    None => {
+                        let Some(read) = self.found.take() else { return };
+                        self.answer_found(*read);
+                    }
+                },
             }
         }
     }
@@ -524,7 +519,7 @@ impl Connection {
     fn carry_out(&mut self, effect: ClientConnEffect) {
         match effect {
             ClientConnEffect::Write(bytes) => {
-                self.metrics.wrote(&bytes);
+                frames(&bytes).for_each(|frame| self.metrics.wrote(frame));
                 self.out.extend_from_slice(&bytes);
             }
             ClientConnEffect::Submit(request) => {
@@ -556,7 +551,7 @@ impl Connection {
                 }
                 self.submits.push(Input::Submit { conn: self.id(), request });
             }
-            ClientConnEffect::Read { xid, request } => self.read(xid, &request),
+            ClientConnEffect::Read { xid, request } => self.read(xid, request),
             ClientConnEffect::Identified => self.context.tree.identified(self.id(), self.link.auth()),
             ClientConnEffect::Close(why) => self.closing = Some(why),
         }
@@ -567,26 +562,34 @@ impl Connection {
         !self.context.cfg.leader_serves && self.context.serving().is_some_and(|serving| self.context.leads(&serving))
     }
 
-    fn on_server(&mut self, msg: Message) {
-        if let Some(audit) = &mut self.audit {
-            audit.answered(&msg.content);
+    fn on_events(&mut self, run: &EventRun) {
+        if self.traces(Kind::EventDelivery) && enabled!(Level::TRACE) {
+            run.events()
+                .for_each(|event| trace!("client {}: sending {:?}", self.handle.remote, ToClient::Event(event)));
         }
-        if let ToClient::Reply { outcome, .. } = &msg.content
+
+        let mut effects = std::mem::take(&mut self.effects);
+        self.link.on_encoded_event(run.fired_by, run.frames.clone(), &mut effects);
+        self.start_steps(effects);
+    }
+
+    fn on_server(&mut self, msg: ToClient) {
+        if let Some(audit) = &mut self.audit {
+            audit.answered(&msg);
+        }
+        if let ToClient::Reply { outcome, .. } = &msg
             && let Some(size) = self.metrics.replied(outcome)
         {
             self.read_answered(size);
         }
-        if matches!(msg.content, ToClient::Event(_)) && self.traces(Kind::EventDelivery) {
-            trace!("client {}: sending {:?}", self.handle.remote, msg.content);
-        }
-        let connects = matches!(msg.content, ToClient::Connected(_));
+        let connects = matches!(msg, ToClient::Connected(_));
         // The server may have become the leader since the request was submitted.
         if connects && self.leads_without_clients() {
             self.closing = Some(CloseReason::NotServing);
             return;
         }
         let mut effects = std::mem::take(&mut self.effects);
-        match &msg.content {
+        match &msg {
             ToClient::Reply { xid, zxid, outcome } if self.steps.is_empty() => {
                 self.link.on_reply_with(*xid, *zxid, outcome, &mut effects, |earlier| {
                     if earlier.is_empty() {
@@ -598,7 +601,7 @@ impl Connection {
                     }
                 });
             }
-            _ => msg.deliver(&mut self.link, &mut effects),
+            _ => Message::from(msg).deliver(&mut self.link, &mut effects),
         }
         self.metrics.completed_to(self.link.pending());
         if let Some(session) = self.link.session().filter(|_| connects) {
@@ -608,62 +611,5 @@ impl Connection {
             self.handle.heard();
         }
         self.start_steps(effects);
-    }
-
-    fn read(&mut self, xid: i32, request: &Request) {
-        let Some(session) = self.link.session() else { return };
-        let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
-        self.metrics.reads();
-        let (zxid, events, found) = self.context.tree.find(requester, request, &self.handle, &mut self.inbox);
-        let mut effects = std::mem::take(&mut self.effects);
-        self.link.catch_up(&mut self.inbox, &mut effects);
-        self.inbox_bytes = 0;
-        let begins = self.link.begin_reply(zxid, events, &mut effects);
-        self.steps.extend(effects.drain(..));
-        if begins {
-            // The path of a missing znode may be made up, so it is not counted.
-            let is_there = found.error().is_none();
-            let size = self.reply(xid, zxid, found);
-            self.read_answered(size);
-            if is_there {
-                self.metrics.read(request, size);
-            }
-            self.link.end_reply(&mut effects);
-        }
-        self.add_steps(effects);
-        self.metrics.completed_to(self.link.pending());
-    }
-
-    /// Adapts the number of reads that may be submitted to a response of this size.
-    fn read_answered(&mut self, size: usize) {
-        self.allowance.responded(size);
-        self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
-    }
-
-    /// Queues the response to a read and returns its size.
-    fn reply(&mut self, xid: i32, zxid: Zxid, found: Found) -> usize {
-        let frame = match found {
-            Found::Children(names, stat) => {
-                let listing = Listing::new(names, stat);
-                if let Some(head) = listing.head(xid, zxid) {
-                    let size = listing.size();
-                    self.steps.push(Step::Link(ClientConnEffect::Write(head)));
-                    self.steps.push(Step::List(listing));
-                    return size;
-                }
-                reply_frame(xid, zxid, &Err(ZkError::MarshallingError))
-            }
-            // Nothing has to be sent before it, so it needs no buffer of its own.
-            Found::Outcome(outcome) if self.steps.is_empty() => {
-                let start = self.out.len();
-                put_reply(&mut self.out, xid, zxid, &outcome);
-                self.metrics.wrote(&self.out[start..]);
-                return self.out.len() - start;
-            }
-            found => reply_frame(xid, zxid, &found.outcome()),
-        };
-        let size = frame.len();
-        self.steps.push(Step::Link(ClientConnEffect::Write(frame)));
-        size
     }
 }

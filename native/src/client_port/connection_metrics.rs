@@ -149,6 +149,27 @@ impl ConnectionMetrics {
         self.waiting_bytes
     }
 
+    /// The capacity of its lists in bytes.
+    pub fn list_bytes(&self) -> usize {
+        (self.waiting.capacity() + self.answered.capacity()) * size_of::<InFlight>()
+            + self.submitted.capacity() * size_of::<Submitted>()
+            + (self.written.capacity() + self.waited.capacity() + self.throttled_for.capacity()) * size_of::<u64>()
+            + self.reads.capacity() * size_of::<(usize, u64)>()
+            + self.names.capacity()
+    }
+
+    /// Releases the unused capacity of its lists.
+    pub fn shrink_to_fit(&mut self) {
+        self.waiting.shrink_to_fit();
+        self.answered.shrink_to_fit();
+        self.submitted.shrink_to_fit();
+        self.written.shrink_to_fit();
+        self.waited.shrink_to_fit();
+        self.throttled_for.shrink_to_fit();
+        self.reads.shrink_to_fit();
+        self.names.shrink_to_fit();
+    }
+
     /// Records that a write is submitted to the server.
     pub fn submitted(&mut self) {
         self.submitted.push_back(Submitted::Write { at: self.came });

@@ -1,34 +1,31 @@
 //! The open client connections. The owner thread and the shared tree send messages to them through this module.
 
 use super::conn_stats::ConnStats;
-use super::memory::{Memory, Pressure, Share};
+use super::events::RunBuilder;
+use super::memory::{Memory, Pressure, SMALL, Share, Usage};
+use super::message_queue::{MessageQueue, Queued};
 use foldhash::fast::RandomState;
 use parking_lot::Mutex;
-use std::collections::{HashMap, VecDeque};
+use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::warn;
-use zebu_core::client_conn::Message;
 use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::id::{ClientConnId, SessionId};
-use zebu_core::wire::client::Response;
+use zebu_core::id::{ClientConnId, SessionId, Zxid};
 
-/// The most bytes that may wait for a connection. Above this limit it is closed, since its client does not read. The
-/// connection's task may hold as many again.
-pub const OUTBOX_MAX: usize = 32 << 20;
-
-/// A connection is woken at once when this many bytes wait for it. Otherwise the events of one batch could exceed
-/// [`OUTBOX_MAX`] before it has had a chance to send them.
+/// A connection is woken at once when this many bytes wait for it, so that it sends while a large batch is applied.
 const WAKE_BYTES: usize = 64 << 10;
 
-/// The longest empty list of messages that is kept for a connection.
-pub const MESSAGES_KEPT: usize = 32;
+/// A client that hardly reads anything for this long counts as stalled. The socket shows the progress of a steady reader
+/// only in steps of a megabyte or more.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A client that hardly reads anything for this long counts as stalled.
-const STALL_TIMEOUT: Duration = Duration::from_secs(1);
+/// The same while the memory limit is exceeded, and some connection has to be closed.
+const STALL_TIMEOUT_IF_FULL: Duration = Duration::from_secs(1);
 
 /// Whether a connection uses TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,10 +41,9 @@ pub enum Transport {
 /// The messages that wait for a connection.
 #[derive(Debug, Default)]
 struct Outbox {
-    messages: VecDeque<Message>,
-    bytes: usize,
+    messages: MessageQueue,
     /// Bytes that the connection's task holds in addition.
-    held: usize,
+    held: Usage,
     /// Since when the client has hardly read anything.
     unread_since: Option<Instant>,
     /// This connection's part of the memory of all connections.
@@ -57,26 +53,20 @@ struct Outbox {
 }
 
 impl Outbox {
+    fn usage(&self) -> Usage {
+        if self.is_closed { Usage::default() } else { self.messages.usage() + self.held }
+    }
+
     fn count(&mut self, memory: &Memory) {
-        let bytes = if self.is_closed { 0 } else { self.bytes + self.held };
-        self.share.set(memory, bytes);
+        self.share.set(memory, self.usage().own);
     }
 
-    fn close(&mut self, memory: &Memory) {
-        (self.is_closed, self.messages, self.bytes) = (true, VecDeque::new(), 0);
+    /// Discards the messages. The connection's task still has `leaving` shared bytes.
+    fn close(&mut self, memory: &Memory, leaving: usize) {
+        (self.is_closed, self.messages) = (true, MessageQueue::default());
         self.count(memory);
+        self.share.set_leaving(memory, leaving);
     }
-}
-
-/// The memory of a message. The content of a reply to a write is not included, since the number of requests is limited
-/// (see `PENDING_MAX`).
-pub fn size(msg: &Message) -> usize {
-    let content = match &msg.content {
-        ToClient::Event(event) => event.path.len(),
-        ToClient::Reply { outcome: Ok(Response::Data(Some(data), _)), .. } => data.len(),
-        _ => 0,
-    };
-    size_of::<Message>() + content
 }
 
 /// A handle to a connection, for other threads.
@@ -93,7 +83,6 @@ pub struct ConnHandle {
     has_messages: AtomicBool,
     memory: Arc<Memory>,
     wake: Notify,
-    overrun: AtomicBool,
     evicted: AtomicBool,
     ended: AtomicBool,
     /// 0 while there is no session.
@@ -109,16 +98,15 @@ pub struct ConnHandle {
 
 impl ConnHandle {
     /// Sends the connection a message. Messages keep their order.
-    pub fn push(&self, msg: impl Into<Message>) {
+    pub fn push(&self, msg: ToClient) {
         self.queue(msg.into());
         self.wake.notify_one();
     }
 
     /// Adds a message, and returns whether the caller has to wake the connection. That is so for the first waiting
     /// message, since the connection takes all of them at once, and if the connection has to end.
-    fn queue(&self, msg: Message) -> bool {
-        let size = size(&msg);
-        let ends = matches!(msg.content, ToClient::Close(_));
+    fn queue(&self, msg: Queued) -> bool {
+        let ends = matches!(msg, Queued::Own(ToClient::Close(_)));
         if ends {
             self.ended.store(true, Relaxed);
         }
@@ -126,61 +114,46 @@ impl ConnHandle {
         if outbox.is_closed {
             return false;
         }
-        if outbox.bytes + size > OUTBOX_MAX {
-            self.overrun.store(true, Relaxed);
-            self.cut_off(&mut outbox, CloseReason::BadRequest("the client does not read its watch events".into()));
-            return true;
-        }
+
+        let (is_first, before) = (outbox.messages.is_empty(), outbox.messages.usage().total());
         outbox.messages.push_back(msg);
+        outbox.count(&self.memory);
         // Before any wake-up.
         self.has_messages.store(true, Relaxed);
-        if outbox.bytes < WAKE_BYTES && outbox.bytes + size >= WAKE_BYTES {
+
+        if before < WAKE_BYTES && outbox.messages.usage().total() >= WAKE_BYTES {
             self.wake.notify_one();
         }
-        outbox.bytes += size;
-        outbox.count(&self.memory);
-        outbox.messages.len() == 1 || ends
+        is_first || ends
     }
 
-    /// Ends the messages with a `Close`, because some are lost. The connection may be answering reads at this moment,
-    /// and must not show a change whose event it never gets.
-    fn cut_off(&self, outbox: &mut Outbox, why: CloseReason) {
-        outbox.is_closed = true;
-        outbox.count(&self.memory);
-        outbox.messages.push_back(ToClient::Close(why).into());
-        self.has_messages.store(true, Relaxed);
+    /// Whether messages wait.
+    pub fn has_messages(&self) -> bool {
+        self.has_messages.load(Relaxed)
     }
 
-    /// Takes all waiting messages.
-    pub fn drain(&self) -> VecDeque<Message> {
-        let mut messages = VecDeque::new();
-        self.drain_into(&mut messages);
-        messages
-    }
-
-    /// Appends all waiting messages to `inbox`, and returns their size in bytes.
-    pub fn drain_into(&self, inbox: &mut VecDeque<Message>) -> usize {
+    /// Appends all waiting messages to `inbox`.
+    pub fn drain_into(&self, inbox: &mut MessageQueue) {
         // A caller that must see a message was woken after the message was queued, or has taken the tree's lock since.
-        if !self.has_messages.load(Relaxed) {
-            return 0;
+        if !self.has_messages() {
+            return;
         }
+
         let mut outbox = self.outbox.lock();
         self.has_messages.store(false, Relaxed);
-        if inbox.is_empty() {
-            // The two lists take turns, so that none has to be allocated.
-            let spare = std::mem::take(inbox);
-            let spare = if spare.capacity() <= MESSAGES_KEPT { spare } else { VecDeque::new() };
-            *inbox = std::mem::replace(&mut outbox.messages, spare);
-        } else {
-            inbox.extend(std::mem::take(&mut outbox.messages));
-        }
-        let bytes = std::mem::take(&mut outbox.bytes);
+        inbox.append(&mut outbox.messages);
+        // Until the task's next report, other connections must not be closed for these events.
+        outbox.held.shared = outbox.held.shared.max(inbox.usage().shared);
         outbox.count(&self.memory);
-        bytes
+    }
+
+    /// The bytes of the messages that wait, and those that the connection's task holds.
+    pub fn backlog(&self) -> usize {
+        self.outbox.lock().usage().total()
     }
 
     /// Reports how many bytes the connection's task holds, and since when the client has hardly read anything.
-    pub fn holds(&self, bytes: usize, unread_since: Option<Instant>) {
+    pub fn holds(&self, bytes: Usage, unread_since: Option<Instant>) {
         let mut outbox = self.outbox.lock();
         (outbox.held, outbox.unread_since) = (bytes, unread_since);
         outbox.count(&self.memory);
@@ -192,9 +165,14 @@ impl ConnHandle {
         if outbox.is_closed {
             return false;
         }
-        outbox.close(&self.memory);
+
+        let leaving = outbox.held.shared;
+        outbox.close(&self.memory, leaving);
         self.evicted.store(true, Relaxed);
-        self.cut_off(&mut outbox, CloseReason::NotServing);
+
+        // The connection may be answering reads at this moment, and must not show a change whose event it never gets.
+        outbox.messages.push_back(ToClient::Close(CloseReason::NotServing).into());
+        self.has_messages.store(true, Relaxed);
         self.wake.notify_one();
         true
     }
@@ -207,11 +185,6 @@ impl ConnHandle {
     /// Waits until there may be messages.
     pub async fn woken(&self) {
         self.wake.notified().await;
-    }
-
-    /// Whether a message was dropped, so that the connection has to be closed.
-    pub fn is_overrun(&self) -> bool {
-        self.overrun.load(Relaxed)
     }
 
     /// Whether the server has ended it. The message about it may still be waiting.
@@ -241,6 +214,7 @@ pub struct ClientConns {
     open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>, RandomState>>,
     /// The connections that [`ClientConns::wake_queued`] has to wake.
     queued: Mutex<Vec<Arc<ConnHandle>>>,
+    relieving: Mutex<()>,
     next: AtomicU64,
     memory: Arc<Memory>,
 }
@@ -261,7 +235,6 @@ impl ClientConns {
             has_messages: AtomicBool::new(false),
             memory: self.memory.clone(),
             wake: Notify::new(),
-            overrun: AtomicBool::new(false),
             evicted: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             session: AtomicI64::new(0),
@@ -278,12 +251,12 @@ impl ClientConns {
     pub fn close(&self, id: ClientConnId) {
         let link = self.open.lock().remove(&id);
         if let Some(link) = link {
-            link.outbox.lock().close(&self.memory);
+            link.outbox.lock().close(&self.memory, 0);
         }
     }
 
     /// Queues a message for a connection; false if it has ended. [`ClientConns::wake_queued`] must follow.
-    pub fn queue(&self, id: ClientConnId, msg: impl Into<Message>) -> bool {
+    pub fn queue(&self, id: ClientConnId, msg: ToClient) -> bool {
         let open = self.open.lock();
         let Some(link) = open.get(&id) else { return false };
         if link.queue(msg.into()) {
@@ -292,6 +265,21 @@ impl ClientConns {
         drop(open);
         self.relieve_if_full();
         true
+    }
+
+    /// Ends a run of events, and queues it for its watchers. [`ClientConns::wake_queued`] must follow.
+    pub fn queue_events(&self, fired_by: Zxid, events: &mut RunBuilder) {
+        let Some((run, watchers)) = events.finish(fired_by, &self.memory) else { return };
+        let (run, open) = (Arc::new(run), self.open.lock());
+        // If a connection is closed, its watches are about to be removed.
+        for link in watchers.iter().filter_map(|id| open.get(id)) {
+            if link.queue(Queued::Events(run.clone())) {
+                self.queued.lock().push(link.clone());
+            }
+        }
+
+        drop((run, open));
+        self.relieve_if_full();
     }
 
     /// Wakes the connections that have got messages. After a whole batch, each sends its responses in one write.
@@ -308,18 +296,24 @@ impl ClientConns {
 
     /// Closes connections that take much memory while all together take too much.
     pub fn relieve(&self) {
-        loop {
-            let pressure = self.memory.pressure();
-            if pressure == Pressure::None {
-                return;
+        // A second thread would close connections for memory that the first is already releasing.
+        let _alone = self.relieving.lock();
+        let stall_timeout = match self.memory.pressure() {
+            Pressure::None => return,
+            Pressure::Some => STALL_TIMEOUT,
+            Pressure::Full => STALL_TIMEOUT_IF_FULL,
+        };
+
+        for (unread, bytes, link) in self.worst_first(stall_timeout) {
+            match self.memory.pressure() {
+                Pressure::None => return,
+                Pressure::Some if unread <= STALL_TIMEOUT => continue,
+                Pressure::Some | Pressure::Full => {}
             }
-            let Some((is_stalled, bytes, link)) = self.worst().filter(|worst| worst.0 || pressure == Pressure::Full)
-            else {
-                return;
-            };
+
             let [bytes, used, limit] = [bytes, self.memory.used(), self.memory.limit()].map(|bytes| bytes >> 10);
             if link.evict() {
-                let why = if is_stalled { " and the client is not reading its responses" } else { "" };
+                let why = if unread > stall_timeout { " and the client is not reading its responses" } else { "" };
                 warn!(
                     "client {}: closing connection, it uses {bytes} KiB of memory{why}; all connections together use \
                      {used} of {limit} KiB (clientMemoryLimitInKb)",
@@ -329,18 +323,20 @@ impl ClientConns {
         }
     }
 
-    /// The connection to close first: stalled ones come first, and among them the one with the most memory. Also returns
-    /// whether it is stalled and its memory in bytes.
-    fn worst(&self) -> Option<(bool, usize, Arc<ConnHandle>)> {
+    /// The connections in the order in which to close them: stalled ones first, then by memory. Each comes with the time
+    /// for which its client has hardly read anything, and with its memory in bytes.
+    fn worst_first(&self, stall_timeout: Duration) -> Vec<(Duration, usize, Arc<ConnHandle>)> {
         let now = Instant::now();
-        let open = self.open.lock();
-        let all = open.values().map(|link| {
+        let measure = |link: &Arc<ConnHandle>| {
             let outbox = link.outbox.lock();
-            let is_stalled = outbox.unread_since.is_some_and(|since| now.duration_since(since) > STALL_TIMEOUT);
-            (is_stalled, outbox.share.bytes(), link)
-        });
-        let worst = all.filter(|(_, bytes, _)| *bytes > 0).max_by_key(|(is_stalled, bytes, _)| (*is_stalled, *bytes));
-        worst.map(|(is_stalled, bytes, link)| (is_stalled, bytes, link.clone()))
+            let unread = outbox.unread_since.map_or(Duration::ZERO, |since| now.duration_since(since));
+            let bytes = outbox.share.bytes() + outbox.usage().shared;
+            (bytes > SMALL).then(|| (unread, bytes, link.clone()))
+        };
+
+        let mut all: Vec<_> = self.open.lock().values().filter_map(measure).collect();
+        all.sort_unstable_by_key(|(unread, bytes, _)| Reverse((*unread > stall_timeout, *bytes)));
+        all
     }
 
     /// Closes all connections.
@@ -376,8 +372,29 @@ impl ClientConns {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::Zxid;
     use zebu_core::wire::client::{EventKind, WatcherEvent};
+
+    /// Takes the waiting messages, and returns their number.
+    fn drain(link: &ConnHandle) -> usize {
+        let mut inbox = MessageQueue::default();
+        link.drain_into(&mut inbox);
+        std::iter::from_fn(|| inbox.pop_front()).count()
+    }
+
+    fn own(own: usize) -> Usage {
+        Usage { own, shared: 0 }
+    }
+
+    /// New connections, for which one event of this size waits.
+    fn watchers_of(links: &ClientConns, count: usize, bytes: usize) -> Vec<Arc<ConnHandle>> {
+        let open = |_| links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        let watchers: Vec<_> = (0..count).map(open).collect();
+        let event = WatcherEvent { kind: EventKind::Created, path: "p".repeat(bytes).into() };
+        let mut run = RunBuilder::default();
+        run.add(Zxid(1), &watchers.iter().map(|link| (link.id, event.clone())).collect::<Vec<_>>());
+        links.queue_events(Zxid(1), &mut run);
+        watchers
+    }
 
     fn event() -> ToClient {
         ToClient::Event(WatcherEvent { kind: EventKind::Created, path: "/a".into() })
@@ -390,7 +407,7 @@ mod tests {
         let (a, b) = (links.open(remote, Transport::Plain), links.open(remote, Transport::Plain));
         assert_ne!(a.id, b.id);
         assert!(links.queue(a.id, event()));
-        assert_eq!((a.drain().len(), b.drain().len()), (1, 0));
+        assert_eq!((drain(&a), drain(&b)), (1, 0));
         a.heard();
         assert_eq!(links.take_touched(), [], "no session yet");
         a.set_session(SessionId(7));
@@ -399,45 +416,32 @@ mod tests {
         links.close(a.id);
         assert!(!links.queue(a.id, event()), "it is gone");
         links.close_all(&CloseReason::NotServing);
-        assert_eq!((a.drain().len(), b.drain().len(), links.len()), (0, 1, 1));
+        assert_eq!((drain(&a), drain(&b), links.len()), (0, 1, 1));
     }
 
     #[test]
-    fn messages_follow_those_in_the_inbox_and_long_lists_are_not_kept() {
-        let links = ClientConns::default();
-        let link = links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
-        let reply = |xid| ToClient::Reply { xid, zxid: Zxid(1), outcome: Ok(Response::Empty) };
-        let mut inbox = VecDeque::new();
-        for xids in [0..100, 100..102, 102..102] {
-            xids.clone().for_each(|xid| link.push(reply(xid)));
-            assert_eq!(link.drain_into(&mut inbox), xids.len() * size_of::<Message>());
+    fn events_count_once_until_their_last_watcher_has_them() {
+        let links = ClientConns::new(2 << 20);
+        let watchers = watchers_of(&links, 60, 1 << 20);
+        for link in watchers {
+            assert!(!link.is_evicted() && links.memory.used() > 1 << 20);
+            drain(&link);
         }
-        assert!(inbox.drain(..).map(|msg| msg.content).eq((0..102).map(reply)));
-        link.push(event());
-        link.drain_into(&mut inbox);
-        assert!(inbox.capacity().max(link.outbox.lock().messages.capacity()) <= MESSAGES_KEPT);
+        assert_eq!(links.memory.used(), 0);
     }
 
     #[test]
-    fn a_connection_is_overrun_when_too_many_bytes_wait() {
-        let links = ClientConns::default();
-        let remote = SocketAddr::from(([127, 0, 0, 1], 1));
-        let of = |length: usize| {
-            let path = "p".repeat(length).into();
-            ToClient::Event(WatcherEvent { kind: EventKind::Created, path })
-        };
-        for length in [10, 1000, 1 << 20] {
-            let link = links.open(remote, Transport::Plain);
-            let each = size_of::<Message>() + length;
-            let (event, fit) = (of(length), OUTBOX_MAX / each);
-            (0..fit).for_each(|_| link.push(event.clone()));
-            assert!(!link.is_overrun());
-            link.push(event.clone());
-            assert!(link.is_overrun());
-            assert_eq!(link.drain().len(), fit + 1, "{length}: a Close follows");
-            link.push(event);
-            assert!(link.drain().is_empty(), "nothing may follow a lost event");
-        }
+    fn no_client_is_closed_for_the_events_of_one_that_is_ending() {
+        let links = ClientConns::new(2 << 20);
+        let (slow, mut inbox) = (watchers_of(&links, 1, 3 << 19).remove(0), MessageQueue::default());
+        slow.drain_into(&mut inbox);
+        let other = watchers_of(&links, 1, 1 << 19).remove(0);
+        assert!(slow.is_evicted() && !other.is_evicted());
+
+        let used = links.memory.used();
+        drop(inbox);
+        links.close(slow.id);
+        assert!((1 << 19..=used).contains(&links.memory.used()));
     }
 
     #[test]
@@ -448,7 +452,7 @@ mod tests {
         let long_ago = Instant::now().checked_sub(2 * STALL_TIMEOUT);
         let open = |bytes: usize, unread_since| {
             let link = links.open(remote, Transport::Plain);
-            link.holds(bytes, unread_since);
+            link.holds(own(bytes), unread_since);
             link
         };
         let reads = open(4 * MIB, Some(Instant::now()));
@@ -457,12 +461,12 @@ mod tests {
         links.relieve();
         assert_eq!(evicted(), [false, false, true], "half of the limit is enough then");
         assert_eq!(links.memory.used(), 4 * MIB + MIB / 2);
-        reads.holds(11 * MIB, None);
+        reads.holds(own(11 * MIB), None);
         links.queue(little.id, event());
         assert_eq!(evicted(), [true, true, true], "the limit holds for all");
-        assert!(more.drain().len() == 1 && links.memory.used() == 0, "only a Close is left");
+        assert!(drain(&more) == 1 && links.memory.used() == 0, "only a Close is left");
         links.close(reads.id);
-        reads.holds(MIB, None);
+        reads.holds(own(MIB), None);
         assert_eq!(links.memory.used(), 0, "what is gone does not count any more");
     }
 
@@ -476,14 +480,14 @@ mod tests {
             assert!(!is_woken().await);
             links.wake_queued();
             assert!(is_woken().await && !is_woken().await);
-            assert_eq!(link.drain().len(), 2);
+            assert_eq!(drain(&link), 2);
         }
-        while link.outbox.lock().bytes < WAKE_BYTES {
+        while link.backlog() < WAKE_BYTES {
             assert!(!is_woken().await);
             links.queue(link.id, event());
         }
         assert!(is_woken().await, "much data doesn't wait for the end of the batch");
-        link.drain();
+        drain(&link);
         // A connection that waits for a slow client doesn't take its messages, but it has to notice its end.
         for message in [event(), ToClient::Close(CloseReason::NotServing)] {
             links.queue(link.id, message);
@@ -500,6 +504,6 @@ mod tests {
         assert!(!link.is_ended());
         link.push(ToClient::Close(CloseReason::NotServing));
         assert!(link.is_ended());
-        assert_eq!(link.drain().len(), 2);
+        assert_eq!(drain(&link), 2);
     }
 }

@@ -3,16 +3,48 @@
 //! Above half of the limit, the server closes connections whose clients hardly read anything; above the limit, also the
 //! connection with the most memory. So clients that read are not affected by those that don't.
 
+use bytes::Bytes;
+use std::ops::Add;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Connections with less memory are not counted. Most stay below it and never update the shared counter.
 pub const SMALL: usize = 32 << 10;
+
+/// The approximate memory for the reference counts and headers of shared bytes.
+const SHARED_OVERHEAD: usize = 112;
+
+/// The bytes that a connection, or a part of it, keeps in memory.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Usage {
+    /// Those that no other connection has.
+    pub own: usize,
+    /// Those from [`Memory::counted_copy`]. They are released when no connection has them any more.
+    pub shared: usize,
+}
+
+impl Usage {
+    /// Both kinds together.
+    pub fn total(self) -> usize {
+        self.own + self.shared
+    }
+}
+
+impl Add for Usage {
+    type Output = Usage;
+
+    fn add(self, other: Usage) -> Usage {
+        Usage { own: self.own + other.own, shared: self.shared + other.shared }
+    }
+}
 
 /// The memory usage of all connections and its limit.
 #[derive(Debug)]
 pub struct Memory {
     limit: usize,
     used: AtomicUsize,
+    /// The shared bytes of closed connections whose tasks have not ended yet. No other one is closed because of them.
+    leaving: AtomicUsize,
 }
 
 impl Default for Memory {
@@ -36,12 +68,19 @@ pub enum Pressure {
 impl Memory {
     /// Creates it with a limit in bytes.
     pub fn new(limit: usize) -> Memory {
-        Memory { limit, used: AtomicUsize::new(0) }
+        Memory { limit, used: AtomicUsize::new(0), leaving: AtomicUsize::new(0) }
     }
 
     /// The used bytes.
     pub fn used(&self) -> usize {
-        self.used.load(Relaxed)
+        self.used.load(Relaxed).saturating_sub(self.leaving.load(Relaxed))
+    }
+
+    /// A copy for several connections. It counts once, until its last clone is dropped.
+    pub fn counted_copy(self: &Arc<Self>, bytes: &[u8]) -> Bytes {
+        let counted = Counted { bytes: bytes.into(), memory: self.clone() };
+        self.used.fetch_add(counted.size(), Relaxed);
+        Bytes::from_owner(counted)
     }
 
     /// The limit in bytes.
@@ -59,14 +98,39 @@ impl Memory {
     }
 }
 
+struct Counted {
+    bytes: Box<[u8]>,
+    memory: Arc<Memory>,
+}
+
+impl Counted {
+    /// The allocator rounds a size up, by an eighth on average.
+    fn size(&self) -> usize {
+        self.bytes.len() + self.bytes.len() / 8 + SHARED_OVERHEAD
+    }
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        self.memory.used.fetch_sub(self.size(), Relaxed);
+    }
+}
+
 /// The memory of one connection.
 #[derive(Debug, Default)]
 pub struct Share {
     counted: usize,
+    leaving: usize,
 }
 
 impl Share {
-    /// Sets the current memory of the connection.
+    /// Sets the connection's own bytes.
     pub fn set(&mut self, memory: &Memory, bytes: usize) {
         let bytes = if bytes > SMALL { bytes } else { 0 };
         if bytes > self.counted {
@@ -75,6 +139,12 @@ impl Share {
             memory.used.fetch_sub(self.counted - bytes, Relaxed);
         }
         self.counted = bytes;
+    }
+
+    /// Sets the shared bytes that a closed connection is about to drop.
+    pub fn set_leaving(&mut self, memory: &Memory, bytes: usize) {
+        memory.leaving.fetch_add(bytes, Relaxed);
+        memory.leaving.fetch_sub(std::mem::replace(&mut self.leaving, bytes), Relaxed);
     }
 
     /// The counted bytes.

@@ -330,7 +330,7 @@ class SlowReaders(OwnEnsembleTest):
 
         wait_for("all that take too much are ended", are_ended)
         self.assertEqual(reader.client_id, session, "the one that reads stays")
-        server.wait_for_log("clientMemoryLimitInKb")
+        server.wait_for_log("(clientMemoryLimitInKb)")
 
 
 class Tokens(OwnEnsembleTest):

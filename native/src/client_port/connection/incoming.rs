@@ -21,13 +21,14 @@ pub struct Incoming {
     was_filled: bool,
     /// Whether the buffer was enlarged. Its capacity doesn't tell, since that shrinks with each frame.
     is_large: bool,
+    peak: usize,
 }
 
 impl Incoming {
     /// Creates the buffer of a new connection.
     pub fn new(now: Instant) -> Incoming {
         let bytes = BytesMut::with_capacity(READ_AHEAD);
-        Incoming { bytes, heard: now, arrived: now, is_partial: false, was_filled: false, is_large: false }
+        Incoming { bytes, heard: now, arrived: now, is_partial: false, was_filled: false, is_large: false, peak: 0 }
     }
 
     /// Whether more may be read ahead.
@@ -39,10 +40,17 @@ impl Incoming {
     pub fn make_room(&mut self) {
         let is_busy = std::mem::take(&mut self.was_filled) && !self.bytes.is_empty();
         self.bytes.reserve(if is_busy { READ_MORE } else { READ_AHEAD });
-        self.is_large |= self.bytes.capacity() > KEPT;
-        if self.bytes.is_empty() && self.is_large {
-            (self.bytes, self.is_large) = (BytesMut::with_capacity(READ_AHEAD), false);
+        self.is_large |= self.bytes.capacity().max(self.peak) > KEPT;
+        if self.is_large && !is_busy && self.has_room() {
+            let mut small = BytesMut::with_capacity(self.bytes.len() + READ_AHEAD);
+            small.extend_from_slice(&self.bytes);
+            (self.bytes, self.is_large, self.peak) = (small, false, 0);
         }
+    }
+
+    /// The most bytes that were in the buffer. They stay in memory until it is released.
+    pub fn peak(&self) -> usize {
+        self.peak
     }
 
     /// The number of complete frames.
@@ -75,6 +83,7 @@ impl Incoming {
     /// Records that the last `count` bytes have just arrived.
     pub fn came(&mut self, count: usize, now: Instant) {
         self.heard = now;
+        self.peak = self.peak.max(self.bytes.len());
         self.was_filled = self.bytes.len() == self.bytes.capacity();
         // The time that the client needs to send a frame does not count as waiting.
         if self.bytes.len() == count || std::mem::take(&mut self.is_partial) {
@@ -145,6 +154,19 @@ mod tests {
             incoming.make_room();
             assert!((READ_AHEAD..=KEPT + READ_AHEAD).contains(&incoming.bytes.capacity()), "{size}");
         }
+    }
+
+    #[test]
+    fn the_start_of_the_next_frame_does_not_keep_a_large_buffer() {
+        let mut incoming = Incoming::new(Instant::now());
+        incoming.bytes.reserve(2 << 20);
+        incoming.bytes.resize(1 << 20, 7);
+        incoming.came(1 << 20, Instant::now());
+        drop(incoming.bytes.split_to((1 << 20) - 2));
+        assert_eq!(incoming.peak(), 1 << 20);
+
+        incoming.make_room();
+        assert!(incoming.bytes[..] == [7, 7] && !incoming.bytes.try_reclaim(KEPT));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! Their responses are made before the client reads them, so they take memory. A connection earns its allowance with
 //! small responses, and loses it with a large one.
 
-use crate::net::client_conns::OUTBOX_MAX;
+use super::sizes::LARGE_BACKLOG;
 use zebu_core::wire::record::Id;
 
 /// The largest allowance. Submitted reads delay commits a little.
@@ -24,9 +24,9 @@ pub struct ReadAllowance {
 }
 
 impl ReadAllowance {
-    /// Begins with none. Responses of `max_buffer` bytes can never fill more than half of the outbox.
+    /// Begins with none. Responses of `max_buffer` bytes can never take more than half of [`LARGE_BACKLOG`].
     pub fn new(max_buffer: usize) -> ReadAllowance {
-        ReadAllowance { earned: 0, most: (OUTBOX_MAX / 2 / max_buffer.max(1)).min(MOST) }
+        ReadAllowance { earned: 0, most: (LARGE_BACKLOG / 2 / max_buffer.max(1)).min(MOST) }
     }
 
     /// Records the size of the response to a read.

@@ -16,3 +16,6 @@ pub const WRITE_SIZE: usize = 64 << 10;
 
 /// The largest buffer that an idle connection keeps for reading. There may be many connections.
 pub const KEPT: usize = 16 << 10;
+
+/// If more bytes wait for a client, it has to read to stay connected. Pings are no longer enough.
+pub const LARGE_BACKLOG: usize = 32 << 20;

@@ -1,5 +1,6 @@
 //! The queue of steps to execute for a client.
 
+use crate::net::memory::Usage;
 use std::collections::VecDeque;
 use zebu_core::client_conn::ClientConnEffect;
 use zebu_core::wire::client::Listing;
@@ -8,8 +9,7 @@ use zebu_core::wire::client::Listing;
 #[derive(Debug, Default)]
 pub struct Steps {
     queue: VecDeque<Step>,
-    /// Their memory in bytes, without listings.
-    bytes: usize,
+    content: Usage,
 }
 
 /// One step.
@@ -21,9 +21,13 @@ pub enum Step {
     List(Listing),
 }
 
-fn size(step: &Step) -> usize {
-    let written = if let Step::Link(ClientConnEffect::Write(bytes)) = step { bytes.len() } else { 0 };
-    size_of::<Step>() + written
+fn content(step: &Step) -> Usage {
+    match step {
+        Step::Link(ClientConnEffect::Write(bytes)) if bytes.is_unique() => Usage { own: bytes.len(), shared: 0 },
+        // Bytes from `Memory::counted_copy` are never unique, and no others are cloned.
+        Step::Link(ClientConnEffect::Write(bytes)) => Usage { own: 0, shared: bytes.len() },
+        Step::Link(_) | Step::List(_) => Usage::default(),
+    }
 }
 
 impl Steps {
@@ -34,7 +38,7 @@ impl Steps {
 
     /// Adds a step.
     pub fn push(&mut self, step: Step) {
-        self.bytes += size(&step);
+        self.content = self.content + content(&step);
         self.queue.push_back(step);
     }
 
@@ -46,19 +50,31 @@ impl Steps {
     /// Takes the next step.
     pub fn take(&mut self) -> Option<Step> {
         let step = self.queue.pop_front()?;
-        self.bytes -= size(&step);
+        let taken = content(&step);
+        self.content.own -= taken.own;
+        self.content.shared -= taken.shared;
         Some(step)
     }
 
     /// Puts back a step that is not finished.
     pub fn put_back(&mut self, step: Step) {
-        self.bytes += size(&step);
+        self.content = self.content + content(&step);
         self.queue.push_front(step);
     }
 
-    /// The memory of the steps in bytes, without a listing.
-    pub fn bytes(&self) -> usize {
-        self.bytes
+    /// The bytes that the steps will write, without a listing.
+    pub fn content(&self) -> Usage {
+        self.content
+    }
+
+    /// The capacity of the queue in bytes.
+    pub fn list_bytes(&self) -> usize {
+        self.queue.capacity() * size_of::<Step>()
+    }
+
+    /// Releases the unused capacity.
+    pub fn shrink_to_fit(&mut self) {
+        self.queue.shrink_to_fit();
     }
 
     /// The list of children that is being sent. There is at most one, since reads are answered one by one.

@@ -1,11 +1,12 @@
 //! A connection between a test client and a simulated server.
 
-use super::sizes::{KEPT, LINGER, READ_AHEAD};
+use super::sizes::{KEPT, LARGE_BACKLOG, LINGER, READ_AHEAD};
 use super::*;
 use crate::config_file::{ClientLimits, ZooCfg};
 use crate::mailbox::OwnerMessage;
 use crate::metrics::Metrics;
 use crate::net::client_conns::Transport;
+use crate::net::memory::Usage;
 use crate::store::snapshots::LastSnapshot;
 use std::net::SocketAddr;
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex, split};
@@ -13,10 +14,11 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use zebu_core::error::ZkError;
 use zebu_core::id::{SessionId, Zxid};
+use zebu_core::processor::read::Requester;
 use zebu_core::server::ReadStore as _;
 use zebu_core::wire::client::{
-    ConnectRequest, ConnectResponse, EventKind, Request, Response, WatcherEvent, event_frame, reply_frame,
-    request_frame, xid,
+    AddWatchMode, ConnectRequest, ConnectResponse, EventKind, Request, Response, WatcherEvent, event_frame,
+    reply_frame, request_frame, xid,
 };
 use zebu_core::wire::frame::frame;
 use zebu_core::wire::record::Acl;
@@ -128,15 +130,15 @@ fn requests_are_processed_only_as_fast_as_responses_are_written() {
     assert_eq!(all, ALL);
 
     // The same with what the server says.
-    connection.inbox.extend((0..100).map(|_| ToClient::Event(event(WRITE_SIZE / 10)).into()));
+    (0..100).for_each(|_| connection.inbox.push_back(ToClient::Event(event(WRITE_SIZE / 10)).into()));
     connection.process();
-    assert_eq!((connection.out.len() / (WRITE_SIZE / 10), connection.inbox.len()), (10, 90));
+    assert_eq!((connection.out.len() / (WRITE_SIZE / 10), connection.inbox.own().count()), (10, 90));
 }
 
 fn answer_of(context: &ServerContext) -> zebu_core::wire::client::Outcome {
     let handle = context.conns.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
     let requester = Requester { conn: handle.id, session: SESSION, auth: &[] };
-    context.tree.find(requester, &get(), &handle, &mut VecDeque::new()).2.outcome()
+    context.tree.find(requester, &get(), &handle, &mut MessageQueue::default()).2.outcome()
 }
 
 /// Applies the transaction that creates this znode.
@@ -150,7 +152,7 @@ fn create(context: &ServerContext, zxid: i64, path: &str) {
         ephemeral: false,
         parent_cversion: -1,
     };
-    context.tree.clone().apply(|state, fired| state.apply(&Txn { header, body, digest: None }, fired));
+    context.tree.clone().apply_txn(&Txn { header, body, digest: None });
 }
 
 #[test]
@@ -159,13 +161,12 @@ fn no_read_is_answered_after_watches_or_events_are_lost() {
         context.tree.clone().apply(|state, _| state.watches = Default::default());
         context.conns.close_all(&CloseReason::NotServing);
     };
-    let overrun: fn(&ServerContext, &ConnHandle) = |_, handle| handle.push(ToClient::Event(event(OUTBOX_MAX)));
     let eviction: fn(&ServerContext, &ConnHandle) = |context, handle| {
-        handle.holds(2 << 20, None);
+        handle.holds(Usage { own: 2 << 20, shared: 0 }, None);
         context.conns.relieve();
     };
 
-    for (name, lose) in [("election", election), ("overrun", overrun), ("eviction", eviction)] {
+    for (name, lose) in [("election", election), ("eviction", eviction)] {
         let context = context(|limits| limits.memory = 1 << 20);
         let mut connection = connection(&context, 60_000);
         let watch = request_frame(1, &Request::Exists { path: "/flag".into(), watch: true });
@@ -204,7 +205,7 @@ fn many_children_are_sent_in_pieces_as_of_one_moment() {
         assert!(connection.out.len() < WRITE_SIZE + KEPT, "{}", connection.out.len());
         sent.extend_from_slice(&connection.out.split());
         create(&context, (ALL + 2 + round) as i64, &format!("/big/later{round}"));
-        connection.inbox.extend(connection.handle.drain());
+        connection.take_messages();
     }
     let zxid = Zxid(ALL as i64 + 1);
     let mut expected = reply_frame(1, zxid, &Ok(Response::Children2(names, stat))).to_vec();
@@ -218,14 +219,50 @@ fn many_children_are_sent_in_pieces_as_of_one_moment() {
 }
 
 #[test]
-fn the_memory_of_many_messages_is_released() {
+fn a_read_waits_for_a_burst_of_events_without_copying_it() {
     let context = context(|_| {});
     let mut connection = connection(&context, 60_000);
-    (0..1000).for_each(|_| connection.handle.push(ToClient::Event(event(1))));
-    connection.take_messages();
+    let watch = Request::AddWatch { path: "/".into(), mode: AddWatchMode::PersistentRecursive };
+    comes(&mut connection, &request_frame(1, &watch), Instant::now());
     connection.process();
-    assert_eq!(connection.out.len(), 1000 * event_frame(Zxid::ZERO, &event(1)).len());
-    assert!(connection.inbox.capacity() <= MESSAGES_KEPT);
+    connection.out.clear();
+
+    let change = |n: i64| {
+        let path = format!("/{n:0100}");
+        create(&context, n, &path);
+        event_frame(Zxid(n), &WatcherEvent { kind: EventKind::Created, path: path.into() })
+    };
+    let mut expected: Vec<_> = (1..=4000).map(change).collect();
+    expected.push(reply_frame(2, Zxid(4000), &answer_of(&context)));
+    comes(&mut connection, &request_frame(2, &get()), Instant::now());
+    connection.process();
+    assert!(connection.usage().own < 2 * WRITE_SIZE, "{:?}", connection.usage());
+
+    expected.push(change(4001));
+    connection.take_messages();
+    let mut sent = Vec::new();
+    while !connection.out.is_empty() {
+        sent.extend_from_slice(&connection.out.split());
+        connection.process();
+    }
+    assert!(sent == expected.concat());
+}
+
+#[test]
+fn the_memory_of_a_burst_of_requests_is_counted_and_released() {
+    let context = context(|_| {});
+    let mut connection = connection(&context, 60_000);
+    assert_eq!(connection.next_trim(), None);
+    (1..=1000).for_each(|xid| comes(&mut connection, &delete(xid, 1), Instant::now()));
+    connection.process();
+    (1..=1000).for_each(|xid| connection.inbox.push_back(reply(xid).into()));
+    connection.process();
+    connection.out.clear();
+    connection.incoming.make_room();
+    assert!(connection.usage().own > 100_000 && connection.next_trim().is_some());
+
+    connection.trim();
+    assert_eq!((connection.usage().total(), connection.next_trim()), (0, None));
 }
 
 #[test]
@@ -236,7 +273,7 @@ fn submitted_writes_are_limited() {
     comes(&mut connection, &requests, Instant::now());
     connection.process();
     assert_eq!((submitted(&context), connection.link.pending()), (PENDING_MAX, PENDING_MAX));
-    connection.inbox.extend((1..=10).map(|xid| reply(xid).into()));
+    (1..=10).for_each(|xid| connection.inbox.push_back(reply(xid).into()));
     connection.process();
     assert_eq!((submitted(&context), connection.link.pending()), (10, PENDING_MAX));
 }
@@ -435,19 +472,36 @@ async fn a_connection_without_any_activity_is_closed() {
 #[tokio::test]
 async fn a_connection_can_be_closed_although_its_client_does_not_read() {
     for ends in [true, false] {
-        let context = context(|_| {});
+        let context = context(|limits| limits.memory = 4 * LARGE);
         let (task, handle, mut client) = at_work(&context, 600_000, 64);
         handle.push(ToClient::Event(event(LARGE)));
         client.read_exact(&mut [0; 10]).await.expect("the beginning");
         if ends {
             handle.push(ToClient::Close(CloseReason::SessionEnded(SESSION)));
         } else {
-            while !handle.is_overrun() {
-                handle.push(ToClient::Event(event(LARGE)));
+            while !handle.is_evicted() {
+                context.conns.queue(handle.id, ToClient::Event(event(LARGE)));
             }
         }
         timeout(Duration::from_secs(60), task).await.expect("long before its session is over").expect("ended");
     }
+}
+
+#[tokio::test]
+async fn pings_do_not_keep_a_client_that_leaves_a_large_backlog_unread() {
+    let context = context(|_| {});
+    let (task, handle, mut client) = at_work(&context, 1000, 64);
+    let large = event(LARGE);
+    (0..2 * LARGE_BACKLOG / LARGE).for_each(|_| handle.push(ToClient::Event(large.clone())));
+
+    // These pings fit into what is read ahead.
+    for _ in 0..300 {
+        if client.write_all(&request_frame(xid::PING, &Request::Ping)).await.is_err() {
+            return task.await.expect("ended");
+        }
+        sleep(Duration::from_millis(100)).await;
+    }
+    panic!("it is still connected");
 }
 
 #[tokio::test]

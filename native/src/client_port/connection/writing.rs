@@ -1,6 +1,6 @@
 //! Sends responses to a client that may read slowly, and keeps receiving meanwhile.
 
-use super::sizes::{LINGER, WRITE_SIZE};
+use super::sizes::{LARGE_BACKLOG, LINGER, WRITE_SIZE};
 use super::stream::{Moved, Stream, WriteError, poll_move};
 use super::{Connection, spare};
 use std::future::poll_fn;
@@ -56,7 +56,10 @@ impl Connection {
                     Moved::Read(0) => is_over = true,
                     Moved::Read(count) => {
                         self.received(count);
-                        (since, came) = (self.incoming.heard, true);
+                        came = true;
+                        if self.handle.backlog() <= LARGE_BACKLOG + self.out.len() {
+                            since = self.incoming.heard;
+                        }
                     }
                 },
                 () = self.handle.woken() => {
@@ -64,9 +67,7 @@ impl Connection {
                     if self.handle.is_evicted() {
                         return Err(WriteError::Evicted);
                     }
-                    if self.handle.is_overrun() {
-                        return Err(WriteError::SlowReader);
-                    }
+                    self.report(Some(unread_since));
                     if end.is_none() && self.handle.is_ended() {
                         end = Some(Instant::now() + LINGER);
                     }

@@ -1,0 +1,99 @@
+//! Answers reads from the shared tree, after the events of all changes that they show.
+
+use super::Connection;
+use super::steps::Step;
+use zebu_core::client_conn::ClientConnEffect;
+use zebu_core::error::ZkError;
+use zebu_core::id::Zxid;
+use zebu_core::processor::read::{Found, Requester};
+use zebu_core::wire::client::{Listing, Request, Response, WatcherEvent, put_reply, reply_frame};
+
+/// A read that is executed, and waits for earlier messages to be sent.
+pub(super) struct FoundRead {
+    xid: i32,
+    request: Request,
+    zxid: Zxid,
+    events: Vec<WatcherEvent>,
+    found: Found,
+    /// Its approximate memory.
+    pub size: usize,
+}
+
+impl Connection {
+    pub(super) fn read(&mut self, xid: i32, request: Request) {
+        let Some(session) = self.link.session() else { return };
+        let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
+        self.metrics.reads();
+        let (zxid, events, found) = self.context.tree.find(requester, &request, &self.handle, &mut self.inbox);
+        if self.inbox.is_empty() {
+            return self.answer(xid, &request, zxid, events, found);
+        }
+
+        // The order is that of `ClientConn::catch_up`, which would turn a whole burst into effects at once.
+        let result = match &found {
+            Found::Outcome(outcome) => outcome.as_ref().map_or(0, Response::data_len),
+            Found::Members(members) => size_of_val(members.as_slice()),
+            Found::Paths(paths) => size_of_val(paths.as_slice()),
+            Found::Children(..) => 0,
+        };
+        let size = result + size_of_val(events.as_slice());
+        self.found = Some(Box::new(FoundRead { xid, request, zxid, events, found, size }));
+    }
+
+    /// Answers a read that has waited, and continues with the messages that came after it.
+    pub(super) fn answer_found(&mut self, read: FoundRead) {
+        self.answer(read.xid, &read.request, read.zxid, read.events, read.found);
+        self.take_messages();
+    }
+
+    fn answer(&mut self, xid: i32, request: &Request, zxid: Zxid, events: Vec<WatcherEvent>, found: Found) {
+        let mut effects = std::mem::take(&mut self.effects);
+        let begins = self.link.begin_reply(zxid, events, &mut effects);
+        self.steps.extend(effects.drain(..));
+        if begins {
+            // The path of a missing znode may be made up, so it is not counted.
+            let is_there = found.error().is_none();
+            let size = self.reply(xid, zxid, found);
+            self.read_answered(size);
+            if is_there {
+                self.metrics.read(request, size);
+            }
+            self.link.end_reply(&mut effects);
+        }
+        self.add_steps(effects);
+        self.metrics.completed_to(self.link.pending());
+    }
+
+    /// Adapts the number of reads that may be submitted to a response of this size.
+    pub(super) fn read_answered(&mut self, size: usize) {
+        self.allowance.responded(size);
+        self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
+    }
+
+    /// Queues the response to a read and returns its size.
+    fn reply(&mut self, xid: i32, zxid: Zxid, found: Found) -> usize {
+        let frame = match found {
+            Found::Children(names, stat) => {
+                let listing = Listing::new(names, stat);
+                if let Some(head) = listing.head(xid, zxid) {
+                    let size = listing.size();
+                    self.steps.push(Step::Link(ClientConnEffect::Write(head)));
+                    self.steps.push(Step::List(listing));
+                    return size;
+                }
+                reply_frame(xid, zxid, &Err(ZkError::MarshallingError))
+            }
+            // Nothing has to be sent before it, so it needs no buffer of its own.
+            Found::Outcome(outcome) if self.steps.is_empty() => {
+                let start = self.out.len();
+                put_reply(&mut self.out, xid, zxid, &outcome);
+                self.metrics.wrote(&self.out[start..]);
+                return self.out.len() - start;
+            }
+            found => reply_frame(xid, zxid, &found.outcome()),
+        };
+        let size = frame.len();
+        self.steps.push(Step::Link(ClientConnEffect::Write(frame)));
+        size
+    }
+}
