@@ -35,7 +35,6 @@ mod output;
 mod prometheus_http;
 mod recording;
 mod replica;
-mod session_batches;
 mod shared_tree;
 mod startup_summary;
 mod store;

@@ -16,7 +16,6 @@ use crate::mailbox::{OwnerMessage, Timer};
 use crate::maintenance::Maintenance;
 use crate::metrics::Metrics;
 use crate::recording::Recorder;
-use crate::session_batches::{Progress, SessionBatches};
 use crate::shared_tree::SharedTree;
 use crate::store::lineage::LineageWriter;
 use crate::store::request::{RestoreReply, StagedBackup, StoreRequest};
@@ -26,7 +25,6 @@ use crate::stream::Readers;
 use counter_warnings::CounterWarnings;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
-use zebu_core::config::LocalSessions;
 use zebu_core::effect::{Effects, HaltReason};
 use zebu_core::input::{Input, Submission};
 use zebu_core::server::{ReadStore as _, Server};
@@ -84,7 +82,6 @@ pub fn run(
         timer: Timer::default(),
         counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
-        session_batches: SessionBatches::new(),
         snapshots: SnapshotSchedule::default(),
         halted: None,
         stopped: false,
@@ -114,7 +111,6 @@ struct Owner<'a> {
     timer: Timer,
     counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
-    session_batches: SessionBatches<OwnerRequest>,
     snapshots: SnapshotSchedule,
     halted: Option<HaltReason>,
     /// Whether a shutdown was requested.
@@ -143,53 +139,19 @@ impl Owner<'_> {
     /// Processes the waiting messages, and the core's timers if `deadline` has passed.
     fn process(&mut self, deadline: Option<time::Instant>) {
         let (outputs, context) = (self.outputs, &self.outputs.context);
-        let Owner { server, fx, readers, recorder, messages, latency, session_batches, .. } = self;
-        let waiting = context.owner.take(BATCH, messages);
+        let waiting = context.owner.take(BATCH, &mut self.messages);
         if let Some(cut_links) = &mut self.cut_links {
-            cut_links.apply(messages);
+            cut_links.apply(&mut self.messages);
         }
-        let mut requests = Vec::new();
+
         let now = context.clock.now();
-        let (mut prepared, mut last_ended) = (Vec::new(), None);
-        measure_inputs(messages, waiting, latency, &context.metrics);
-        session_batches.hold(messages);
-        loop {
-            let mut batch = messages.drain(..);
-            while let Some(message) = batch.next() {
-                // Once for each full group of messages, so never in a small batch.
-                if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT)
-                    && server.peer().server_state() == ServerState::Leading
-                {
-                    preload(&context.tree, batch.as_slice());
-                    last_ended = None;
-                }
-                batch.as_slice().get(1).into_iter().for_each(prefetch_message);
-                // Between two writes, the clock is read only once.
-                let previous = last_ended.take();
-                match message {
-                    OwnerMessage::Input(input) => {
-                        let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
-                        step(server, now, input, fx, recorder, readers);
-                        last_ended = begun.map(|_| Instant::now());
-                        prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
-                    }
-                    OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
-                        context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
-                        inspect(server);
-                    }
-                    OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
-                    OwnerMessage::Request(OwnerRequest::Shutdown) => self.stopped = true,
-                }
-            }
-            drop(batch);
-            // Before the effects are executed, so that the new proposals share a packet with the commits.
-            if !session_batches.release(leader_progress(server, outputs), now.mono, messages) {
-                break;
-            }
-        }
+        measure_inputs(&self.messages, waiting, &mut self.latency, &context.metrics);
+        let mut requests = self.step_messages(now);
+        let Owner { server, fx, readers, recorder, .. } = self;
         if deadline.is_some_and(|at| at <= now.mono) {
             step(server, now, Input::Tick, fx, recorder, readers);
         }
+
         self.leaderless.check(server.peer(), now.mono);
         self.foreign_data.check(server.peer(), now.mono);
         self.lineage.check(server.peer(), now.mono);
@@ -197,14 +159,12 @@ impl Owner<'_> {
             recorder.end_batch(server, now, fx.as_slice());
         }
         self.counter_warnings.check(server, now.mono);
-        if !prepared.is_empty() {
-            let mut group = context.metrics.owner.lock();
-            prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
-        }
+
         self.carry_out();
         let history = &self.server.peer().state().history;
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
+
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
             match request {
                 StoreRequest::Snapshot(reply) => self.snapshots.request(reply),
@@ -216,6 +176,46 @@ impl Owner<'_> {
         {
             outputs.storage.snapshot(job);
         }
+    }
+
+    /// Passes the inputs of a batch to the core. Returns the requests that have to wait for its effects.
+    fn step_messages(&mut self, now: Now) -> Vec<StoreRequest> {
+        let Owner { server, fx, readers, recorder, messages, latency, outputs, .. } = self;
+        let context = &outputs.context;
+        let (mut requests, mut prepared, mut last_ended) = (Vec::new(), Vec::new(), None);
+
+        let mut batch = messages.drain(..);
+        while let Some(message) = batch.next() {
+            // Once for each full group of messages, so never in a small batch.
+            if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT) && server.peer().server_state() == ServerState::Leading {
+                preload(&context.tree, batch.as_slice());
+                last_ended = None;
+            }
+            batch.as_slice().get(1).into_iter().for_each(prefetch_message);
+
+            // Between two writes, the clock is read only once.
+            let previous = last_ended.take();
+            match message {
+                OwnerMessage::Input(input) => {
+                    let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
+                    step(server, now, input, fx, recorder, readers);
+                    last_ended = begun.map(|_| Instant::now());
+                    prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
+                }
+                OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
+                    context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
+                    inspect(server);
+                }
+                OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
+                OwnerMessage::Request(OwnerRequest::Shutdown) => self.stopped = true,
+            }
+        }
+
+        if !prepared.is_empty() {
+            let mut group = context.metrics.owner.lock();
+            prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
+        }
+        requests
     }
 
     fn restore(&mut self, staged: StagedBackup, reply: RestoreReply) {
@@ -274,14 +274,6 @@ fn step(
     let earlier = fx.as_slice().len();
     server.step(now, input, fx);
     readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
-}
-
-/// `None` unless the server is the leader of an ensemble, and sessions are transactions. Local sessions need no commit.
-fn leader_progress(server: &Server<SharedTree>, outputs: &Outputs) -> Option<Progress> {
-    let history = &server.peer().state().history;
-    let leads = outputs.quorum.is_some() && server.peer().server_state() == ServerState::Leading;
-    let has_global_sessions = outputs.context.cfg.service.local_sessions == LocalSessions::Off;
-    (leads && has_global_sessions).then(|| Progress { proposed: history.last(), committed: history.committed() })
 }
 
 /// The body of a client's write, from this server or forwarded.
