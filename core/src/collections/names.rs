@@ -133,6 +133,16 @@ impl Names {
 
     /// The block in which a name is or would be inserted, and its index there.
     fn place(&self, name: &str) -> (usize, Result<usize, usize>) {
+        // Queues and locks add at the end and remove at the start. Each step of a search would wait for memory.
+        if let Some(last) = self.blocks.last()
+            && last.get(last.len().saturating_sub(1)).is_some_and(|highest| highest < name)
+        {
+            return (self.blocks.len() - 1, Err(last.len()));
+        }
+        if self.iter().next() == Some(name) {
+            return (0, Ok(0));
+        }
+
         let later = self.blocks.partition_point(|block| block.get(0).is_some_and(|first| first <= name));
         let number = later.saturating_sub(1);
         (number, self.blocks.get(number).map_or(Err(0), |block| block.find(name)))

@@ -279,6 +279,13 @@ impl TxnBuilder<'_> {
     /// [`ZkError::BadArguments`] as soon as the transaction is too large, as in [`bounded`]. The ACL of each operation
     /// can become as large as any field.
     fn multi(&mut self, ops: Vec<Request>) -> Result<TxnBody, ZkError> {
+        self.draft.tree.preload_with_parents(ops.iter().filter_map(|op| match op {
+            Request::Create { path, .. } | Request::Delete { path, .. } | Request::SetData { path, .. } => {
+                Some(&**path)
+            }
+            _ => None,
+        }));
+
         let digest = self.draft.digest();
         let mut failed = false;
         let mut size = 0;

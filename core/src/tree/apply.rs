@@ -80,6 +80,13 @@ impl Tree {
             });
             return Ok(Response::Multi(results.collect()));
         }
+
+        self.preload_with_parents(txns.iter().filter_map(|body| match body {
+            TxnBody::Create { path, .. } | TxnBody::Delete { path, .. } | TxnBody::SetData { path, .. } => {
+                Some(&**path)
+            }
+            _ => None,
+        }));
         let results = txns.iter().map(|body| match self.apply_one(header, body, changes) {
             Ok(Response::Path(path)) => OpResult::Create(path),
             Ok(Response::PathStat(path, stat)) => OpResult::Create2(path, stat),

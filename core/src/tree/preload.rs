@@ -40,17 +40,23 @@ impl Tree {
     /// Loads the znodes that these requests or bodies of transactions are about. Most of them begin with a path. Others
     /// do no harm.
     pub fn preload<'a>(&self, records: impl Iterator<Item = &'a [u8]>) {
-        self.preload_nodes(records);
+        self.preload_nodes(records.map(leading_path));
     }
 
     /// Like [`Tree::preload`], and also loads their data, which is about to be read or overwritten.
     pub fn preload_with_data<'a>(&self, records: impl Iterator<Item = &'a [u8]>) {
-        let nodes = self.preload_nodes(records);
+        let nodes = self.preload_nodes(records.map(leading_path));
         nodes.iter().flatten().for_each(|node| node.preload_counter());
         for data in nodes.iter().filter_map(|node| (*node)?.data_slice()) {
             let (lines, _) = data.as_chunks::<LINE>();
             black_box(lines.iter().take(DATA_LINES).fold(0, |sum, line| sum ^ line[0]));
         }
+    }
+
+    /// Loads the znodes of the first few operations of a multi, and their parents.
+    pub(crate) fn preload_with_parents<'a>(&self, paths: impl Iterator<Item = &'a str>) {
+        let both = paths.flat_map(|path| [Some(path), super::path::split(path).map(|(parent, _)| parent)]);
+        self.preload_nodes(both.map(|path| path.map(str::as_bytes)));
     }
 
     /// Loads the first few of the znodes whose paths are `prefix` and one of the names.
@@ -68,9 +74,9 @@ impl Tree {
         }
     }
 
-    fn preload_nodes<'a>(&self, records: impl Iterator<Item = &'a [u8]>) -> [Option<&Node>; PRELOAD_COUNT] {
+    fn preload_nodes<'a>(&self, wanted: impl Iterator<Item = Option<&'a [u8]>>) -> [Option<&Node>; PRELOAD_COUNT] {
         let mut paths = [None; PRELOAD_COUNT];
-        paths.iter_mut().zip(records).for_each(|(path, record)| *path = leading_path(record));
+        paths.iter_mut().zip(wanted).for_each(|(path, wanted)| *path = wanted);
         let nodes = self.nodes.guess(paths);
         for node in nodes.iter().flatten() {
             black_box((node.path_bytes().first().copied(), node.kind(), node.data_len()));
@@ -93,7 +99,7 @@ mod tests {
         let records: [&[u8]; 6] =
             [b"\0\0\0\x0a/zookeeper+", b"", b"\0\0\0\x0b/zookeeper", b"\xff\xff\xff\xff", b"\0\0", b"\0\0\0\x02/a"];
         let tree = Tree::new();
-        let found = tree.preload_nodes(records.into_iter().cycle());
+        let found = tree.preload_nodes(records.into_iter().cycle().map(leading_path));
         let paths = found.map(|node| node.map(Node::path));
         assert_eq!(paths[..7], [Some("/zookeeper"), None, None, None, None, None, Some("/zookeeper")]);
     }
