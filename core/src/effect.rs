@@ -294,6 +294,10 @@ impl Effects {
 
     /// Takes the effects out in order and keeps the buffer.
     pub fn drain(&mut self) -> impl Iterator<Item = Effect> + '_ {
+        // A learner that catches up has an effect for each transaction.
+        if self.list.capacity() / 8 > self.list.len().max(4096) {
+            self.list.shrink_to_fit();
+        }
         self.list.drain(..)
     }
 

@@ -134,7 +134,10 @@ impl Service {
         if self.compacting || self.serving.is_none() {
             return;
         }
-        let (is_due, wanted) = (self.trigger.is_due(), peer.wanted_snapshot());
+        // Recordings and saved runs of other drivers have the earlier thresholds.
+        let is_due =
+            if peer.state().history.streams_snapshots { self.trigger.is_late() } else { self.trigger.is_due() };
+        let wanted = peer.wanted_snapshot();
         if !is_due && wanted.is_none() {
             return;
         }

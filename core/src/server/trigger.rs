@@ -40,6 +40,12 @@ impl SnapshotTrigger {
         self.counted > self.count_point || (self.size_limit > 0 && self.bytes > self.size_point)
     }
 
+    /// Like [`SnapshotTrigger::is_due`], with each threshold moved halfway to its limit. That saves one snapshot in seven.
+    pub fn is_late(&self) -> bool {
+        self.counted > self.count_point.midpoint(self.snap_count)
+            || (self.size_limit > 0 && self.bytes > self.size_point.midpoint(self.size_limit))
+    }
+
     /// Starts counting again, with new random thresholds.
     pub fn reset(&mut self, rng: &mut Rng) {
         (self.counted, self.bytes) = (0, 0);
@@ -101,6 +107,18 @@ mod tests {
                 let slack = (upto - from) / 10;
                 assert!(least.is_some_and(|l| *l <= from + slack) && most.is_some_and(|m| *m >= upto - slack));
             }
+        }
+    }
+
+    #[test]
+    fn late_snapshots_come_in_the_last_quarter() {
+        let config = Config { snap_count: 100, ..Config::new(ServerId(1), Ensemble::new(Default::default())) };
+        for seed in 0..200 {
+            let mut trigger = SnapshotTrigger::new(&config, &mut Rng::new(seed));
+            trigger.count(Volume { count: 75, bytes: 0 });
+            assert!(!trigger.is_late());
+            trigger.count(Volume { count: 25, bytes: 0 });
+            assert!(trigger.is_late());
         }
     }
 

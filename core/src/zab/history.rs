@@ -72,7 +72,7 @@ pub struct History {
     held_after: Option<Zxid>,
     /// Whether the driver sends snapshots from memory, without blocking the server.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) streams_snapshots: bool,
+    pub(crate) streams_snapshots: bool,
 }
 
 impl History {

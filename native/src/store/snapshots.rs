@@ -21,6 +21,9 @@ use zebu_core::tree::preload::PRELOAD_COUNT;
 use zebu_core::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
 use zebu_core::wire::snapshot_body::SnapshotNode;
 
+/// How many bytes are written at a time. Larger writes would delay the log's syncs.
+const WRITE_SIZE: usize = 1 << 20;
+
 /// How many snapshots are tried, as in Apache's server.
 const CANDIDATES: usize = 100;
 
@@ -283,7 +286,7 @@ pub(super) fn create(
     let beside = files::beside(path);
     // An earlier try may have left one.
     files::remove(&beside)?;
-    let file = WriteBuffer::new(AT_ONCE).and_then(|buffer| LogFile::create(&beside, true, buffer));
+    let file = WriteBuffer::new(WRITE_SIZE).and_then(|buffer| LogFile::create(&beside, true, buffer));
     let file = file.map_err(FileError::new("can't create", &beside))?;
 
     let written = Compressor::new(GrowingFile(file), compression).and_then(|mut out| {
