@@ -388,7 +388,9 @@ impl LogReader {
             let Some(record) = scanner.next_record()? else {
                 let end = scanner.end().cloned().unwrap_or(LogEnd::Clean { at: HEADER_SIZE });
                 let path = path.clone();
-                if matches!(end, LogEnd::Damaged { .. }) && self.last_entry.is_none() && scanner.skip_damage() {
+                // Only the header tells an interrupted write in the last file from damage.
+                let may_skip = matches!(end, LogEnd::Damaged { at, .. } if at >= HEADER_SIZE || !self.files.is_empty());
+                if may_skip && self.last_entry.is_none() && scanner.skip_damage() {
                     damage.get_or_insert((path, end));
                     continue;
                 }

@@ -211,8 +211,7 @@ class Backups(BackupTest):
         expected = znodes(ensemble, server)
         (server.folder / "version-2/log.100000001").unlink()
 
-        address = f"127.0.0.1:{admin_port(server)}"
-        self.assertIn("are missing", self.zebu("backup", server.folder / "backup", "-s", address, code=1))
+        self.assertIn("/first-run", self.zebu("snapshot", "dump", self.backup(server)[0]))
         status, *_ = ask_http(server.admin_port, "/commands/snapshot?streaming=false", "GET", {"Authorization": "ip"})
         self.assertEqual(status, 200)
         self.restart(ensemble)
