@@ -54,6 +54,12 @@ fn cgroup_folders(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
     Some(below.ancestors().map(|group| mount_point.join(group)).collect())
 }
 
+/// Lets the allocator give back memory that has been free for a second. It only does that when it frees a whole page,
+/// which a quiet server may not do for hours. A block of this size has a page of its own.
+pub fn return_free_memory() {
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(1 << 20)));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

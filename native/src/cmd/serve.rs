@@ -10,6 +10,7 @@ use crate::cut_links::CutLinks;
 use crate::entropy;
 use crate::files::FileError;
 use crate::kerberos::{Acceptor, KerberosError};
+use crate::memory_limit::return_free_memory;
 use crate::metrics::Metrics;
 use crate::net::descriptors::Descriptors;
 use crate::net::election::Election;
@@ -367,11 +368,13 @@ async fn report_touched(context: Arc<ServerContext>) {
 }
 
 /// Closes connections of clients that take much memory and don't read, when all connections together take too much.
+/// Gives free memory back to the system.
 async fn relieve_memory(context: Arc<ServerContext>) {
     let mut interval = tokio::time::interval(Duration::from_millis(250));
     loop {
         interval.tick().await;
         context.conns.relieve();
+        return_free_memory();
     }
 }
 
