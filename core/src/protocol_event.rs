@@ -224,7 +224,7 @@ impl fmt::Display for ProtocolEvent {
             ),
             ProtocolEvent::SyncsFromDisk { learner, kind, learner_last, oldest } => write!(
                 f,
-                "synchronising server {learner} from {learner_last} by {}, reading from disk: the oldest transaction \
+                "synchronising server {learner} from {learner_last} by {}, in the background: the oldest transaction \
                  in memory is {oldest}",
                 upper(kind)
             ),

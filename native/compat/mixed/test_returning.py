@@ -30,10 +30,10 @@ class Returning(MixedTest):
         return ensemble.log_lines("synchronising server 1 from")
 
     def test_one_of_apache_gets_our_log(self):
-        self.assertIn("by DIFF, reading from disk", self.returns("apache", "zebu", 100)[-1])
+        self.assertIn("by DIFF, in the background", self.returns("apache", "zebu", 100)[-1])
 
     def test_one_of_apache_gets_our_snapshot(self):
-        self.assertIn("by SNAP, reading from disk", self.returns("apache", "zebu", -1)[-1])
+        self.assertIn("by SNAP, in the background", self.returns("apache", "zebu", -1)[-1])
 
     def test_a_zebu_gets_apaches_log(self):
         self.returns("zebu", "apache", 100)

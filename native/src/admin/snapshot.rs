@@ -108,7 +108,7 @@ fn stream(snapshot: LiveSnapshot) -> Body {
     let (pieces, queue) = channel(PIECES);
     tokio::task::spawn_blocking(move || {
         let zxid = snapshot.zxid();
-        let send = |piece| pieces.blocking_send(Ok(piece)).map_err(|_| io::Error::other("the client has gone"));
+        let send = |piece| pieces.blocking_send(Ok(piece)).map_err(|_| io::Error::other("the connection has ended"));
         // Apache's `restore` has no file name, so it takes the zxid from the end of the file.
         if let Err(error) = snapshot.write_file(Some(zxid), send) {
             warn!("the download of the snapshot at {zxid} is incomplete: {error}");

@@ -5,6 +5,7 @@ use crate::metrics::process::resident_bytes;
 use crate::shared_tree::SharedTree;
 use bytes::Bytes;
 use std::io;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use zebu_core::disk::snapshot::SnapshotFrame;
 use zebu_core::id::Zxid;
 use zebu_core::server::ReadStore as _;
@@ -16,6 +17,9 @@ const PIECE: usize = 64 << 10;
 /// Old versions of znodes may always take this much memory.
 const SMALLEST_LIMIT: usize = 16 << 20;
 
+/// The snapshots that share the memory of this process.
+static RUNNING: AtomicU32 = AtomicU32::new(0);
+
 /// The state at one zxid. The tree keeps old versions of znodes until this is dropped.
 #[derive(Debug)]
 pub struct LiveSnapshot {
@@ -24,10 +28,12 @@ pub struct LiveSnapshot {
 }
 
 impl LiveSnapshot {
-    /// Begins at the present state. Old versions may take half of the memory that the process has left.
+    /// Begins at the present state. Old versions may take half of the memory that the process has left, or a
+    /// quarter beside another snapshot, and so on.
     pub fn begin(tree: &SharedTree) -> LiveSnapshot {
         let left = usable_memory().saturating_sub(resident_bytes().unwrap_or(0));
-        let stream = tree.change(|tree| SnapshotStream::begin(tree, SMALLEST_LIMIT.max(left / 2)));
+        let share = left.unbounded_shr(1 + RUNNING.fetch_add(1, Relaxed));
+        let stream = tree.change(|tree| SnapshotStream::begin(tree, SMALLEST_LIMIT.max(share)));
         LiveSnapshot { tree: tree.clone(), stream }
     }
 
@@ -81,5 +87,6 @@ impl LiveSnapshot {
 impl Drop for LiveSnapshot {
     fn drop(&mut self) {
         self.tree.change(|tree| self.stream.end(tree));
+        RUNNING.fetch_sub(1, Relaxed);
     }
 }

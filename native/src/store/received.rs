@@ -28,7 +28,8 @@ const PARTS: usize = 1;
 /// A snapshot that is arriving. If it is dropped, its file is removed.
 pub struct Receiving {
     path: PathBuf,
-    parts: Sender<Bytes>,
+    /// `None` follows the last part.
+    parts: Sender<Option<Bytes>>,
     writer: JoinHandle<Result<Reference, FileError>>,
 }
 
@@ -36,13 +37,13 @@ impl Receiving {
     /// Creates a file in `dir`, with a name that the next start removes.
     pub fn begin(dir: &Path, compression: Compression, conn: ConnId) -> Receiving {
         let path = dir.join(format!("snapshot.received-{}{}.tmp", conn.0, compression.suffix()));
-        let (file, (parts, mut queue)) = (path.clone(), channel::<Bytes>(PARTS));
+        let (file, (parts, mut queue)) = (path.clone(), channel::<Option<Bytes>>(PARTS));
 
         let writer = tokio::task::spawn_blocking(move || {
             snapshots::create(&file, compression, |out| {
                 let (mut frame, header) = SnapshotFrame::begin();
                 out.write_all(&header)?;
-                while let Some(part) = queue.blocking_recv() {
+                while let Some(part) = queue.blocking_recv().ok_or(io::ErrorKind::UnexpectedEof)? {
                     frame.add(&part);
                     out.write_all(&part)?;
                 }
@@ -56,13 +57,14 @@ impl Receiving {
     /// Adds the next part of the body.
     pub async fn add(&self, part: Bytes) {
         // If the writer has failed, `finish` says why.
-        let _ = self.parts.send(part).await;
+        let _ = self.parts.send(Some(part)).await;
     }
 
     /// Adds the last part and waits until the file is durable. Returns the reference to it.
     pub async fn finish(self, rest: Bytes) -> Result<Bytes, FileError> {
         self.add(rest).await;
-        drop(self.parts);
+        let _ = self.parts.send(None).await;
+
         let written = self.writer.await.map_err(io::Error::other).map_err(FileError::new("can't write", &self.path))?;
         Ok(Bytes::from_owner(written?))
     }
