@@ -83,7 +83,7 @@ class Disk:
         raise AssertionError(f"{self.image} never stands still")
 
     def unmount(self):
-        # A process that makes a snapshot is killed with its server, but ends a moment later.
+        # The files of a killed server may stay open for a moment.
         deadline = time.monotonic() + BUSY
         while os.path.ismount(self.folder):
             try:
