@@ -169,7 +169,7 @@ impl SnapshotStream {
         tree.nodes.end_snapshot(&self.id)
     }
 
-    /// Sets `path` to the next znode. False if there is none.
+    /// Moves on to the next znode. Returns false if all znodes are written.
     fn advance(&mut self, tree: &Tree) -> bool {
         if self.path.is_empty() {
             self.path.push_str(path::ROOT);
