@@ -2,25 +2,9 @@
 
 #![no_main]
 
-#[expect(dead_code, reason = "only the parser is used here")]
-#[path = "../../native/src/config_file/properties.rs"]
-mod properties;
-#[expect(dead_code, reason = "what is read here is no file")]
-#[path = "../../native/src/config_file/text.rs"]
-mod text;
-
-mod error {
-    pub use super::ConfigError;
-}
-
-/// Replaces the error type of `native`, because only the parser is compiled here.
-#[derive(Debug)]
-pub enum ConfigError {
-    Syntax { file: std::path::PathBuf, line: usize, what: String },
-}
-
 use libfuzzer_sys::fuzz_target;
 use std::path::Path;
+use zebu_server::config_file::{ConfigError, properties};
 
 fuzz_target!(|data: &[u8]| {
     let lines = data.iter().filter(|byte| matches!(byte, b'\n' | b'\r')).count() + 1;
@@ -29,5 +13,6 @@ fuzz_target!(|data: &[u8]| {
         Err(ConfigError::Syntax { file, line, what }) => {
             assert!(file == Path::new("zoo.cfg") && (1..=lines).contains(&line) && !what.is_empty());
         }
+        Err(other) => panic!("this is no syntax error: {other}"),
     }
 });

@@ -3,45 +3,10 @@
 // Without TLS, its settings are still parsed, so that they can be refused.
 #![cfg_attr(not(feature = "tls"), allow(dead_code, unused_imports))]
 
-mod admin;
-mod audit;
-mod busy_poll;
 mod client;
-mod client_port;
-mod clock;
 mod cmd;
-mod config_file;
-mod context;
-mod cut_links;
-mod data_folder;
-mod entropy;
-mod files;
-mod foreign_data;
-mod four_letter;
-mod introspection;
-mod kerberos;
 mod lab;
-#[cfg(feature = "tools")]
-mod lab_link;
-mod latency;
-mod leaderless;
-mod mailbox;
-mod maintenance;
-mod memory_limit;
-mod metrics;
-mod net;
-mod observer_port;
 mod output;
-mod prometheus_http;
-mod recording;
-mod replica;
-mod shared_tree;
-mod startup_summary;
-mod store;
-mod stream;
-mod tls;
-mod trace_mask;
-mod watch_cleanup;
 
 use std::process::ExitCode;
 

@@ -1,12 +1,12 @@
 //! Connections to a server, and questions that need no session.
 
-use crate::tls::ClientTls;
 use std::io;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use zebu_core::client::{ConnectError, HostPort};
+use zebu_server::tls::ClientTls;
 
 /// How long a server may take to respond whether it has a quorum.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);

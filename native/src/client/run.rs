@@ -2,9 +2,6 @@
 
 use super::dial::{Stream, connect_error, dial, probe};
 use super::status::{Command, Incoming, Options, Reply, Status};
-use crate::clock::Clock;
-use crate::entropy;
-use crate::tls::ClientTls;
 use bytes::{Buf as _, Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
@@ -19,6 +16,9 @@ use zebu_core::client::{
 };
 use zebu_core::rng::Rng;
 use zebu_core::wire::frame::split_frame;
+use zebu_server::support::clock::Clock;
+use zebu_server::support::entropy;
+use zebu_server::tls::ClientTls;
 
 /// The longest frame accepted from a server. Lists of children may be longer than frames that servers accept.
 const FRAME_MAX: usize = 64 << 20;

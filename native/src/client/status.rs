@@ -1,6 +1,5 @@
 //! The types that a client's handle and its task share.
 
-use crate::tls::ClientTls;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use zebu_core::client::{
@@ -8,6 +7,7 @@ use zebu_core::client::{
 };
 use zebu_core::id::SessionId;
 use zebu_core::wire::client::{Request, WatchType};
+use zebu_server::tls::ClientTls;
 
 /// The settings of a client.
 #[derive(Clone, Debug)]

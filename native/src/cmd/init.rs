@@ -1,6 +1,5 @@
 //! `zebu init`: writes the configuration of a new server.
 
-use crate::config_file::{LARGEST_ID, ServerLine, bracketed};
 use crate::output::say_error;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -8,6 +7,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::config::MemberKind;
+use zebu_server::config_file::{LARGEST_ID, ServerLine, bracketed};
 
 /// Write the configuration of a new server.
 #[derive(Debug, clap::Args)]
@@ -235,7 +235,7 @@ pub fn shell_word(word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config_file::ZooCfg;
+    use zebu_server::config_file::ZooCfg;
 
     fn init(dir: &Path, servers: &[&str], id: Option<usize>) -> Result<String, String> {
         let servers = servers.iter().map(ToString::to_string).collect();

@@ -2,13 +2,12 @@
 
 use crate::cmd::cli::access::TlsAccess;
 use crate::cmd::demo::explain_port;
-use crate::data_folder;
 use crate::lab::collector::Collector;
+use crate::lab::data_folder;
 use crate::lab::files::LabFiles;
 use crate::lab::routes::{self, Live};
 use crate::lab::source::Source;
 use crate::output::{say, say_error};
-use crate::stream::Filter;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -16,6 +15,7 @@ use std::process::ExitCode;
 use tokio::net::TcpListener;
 use zebu_core::client::HostPort;
 use zebu_core::stream::{self, Decoder};
+use zebu_server::stream::Filter;
 
 /// The default of `admin.serverPort`.
 const ADMIN_PORT: u16 = 8080;
@@ -193,7 +193,6 @@ fn read_recordings(_: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::snapshots;
     use clap::Parser as _;
     use zebu_core::disk::names::Compression;
     use zebu_core::disk::txn_log;
@@ -201,6 +200,7 @@ mod tests {
     use zebu_core::tree::Tree;
     use zebu_core::wire::record::{Acl, Id, perms};
     use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+    use zebu_server::store::snapshots;
 
     #[derive(clap::Parser)]
     struct Command {

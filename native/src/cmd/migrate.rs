@@ -1,14 +1,14 @@
 //! `zebu migrate check`: reports what a server would do with each setting of an Apache ZooKeeper installation.
 
-use crate::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
-use crate::kerberos::Acceptor;
 use crate::output::{say_error, try_line};
-use crate::store::dir::Dirs;
-use crate::tls::Tls;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use zebu_server::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
+use zebu_server::kerberos::Acceptor;
+use zebu_server::store::dir::Dirs;
+use zebu_server::tls::Tls;
 
 /// Arguments of `zebu migrate`.
 #[derive(clap::Args, Debug)]

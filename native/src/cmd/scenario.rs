@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::lab_link;
+use crate::lab::link;
 use crate::output::{say, say_error};
 use rust_embed::RustEmbed;
 use zebu_core::scenario::failed_run::FailedRun;
@@ -90,7 +90,7 @@ fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
     }
     let is_bundled = names().iter().any(|name| name == which);
     play(scenario.clone(), trace).map_err(|why| match FailedRun::of_scenario(&scenario, is_bundled) {
-        Some(run) => format!("{why}\n{}", lab_link::instructions(&run)),
+        Some(run) => format!("{why}\n{}", link::instructions(&run)),
         None => why,
     })
 }

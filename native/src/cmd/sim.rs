@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::lab_link;
+use crate::lab::link;
 use crate::output::{say, say_error};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use zebu_core::config::BrokenRule;
@@ -340,7 +340,7 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
         Err(panic) => say!("seed {seed} panicked: {panic}"),
     }
     if let Some(run) = failed_run(seed, sweep) {
-        say!("{}", lab_link::instructions(&run));
+        say!("{}", link::instructions(&run));
     }
     let servers = args.servers.map(|n| format!(" --servers {n}")).unwrap_or_default();
     let broken = args.broken.map(|b| format!(" --break {}", b.name())).unwrap_or_default();

@@ -2,7 +2,6 @@
 
 use super::capture::Capture;
 use super::merge::Merger;
-use crate::clock::Clock;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use zebu_core::client::HostPort;
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Item, Step};
 use zebu_core::time::Instant;
+use zebu_server::support::clock::Clock;
 
 /// How long a step waits for earlier steps of other servers.
 pub(super) const DELAY: Duration = Duration::from_millis(20);

@@ -2,7 +2,10 @@
 
 pub mod capture;
 pub mod collector;
+pub mod data_folder;
 pub mod files;
+#[cfg(feature = "tools")]
+pub mod link;
 mod merge;
 #[cfg(feature = "recording")]
 pub mod recordings;

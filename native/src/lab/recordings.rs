@@ -2,9 +2,6 @@
 
 use super::capture::{Capture, MAX_BYTES, steps_in};
 use super::merge::{LOOK_AHEAD, Merger};
-use crate::recording::player;
-use crate::recording::replay::{self, ReplayError, Watcher};
-use crate::stream::{Filter, Observer};
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -14,6 +11,9 @@ use zebu_core::input::Input;
 use zebu_core::server::{Server, Unshared};
 use zebu_core::stream::{Item, Step};
 use zebu_core::time::{Instant, Now};
+use zebu_server::recording::player;
+use zebu_server::recording::replay::{self, ReplayError, Watcher};
+use zebu_server::stream::{Filter, Observer};
 
 /// The share of a capture that may follow the wanted moment.
 const SHARE_AFTER: f64 = 0.2;

@@ -3,8 +3,6 @@
 use super::collector::{Collector, DELAY};
 use crate::client::{self, Stream};
 use crate::output::say_error;
-use crate::stream::Filter;
-use crate::tls::ClientTls;
 use std::io;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -13,6 +11,8 @@ use zebu_core::client::{ConnectError, HostPort};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Decoder, FormatError, Item, Record, Step, VERSION};
 use zebu_core::time::Instant;
+use zebu_server::stream::Filter;
+use zebu_server::tls::ClientTls;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -1,13 +1,6 @@
 //! Makes a backup from the files of a data directory.
 
 use super::outcome::Outcome;
-use crate::config_file::{ConfigError, JavaArgs, ZooCfg};
-use crate::files::{self, FileError};
-use crate::store::backup::{Backup, Consistency};
-use crate::store::inspect::{Folders, NoData};
-use crate::store::past_state::{self, PastState, PastStateError, Until};
-use crate::store::snapshots::Unusable;
-use crate::store::{damage_marker, dir_marker};
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -16,6 +9,13 @@ use zebu_core::disk::adler::Adler32;
 use zebu_core::disk::names;
 use zebu_core::disk::snapshot::SnapshotWriter;
 use zebu_core::tree::Tree;
+use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
+use zebu_server::store::backup::{Backup, Consistency};
+use zebu_server::store::inspect::{Folders, NoData};
+use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
+use zebu_server::store::snapshots::Unusable;
+use zebu_server::store::{damage_marker, dir_marker};
+use zebu_server::support::files::{self, FileError};
 
 /// Why a data directory gives no backup.
 #[derive(Debug, thiserror::Error)]

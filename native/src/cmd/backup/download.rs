@@ -1,6 +1,5 @@
 //! Downloads a snapshot from the AdminServer of Zebu, or of Apache ZooKeeper 3.9 and later.
 
-use crate::tls::ClientTls;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use futures_core::Stream as _;
@@ -14,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 use tokio::time::timeout;
+use zebu_server::tls::ClientTls;
 
 /// How long connecting may take, so that the next server is tried soon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -2,7 +2,6 @@
 
 use crate::cmd::disk::show;
 use crate::output::{say, say_error};
-use crate::store::backup::Backup;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
@@ -10,6 +9,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_server::store::backup::Backup;
 
 /// A file that was written.
 pub struct Outcome {

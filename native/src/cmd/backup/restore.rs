@@ -2,22 +2,22 @@
 
 use super::directory::{self, DirectoryError};
 use super::outcome::{self, Outcome};
-use crate::config_file::{ConfigError, JavaArgs, ZooCfg};
-use crate::entropy;
-use crate::files::{self, FileError};
-use crate::store::backup::Backup;
-use crate::store::dir::{DirError, Dirs};
-use crate::store::dir_marker;
-use crate::store::epochs;
-use crate::store::inspect::{LogFacts, kind_of_snapshot};
-use crate::store::past_state::Until;
-use crate::store::snapshots::{self, Unusable};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_core::disk::names;
 use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
+use zebu_server::store::backup::Backup;
+use zebu_server::store::dir::{DirError, Dirs};
+use zebu_server::store::dir_marker;
+use zebu_server::store::epochs;
+use zebu_server::store::inspect::{LogFacts, kind_of_snapshot};
+use zebu_server::store::past_state::Until;
+use zebu_server::store::snapshots::{self, Unusable};
+use zebu_server::support::entropy;
+use zebu_server::support::files::{self, FileError};
 
 /// How long a member may take to accept a connection before it counts as stopped.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,7 +83,8 @@ fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     require_empty(&cfg.data_log_dir.join("version-2"))?;
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     // A reconfiguration must get a higher version than the one that the configuration files have.
-    let accepted = backup.accepted_epoch_at(crate::clock::wall_millis()).max(Zxid(cfg.ensemble.version()).epoch());
+    let accepted =
+        backup.accepted_epoch_at(zebu_server::support::clock::wall_millis()).max(Zxid(cfg.ensemble.version()).epoch());
     // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;

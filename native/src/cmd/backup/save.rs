@@ -6,13 +6,7 @@ use super::outcome::{self, Outcome};
 use super::time;
 use crate::cmd::cli::access::TlsAccess;
 use crate::cmd::disk;
-use crate::config_file::JavaArgs;
-use crate::entropy;
-use crate::files::{self, FileError};
 use crate::output::say_error;
-use crate::store::backup::{Backup, Consistency};
-use crate::store::past_state::Until;
-use crate::store::snapshots::Unusable;
 use axum::http::HeaderValue;
 use jiff::Timestamp;
 use std::fs::{self, File};
@@ -20,6 +14,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_core::id::Zxid;
+use zebu_server::config_file::JavaArgs;
+use zebu_server::store::backup::{Backup, Consistency};
+use zebu_server::store::past_state::Until;
+use zebu_server::store::snapshots::Unusable;
+use zebu_server::support::entropy;
+use zebu_server::support::files::{self, FileError};
 
 /// The options that can't be combined with those for a directory.
 const DOWNLOAD_OPTIONS: [&str; 3] = ["server", "auth_file", "timeout"];

@@ -3,7 +3,6 @@
 
 use super::error::BenchError;
 use super::target::{REQUEST_TIMEOUT, Target, connect_request};
-use crate::net::descriptors::raise_limit;
 use bytes::{Bytes, BytesMut};
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::time::TimeSpec;
@@ -12,6 +11,7 @@ use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 use zebu_core::wire::client::{ConnectResponse, Request, request_frame, xid};
+use zebu_server::net::descriptors::raise_limit;
 
 /// The most bytes of one read.
 const READ_SIZE: usize = 256 << 10;

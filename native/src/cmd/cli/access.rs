@@ -2,12 +2,12 @@
 //! of the machine can see the command line.
 
 use super::client_configuration;
-use crate::config_file::{self, Store};
-use crate::tls::{ClientTls, ClientTlsCfg};
 use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_core::client::SaslUser;
 use zebu_core::config::Secret;
+use zebu_server::config_file::{self, Store};
+use zebu_server::tls::{ClientTls, ClientTlsCfg};
 
 /// The flags for TLS.
 #[derive(Debug, clap::Args)]

@@ -1,11 +1,11 @@
 //! Reads the TLS settings in a properties file of Apache's Java client (`zkCli.sh -client-configuration`).
 
-use crate::config_file::{ConfigError, Store, parse_properties};
 use crate::output::say_error;
-use crate::tls::ClientTlsCfg;
 use std::collections::BTreeMap;
 use std::path::Path;
 use zebu_core::config::Secret;
+use zebu_server::config_file::{ConfigError, Store, parse_properties};
+use zebu_server::tls::ClientTlsCfg;
 
 /// Why the file can't be used.
 #[derive(Debug, thiserror::Error)]

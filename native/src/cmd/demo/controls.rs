@@ -105,7 +105,7 @@ impl Controls {
         Ok(())
     }
 
-    /// Tells each server from which servers nothing arrives, see [`crate::cut_links`].
+    /// Tells each server from which servers nothing arrives, see [`zebu_server::owner::cut_links`].
     async fn send_cuts(&self, plan: &Plan, children: &mut Children) {
         for server in &plan.servers {
             let senders = self.cut.iter().filter(|(_, to)| *to == server.server_id()).map(|(from, _)| from.to_string());

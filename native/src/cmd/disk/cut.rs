@@ -4,8 +4,6 @@
 //! the loss of durable transactions, so an operator has to restore a backup or decide where the log ends.
 
 use super::{CheckStatus, Failed, line, show};
-use crate::files::{self, FileError, ReadAhead};
-use crate::store::{damage_marker, epochs, log, log_index};
 use nix::fcntl::{Flock, FlockArg};
 use serde_json::{Value, json};
 use std::fs::File;
@@ -14,6 +12,8 @@ use std::path::{Path, PathBuf};
 use zebu_core::disk::names::{self, DataFile};
 use zebu_core::disk::txn_log::{LogEnd, LogScanner};
 use zebu_core::id::Zxid;
+use zebu_server::store::{damage_marker, epochs, log, log_index};
+use zebu_server::support::files::{self, FileError, ReadAhead};
 
 /// The prefix of the copy's name.
 const COPY: &str = "uncut.";

@@ -1,13 +1,13 @@
 //! `zebu data verify`: checks a data directory and reports what a server would recover from it.
 
 use super::{CheckStatus, Failed, end, line, log, progress, show, snapshot};
-use crate::files;
-use crate::store::dir_marker;
-use crate::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use zebu_server::store::dir_marker;
+use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
+use zebu_server::support::files;
 
 /// Check a data directory of Zebu or Apache ZooKeeper.
 #[derive(Debug, clap::Args)]

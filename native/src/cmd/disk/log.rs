@@ -1,15 +1,15 @@
 //! `zebu log dump`, `zebu log verify` and `zebu log cut`.
 
 use super::{CheckStatus, Failed, cut, end, files_among, line, progress, show, zxid};
-use crate::files;
 use crate::output::say_error;
-use crate::store::inspect::LogFacts;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::disk::txn_log::LogEnd;
 use zebu_core::id::Zxid;
+use zebu_server::store::inspect::LogFacts;
+use zebu_server::support::files;
 
 /// Print, check or truncate transaction logs of Zebu or Apache ZooKeeper.
 #[derive(Debug, clap::Args)]

@@ -10,13 +10,13 @@ pub mod snapshot;
 #[cfg(test)]
 mod tests;
 
-use crate::files::FileError;
 use crate::output::say_error;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::id::Zxid;
+use zebu_server::support::files::FileError;
 
 /// The result of a command that could do its work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

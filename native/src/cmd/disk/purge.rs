@@ -1,13 +1,13 @@
 //! `zebu purge`: does what `autopurge` does, on request.
 
 use super::{CheckStatus, Failed, end, line};
-use crate::files;
-use crate::store::inspect::Folders;
-use crate::store::purge;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use zebu_server::store::inspect::Folders;
+use zebu_server::store::purge;
+use zebu_server::support::files;
 
 /// The smallest number of snapshots to keep, as in Apache's tools.
 const KEEP_MIN: u64 = 3;

@@ -2,11 +2,6 @@
 
 use super::{CheckStatus, Failed, end, files_among, line, progress, show};
 use crate::cmd::cli::show::{acl_json, data_json};
-use crate::files;
-use crate::store::compression::Compressor;
-use crate::store::inspect::{Folders, SnapshotFacts};
-use crate::store::past_state::{Until, rebuild};
-use crate::store::snapshots::write_tree;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -14,6 +9,11 @@ use std::process::ExitCode;
 use zebu_core::disk::names::{self, Compression, DataFile};
 use zebu_core::id::Zxid;
 use zebu_core::tree::{Node, Tree};
+use zebu_server::store::compression::Compressor;
+use zebu_server::store::inspect::{Folders, SnapshotFacts};
+use zebu_server::store::past_state::{Until, rebuild};
+use zebu_server::store::snapshots::write_tree;
+use zebu_server::support::files;
 
 /// Print, check or compare snapshots of Zebu or Apache ZooKeeper, compressed or not.
 #[derive(Debug, clap::Args)]

@@ -1,14 +1,14 @@
 //! Runs a recipe's state machine with a real client.
 
 use crate::client::{Events, Handle, Incoming, Options, start};
-use crate::clock::Clock;
-use crate::entropy;
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::time::sleep_until;
 use zebu_core::client::{Answer, ClientEvent, ClientState, Ending, RequestError};
 use zebu_core::recipe::{Event, Output, Recipe, RecipeCommand, Spec};
 use zebu_core::time::Instant;
+use zebu_server::support::clock::Clock;
+use zebu_server::support::entropy;
 
 /// A running recipe and its client.
 pub struct Drive {

@@ -1,13 +1,13 @@
 //! Prints the events and the result of a replay.
 
 use crate::output::say;
-use crate::recording::player::{Event, Report, State, time};
 use serde_json::json;
 use std::fmt::Debug;
 use zebu_core::effect::Effect;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::time::Now;
 use zebu_core::tree::Tree;
+use zebu_server::recording::player::{Event, Report, State, time};
 
 /// The most bytes that are shown of an input or an effect.
 const LINE_SHOWN: usize = 300;

@@ -1,13 +1,13 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
 use crate::client::four_letter_word;
-use crate::tls::ClientTls;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 use tokio::time::timeout;
 use zebu_core::client::{ConnectError, HostPort};
 use zebu_core::id::Zxid;
+use zebu_server::tls::ClientTls;
 
 /// The role in which a server serves clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,147 @@
+//! Writes the lines of the audit log. They don't pass through the log filter, so no log level can hide them.
+
+use crate::config_file::AuditTarget;
+use crate::support::files::FileError;
+use parking_lot::Mutex;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tracing::{error, info};
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuditResult {
+    /// It took effect.
+    Success,
+    /// It was refused.
+    Failure,
+    /// It was started, and its result is not known.
+    Invoked,
+}
+
+/// An open audit log.
+#[derive(Debug)]
+pub struct AuditLog {
+    /// `None` for standard error.
+    file: Option<Mutex<LogFile>>,
+    /// The user who runs the server.
+    pub(super) user: String,
+}
+
+#[derive(Debug)]
+struct LogFile {
+    path: PathBuf,
+    file: File,
+    inode: u64,
+    is_failing: bool,
+}
+
+impl LogFile {
+    fn open(path: &Path) -> io::Result<LogFile> {
+        let file = File::options().append(true).create(true).mode(0o640).open(path)?;
+        Ok(LogFile { path: path.into(), inode: file.metadata()?.ino(), file, is_failing: false })
+    }
+
+    fn append(&mut self, line: &str) -> io::Result<()> {
+        // Log rotation renames or removes the file.
+        if !fs::metadata(&self.path).is_ok_and(|now| now.ino() == self.inode) {
+            *self = LogFile { is_failing: self.is_failing, ..LogFile::open(&self.path)? };
+        }
+        self.file.write_all(format!("{line}\n").as_bytes())
+    }
+}
+
+impl AuditLog {
+    /// Writes one event.
+    pub(super) fn write(&self, fields: &[(&str, &str)], result: AuditResult) {
+        let line = format!("{:.6} AUDIT {}", jiff::Timestamp::now(), event(fields, result));
+        let Some(mut file) = self.file.as_ref().map(Mutex::lock) else { return to_stderr(&line) };
+        let written = file.append(&line);
+        let path = file.path.display();
+        match (&written, file.is_failing) {
+            (Err(e), false) => {
+                error!(
+                    "can't write the audit log {path}: {e}; writing audit lines to standard error until this is fixed"
+                )
+            }
+            (Ok(()), true) => info!("the audit log {path} is writable again"),
+            (Err(_), true) | (Ok(()), false) => {}
+        }
+        file.is_failing = written.is_err();
+        if file.is_failing {
+            to_stderr(&line);
+        }
+    }
+}
+
+/// Joins the fields with tabs. Clients choose paths and user names, so these are escaped: they must not be able to add
+/// fields or lines.
+fn event(fields: &[(&str, &str)], result: AuditResult) -> String {
+    let mut text = String::new();
+    for (name, value) in fields {
+        text.extend([name, "="]);
+        for c in value.chars() {
+            if c.is_control() || matches!(c, '\\' | '\u{2028}' | '\u{2029}') {
+                text.extend(c.escape_default());
+            } else {
+                text.push(c);
+            }
+        }
+        text.push('\t');
+    }
+    text + match result {
+        AuditResult::Success => "result=success",
+        AuditResult::Failure => "result=failure",
+        AuditResult::Invoked => "result=invoked",
+    }
+}
+
+/// Records the start of the server. When it is dropped, it records the stop, or that the start failed.
+#[derive(Debug)]
+pub struct ServerAudit {
+    /// The log.
+    pub log: Arc<AuditLog>,
+    has_started: bool,
+}
+
+impl ServerAudit {
+    /// Opens the audit log.
+    ///
+    /// # Errors
+    /// Its file can't be opened.
+    pub fn open(target: &AuditTarget) -> Result<ServerAudit, FileError> {
+        let file = match target {
+            AuditTarget::StandardError => None,
+            AuditTarget::File(path) => Some(LogFile::open(path).map_err(FileError::new("can't open", path))?),
+        };
+        let user = std::env::var("USER").unwrap_or_else(|_| nix::unistd::getuid().to_string());
+        Ok(ServerAudit { log: Arc::new(AuditLog { file: file.map(Mutex::new), user }), has_started: false })
+    }
+
+    /// Records that the server has its data and its ports.
+    pub fn started(&mut self) {
+        self.has_started = true;
+        self.write("serverStart", AuditResult::Success);
+    }
+
+    fn write(&self, operation: &str, result: AuditResult) {
+        self.log.write(&[("user", &self.log.user), ("operation", operation)], result);
+    }
+}
+
+impl Drop for ServerAudit {
+    fn drop(&mut self) {
+        if self.has_started {
+            self.write("serverStop", AuditResult::Invoked);
+        } else {
+            self.write("serverStart", AuditResult::Failure);
+        }
+    }
+}
+
+fn to_stderr(line: &str) {
+    // There is nowhere else to report a failure.
+    let _ = writeln!(std::io::stderr().lock(), "{line}");
+}

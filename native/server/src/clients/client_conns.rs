@@ -1,0 +1,509 @@
+//! The open client connections. The owner thread and the shared tree send messages to them through this module.
+
+use super::conn_stats::ConnStats;
+use super::events::RunBuilder;
+use super::memory::{Memory, Pressure, SMALL, Share, Usage};
+use super::message_queue::{MessageQueue, Queued};
+use foldhash::fast::RandomState;
+use parking_lot::Mutex;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+use tokio::sync::Notify;
+use tracing::warn;
+use zebu_core::effect::{CloseReason, ToClient};
+use zebu_core::id::{ClientConnId, SessionId, Zxid};
+
+/// A connection is woken at once when this many bytes wait for it, so that it sends while a large batch is applied.
+const WAKE_BYTES: usize = 64 << 10;
+
+/// A client that hardly reads anything for this long counts as stalled. The socket shows the progress of a steady reader
+/// only in steps of a megabyte or more.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The same while the memory limit is exceeded, and some connection has to be closed.
+const STALL_TIMEOUT_IF_FULL: Duration = Duration::from_secs(1);
+
+/// Whether a connection uses TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Transport {
+    /// No TLS.
+    Plain,
+    /// TLS without a client certificate.
+    Tls,
+    /// TLS with a client certificate.
+    MutualTls,
+}
+
+/// The messages that wait for a connection.
+#[derive(Debug, Default)]
+struct Outbox {
+    messages: MessageQueue,
+    /// Bytes that the connection's task holds in addition.
+    held: Usage,
+    /// Since when the client has hardly read anything.
+    unread_since: Option<Instant>,
+    /// This connection's part of the memory of all connections.
+    share: Share,
+    /// The connection has ended or must end, so no more messages are stored.
+    is_closed: bool,
+}
+
+impl Outbox {
+    fn usage(&self) -> Usage {
+        if self.is_closed { Usage::default() } else { self.messages.usage() + self.held }
+    }
+
+    fn count(&mut self, memory: &Memory) {
+        self.share.set(memory, self.usage().own);
+    }
+
+    /// Discards the messages. The connection's task still has `leaving` shared bytes.
+    fn close(&mut self, memory: &Memory, leaving: usize) {
+        (self.is_closed, self.messages) = (true, MessageQueue::default());
+        self.count(memory);
+        self.share.set_leaving(memory, leaving);
+    }
+}
+
+/// A handle to a connection, for other threads.
+#[derive(Debug)]
+pub struct ConnHandle {
+    /// The connection's id.
+    pub id: ClientConnId,
+    /// The client's address.
+    pub remote: SocketAddr,
+    /// Whether it uses TLS.
+    pub transport: Transport,
+    outbox: Mutex<Outbox>,
+    /// False if the outbox is empty. Changed only while it is locked.
+    has_messages: AtomicBool,
+    memory: Arc<Memory>,
+    wake: Notify,
+    evicted: AtomicBool,
+    ended: AtomicBool,
+    /// 0 while there is no session.
+    session: AtomicI64,
+    heard: AtomicBool,
+    /// When it was accepted, milliseconds since 1970.
+    pub established: i64,
+    /// Its statistics.
+    pub stats: ConnStats,
+    /// The number of outstanding requests.
+    pub pending: AtomicUsize,
+}
+
+impl ConnHandle {
+    /// Sends the connection a message. Messages keep their order.
+    pub fn push(&self, msg: ToClient) {
+        self.queue(msg.into());
+        self.wake.notify_one();
+    }
+
+    /// Adds a message, and returns whether the caller has to wake the connection. That is so for the first waiting
+    /// message, since the connection takes all of them at once, and if the connection has to end.
+    fn queue(&self, msg: Queued) -> bool {
+        let ends = matches!(msg, Queued::Own(ToClient::Close(_)));
+        if ends {
+            self.ended.store(true, Relaxed);
+        }
+        let mut outbox = self.outbox.lock();
+        if outbox.is_closed {
+            return false;
+        }
+
+        let (is_first, before) = (outbox.messages.is_empty(), outbox.messages.usage().total());
+        outbox.messages.push_back(msg);
+        outbox.count(&self.memory);
+        // Before any wake-up.
+        self.has_messages.store(true, Relaxed);
+
+        if before < WAKE_BYTES && outbox.messages.usage().total() >= WAKE_BYTES {
+            self.wake.notify_one();
+        }
+        is_first || ends
+    }
+
+    /// Whether messages wait.
+    pub fn has_messages(&self) -> bool {
+        self.has_messages.load(Relaxed)
+    }
+
+    /// Appends all waiting messages to `inbox`.
+    pub fn drain_into(&self, inbox: &mut MessageQueue) {
+        // A caller that must see a message was woken after the message was queued, or has taken the tree's lock since.
+        if !self.has_messages() {
+            return;
+        }
+
+        let mut outbox = self.outbox.lock();
+        self.has_messages.store(false, Relaxed);
+        inbox.append(&mut outbox.messages);
+        // Until the task's next report, other connections must not be closed for these events.
+        outbox.held.shared = outbox.held.shared.max(inbox.usage().shared);
+        outbox.count(&self.memory);
+    }
+
+    /// The bytes of the messages that wait, and those that the connection's task holds.
+    pub fn backlog(&self) -> usize {
+        self.outbox.lock().usage().total()
+    }
+
+    /// Reports how many bytes the connection's task holds, and since when the client has hardly read anything.
+    pub fn holds(&self, bytes: Usage, unread_since: Option<Instant>) {
+        let mut outbox = self.outbox.lock();
+        (outbox.held, outbox.unread_since) = (bytes, unread_since);
+        outbox.count(&self.memory);
+    }
+
+    /// Ends the connection because of its memory. False if it is already ending.
+    fn evict(&self) -> bool {
+        let mut outbox = self.outbox.lock();
+        if outbox.is_closed {
+            return false;
+        }
+
+        let leaving = outbox.held.shared;
+        outbox.close(&self.memory, leaving);
+        self.evicted.store(true, Relaxed);
+
+        // The connection may be answering reads at this moment, and must not show a change whose event it never gets.
+        outbox.messages.push_back(ToClient::Close(CloseReason::NotServing).into());
+        self.has_messages.store(true, Relaxed);
+        self.wake.notify_one();
+        true
+    }
+
+    /// Whether it must end because of its memory. This has already been logged.
+    pub fn is_evicted(&self) -> bool {
+        self.evicted.load(Relaxed)
+    }
+
+    /// Waits until there may be messages.
+    pub async fn woken(&self) {
+        self.wake.notified().await;
+    }
+
+    /// Whether the server has ended it. The message about it may still be waiting.
+    pub fn is_ended(&self) -> bool {
+        self.ended.load(Relaxed)
+    }
+
+    /// Its session, once there is one.
+    pub fn session(&self) -> Option<SessionId> {
+        Some(SessionId(self.session.load(Relaxed))).filter(|s| s.0 != 0)
+    }
+
+    /// Sets the session.
+    pub fn set_session(&self, session: SessionId) {
+        self.session.store(session.0, Relaxed);
+    }
+
+    /// Records that the client is active.
+    pub fn heard(&self) {
+        self.heard.store(true, Relaxed);
+    }
+}
+
+/// All open client connections.
+#[derive(Debug, Default)]
+pub struct ClientConns {
+    open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>, RandomState>>,
+    /// The connections that [`ClientConns::wake_queued`] has to wake.
+    queued: Mutex<Vec<Arc<ConnHandle>>>,
+    relieving: Mutex<()>,
+    next: AtomicU64,
+    memory: Arc<Memory>,
+}
+
+impl ClientConns {
+    /// Creates an empty set whose connections may take `memory_limit` bytes in total.
+    pub fn new(memory_limit: usize) -> ClientConns {
+        ClientConns { memory: Arc::new(Memory::new(memory_limit)), ..ClientConns::default() }
+    }
+
+    /// Adds a new connection with a unique id.
+    pub fn open(&self, remote: SocketAddr, transport: Transport) -> Arc<ConnHandle> {
+        let link = Arc::new(ConnHandle {
+            id: ClientConnId(self.next.fetch_add(1, Relaxed) + 1),
+            remote,
+            transport,
+            outbox: Mutex::default(),
+            has_messages: AtomicBool::new(false),
+            memory: self.memory.clone(),
+            wake: Notify::new(),
+            evicted: AtomicBool::new(false),
+            ended: AtomicBool::new(false),
+            session: AtomicI64::new(0),
+            heard: AtomicBool::new(false),
+            established: crate::support::clock::wall_millis(),
+            stats: ConnStats::default(),
+            pending: AtomicUsize::new(0),
+        });
+        self.open.lock().insert(link.id, link.clone());
+        link
+    }
+
+    /// Removes a connection.
+    pub fn close(&self, id: ClientConnId) {
+        let link = self.open.lock().remove(&id);
+        if let Some(link) = link {
+            link.outbox.lock().close(&self.memory, 0);
+        }
+    }
+
+    /// Queues a message for a connection; false if it has ended. [`ClientConns::wake_queued`] must follow.
+    pub fn queue(&self, id: ClientConnId, msg: ToClient) -> bool {
+        let open = self.open.lock();
+        let Some(link) = open.get(&id) else { return false };
+        if link.queue(msg.into()) {
+            self.queued.lock().push(link.clone());
+        }
+        drop(open);
+        self.relieve_if_full();
+        true
+    }
+
+    /// Ends a run of events, and queues it for its watchers. [`ClientConns::wake_queued`] must follow.
+    pub fn queue_events(&self, fired_by: Zxid, events: &mut RunBuilder) {
+        let Some((run, watchers)) = events.finish(fired_by, &self.memory) else { return };
+        let (run, open) = (Arc::new(run), self.open.lock());
+        // If a connection is closed, its watches are about to be removed.
+        for link in watchers.iter().filter_map(|id| open.get(id)) {
+            if link.queue(Queued::Events(run.clone())) {
+                self.queued.lock().push(link.clone());
+            }
+        }
+
+        drop((run, open));
+        self.relieve_if_full();
+    }
+
+    /// Wakes the connections that have got messages. After a whole batch, each sends its responses in one write.
+    pub fn wake_queued(&self) {
+        self.queued.lock().drain(..).for_each(|link| link.wake.notify_one());
+    }
+
+    /// Calls [`ClientConns::relieve`] if the memory limit is reached.
+    pub fn relieve_if_full(&self) {
+        if self.memory.pressure() == Pressure::Full {
+            self.relieve();
+        }
+    }
+
+    /// Closes connections that take much memory while all together take too much.
+    pub fn relieve(&self) {
+        // A second thread would close connections for memory that the first is already releasing.
+        let _alone = self.relieving.lock();
+        let stall_timeout = match self.memory.pressure() {
+            Pressure::None => return,
+            Pressure::Some => STALL_TIMEOUT,
+            Pressure::Full => STALL_TIMEOUT_IF_FULL,
+        };
+
+        for (unread, bytes, link) in self.worst_first(stall_timeout) {
+            match self.memory.pressure() {
+                Pressure::None => return,
+                Pressure::Some if unread <= STALL_TIMEOUT => continue,
+                Pressure::Some | Pressure::Full => {}
+            }
+
+            let [bytes, used, limit] = [bytes, self.memory.used(), self.memory.limit()].map(|bytes| bytes >> 10);
+            if link.evict() {
+                let why = if unread > stall_timeout { " and the client is not reading its responses" } else { "" };
+                warn!(
+                    "client {}: closing connection, it uses {bytes} KiB of memory{why}; all connections together use \
+                     {used} of {limit} KiB (clientMemoryLimitInKb)",
+                    link.remote
+                );
+            }
+        }
+    }
+
+    /// The connections in the order in which to close them: stalled ones first, then by memory. Each comes with the time
+    /// for which its client has hardly read anything, and with its memory in bytes.
+    fn worst_first(&self, stall_timeout: Duration) -> Vec<(Duration, usize, Arc<ConnHandle>)> {
+        let now = Instant::now();
+        let measure = |link: &Arc<ConnHandle>| {
+            let outbox = link.outbox.lock();
+            let unread = outbox.unread_since.map_or(Duration::ZERO, |since| now.duration_since(since));
+            let bytes = outbox.share.bytes() + outbox.usage().shared;
+            (bytes > SMALL).then(|| (unread, bytes, link.clone()))
+        };
+
+        let mut all: Vec<_> = self.open.lock().values().filter_map(measure).collect();
+        all.sort_unstable_by_key(|(unread, bytes, _)| Reverse((*unread > stall_timeout, *bytes)));
+        all
+    }
+
+    /// Closes all connections.
+    pub fn close_all(&self, why: &CloseReason) {
+        for link in self.all() {
+            link.push(ToClient::Close(why.clone()));
+        }
+    }
+
+    /// The open connections in the order of their ids.
+    pub fn all(&self) -> Vec<Arc<ConnHandle>> {
+        let mut all: Vec<_> = self.open.lock().values().cloned().collect();
+        all.sort_by_key(|l| l.id);
+        all
+    }
+
+    /// The number of open connections.
+    pub fn len(&self) -> usize {
+        self.open.lock().len()
+    }
+
+    /// The sessions that were active since the last call.
+    pub fn take_touched(&self) -> Vec<SessionId> {
+        let open = self.open.lock();
+        let mut touched: Vec<_> =
+            open.values().filter(|l| l.heard.swap(false, Relaxed)).filter_map(|l| l.session()).collect();
+        touched.sort_unstable();
+        touched.dedup();
+        touched
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::wire::client::{EventKind, WatcherEvent};
+
+    /// Takes the waiting messages, and returns their number.
+    fn drain(link: &ConnHandle) -> usize {
+        let mut inbox = MessageQueue::default();
+        link.drain_into(&mut inbox);
+        std::iter::from_fn(|| inbox.pop_front()).count()
+    }
+
+    fn own(own: usize) -> Usage {
+        Usage { own, shared: 0 }
+    }
+
+    /// New connections, for which one event of this size waits.
+    fn watchers_of(links: &ClientConns, count: usize, bytes: usize) -> Vec<Arc<ConnHandle>> {
+        let open = |_| links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        let watchers: Vec<_> = (0..count).map(open).collect();
+        let event = WatcherEvent { kind: EventKind::Created, path: "p".repeat(bytes).into() };
+        let mut run = RunBuilder::default();
+        run.add(Zxid(1), &watchers.iter().map(|link| (link.id, event.clone())).collect::<Vec<_>>());
+        links.queue_events(Zxid(1), &mut run);
+        watchers
+    }
+
+    fn event() -> ToClient {
+        ToClient::Event(WatcherEvent { kind: EventKind::Created, path: "/a".into() })
+    }
+
+    #[test]
+    fn connections_get_messages_and_report_active_sessions() {
+        let links = ClientConns::default();
+        let remote = SocketAddr::from(([127, 0, 0, 1], 1));
+        let (a, b) = (links.open(remote, Transport::Plain), links.open(remote, Transport::Plain));
+        assert_ne!(a.id, b.id);
+        assert!(links.queue(a.id, event()));
+        assert_eq!((drain(&a), drain(&b)), (1, 0));
+        a.heard();
+        assert_eq!(links.take_touched(), [], "no session yet");
+        a.set_session(SessionId(7));
+        a.heard();
+        assert_eq!((links.take_touched(), links.take_touched()), (vec![SessionId(7)], vec![]));
+        links.close(a.id);
+        assert!(!links.queue(a.id, event()), "it is gone");
+        links.close_all(&CloseReason::NotServing);
+        assert_eq!((drain(&a), drain(&b), links.len()), (0, 1, 1));
+    }
+
+    #[test]
+    fn events_count_once_until_their_last_watcher_has_them() {
+        let links = ClientConns::new(2 << 20);
+        let watchers = watchers_of(&links, 60, 1 << 20);
+        for link in watchers {
+            assert!(!link.is_evicted() && links.memory.used() > 1 << 20);
+            drain(&link);
+        }
+        assert_eq!(links.memory.used(), 0);
+    }
+
+    #[test]
+    fn no_client_is_closed_for_the_events_of_one_that_is_ending() {
+        let links = ClientConns::new(2 << 20);
+        let (slow, mut inbox) = (watchers_of(&links, 1, 3 << 19).remove(0), MessageQueue::default());
+        slow.drain_into(&mut inbox);
+        let other = watchers_of(&links, 1, 1 << 19).remove(0);
+        assert!(slow.is_evicted() && !other.is_evicted());
+
+        let used = links.memory.used();
+        drop(inbox);
+        links.close(slow.id);
+        assert!((1 << 19..=used).contains(&links.memory.used()));
+    }
+
+    #[test]
+    fn stalled_connections_with_much_memory_are_closed_first() {
+        const MIB: usize = 1 << 20;
+        let links = ClientConns::new(10 * MIB);
+        let remote = SocketAddr::from(([127, 0, 0, 1], 1));
+        let long_ago = Instant::now().checked_sub(2 * STALL_TIMEOUT);
+        let open = |bytes: usize, unread_since| {
+            let link = links.open(remote, Transport::Plain);
+            link.holds(own(bytes), unread_since);
+            link
+        };
+        let reads = open(4 * MIB, Some(Instant::now()));
+        let (little, more) = (open(MIB / 2, long_ago), open(MIB, long_ago));
+        let evicted = || [&reads, &little, &more].map(|link| link.is_evicted());
+        links.relieve();
+        assert_eq!(evicted(), [false, false, true], "half of the limit is enough then");
+        assert_eq!(links.memory.used(), 4 * MIB + MIB / 2);
+        reads.holds(own(11 * MIB), None);
+        links.queue(little.id, event());
+        assert_eq!(evicted(), [true, true, true], "the limit holds for all");
+        assert!(drain(&more) == 1 && links.memory.used() == 0, "only a Close is left");
+        links.close(reads.id);
+        reads.holds(own(MIB), None);
+        assert_eq!(links.memory.used(), 0, "what is gone does not count any more");
+    }
+
+    #[tokio::test]
+    async fn a_connection_is_woken_once_after_a_batch() {
+        let links = ClientConns::default();
+        let link = links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        let is_woken = async || tokio::time::timeout(Duration::ZERO, link.woken()).await.is_ok();
+        for _ in 0..2 {
+            assert!(links.queue(link.id, event()) && links.queue(link.id, event()));
+            assert!(!is_woken().await);
+            links.wake_queued();
+            assert!(is_woken().await && !is_woken().await);
+            assert_eq!(drain(&link), 2);
+        }
+        while link.backlog() < WAKE_BYTES {
+            assert!(!is_woken().await);
+            links.queue(link.id, event());
+        }
+        assert!(is_woken().await, "much data doesn't wait for the end of the batch");
+        drain(&link);
+        // A connection that waits for a slow client doesn't take its messages, but it has to notice its end.
+        for message in [event(), ToClient::Close(CloseReason::NotServing)] {
+            links.queue(link.id, message);
+            links.wake_queued();
+            assert!(is_woken().await);
+        }
+    }
+
+    #[test]
+    fn a_closed_connection_is_marked_at_once() {
+        let links = ClientConns::default();
+        let link = links.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
+        link.push(event());
+        assert!(!link.is_ended());
+        link.push(ToClient::Close(CloseReason::NotServing));
+        assert!(link.is_ended());
+        assert_eq!(drain(&link), 2);
+    }
+}

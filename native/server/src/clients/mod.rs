@@ -1,0 +1,8 @@
+//! The open client connections: their queues, memory, limits and statistics.
+
+pub mod client_conns;
+pub mod conn_stats;
+pub mod events;
+pub mod limits;
+pub mod memory;
+pub mod message_queue;

@@ -1,0 +1,393 @@
+//! The members of the ensemble in files. After a reconfiguration, each committed configuration has its own dynamic
+//! configuration file, whose name ends in the version. `zoo.cfg` has the name of the current one. A proposed
+//! configuration is in another file next to it.
+
+use super::error::ConfigError;
+use super::keys::{Keys, one_host};
+use super::members::{self, ServerLine};
+use super::{properties, text};
+use crate::support::files::{self, FileError};
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+use tracing::info;
+use zebu_core::config::{Ensemble, Member, Membership};
+use zebu_core::id::ServerId;
+
+/// Separates the name of `zoo.cfg` and the version in the name of a dynamic configuration file.
+const DYNAMIC: &str = ".dynamic";
+
+/// The members when a server starts.
+#[derive(Clone, Debug)]
+pub(super) struct InitialMembers {
+    /// The addresses of all members.
+    pub servers: BTreeMap<ServerId, ServerLine>,
+    /// The current configuration.
+    pub ensemble: Ensemble,
+    /// A newer configuration that was proposed.
+    pub proposed: Option<Ensemble>,
+}
+
+/// Reads the dynamic configuration file if `zoo.cfg` has the name of one. Members in both files are an error.
+pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<InitialMembers>, ConfigError> {
+    let Some(entry) = keys.find("dynamicConfigFile").cloned() else { return Ok(None) };
+    for prefix in ["server.", "group.", "weight."] {
+        if let Some(both) = keys.with_prefix(prefix).first() {
+            return Err(keys.wrong(
+                both,
+                "set only in the dynamic configuration file, since you use dynamicConfigFile; remove this line \
+                 from zoo.cfg",
+            ));
+        }
+    }
+    // A path relative to zoo.cfg is found from every working directory. Apache's server starts at the working directory.
+    let beside = file.parent().unwrap_or(Path::new("")).join(&entry.value);
+    let path = Some(PathBuf::from(&entry.value)).filter(|path| !beside.exists() && path.exists()).unwrap_or(beside);
+    let text = text::read(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
+    check_sum(&path, &text)?;
+    if let Some(index) = text.lines().position(|line| line.trim_start().starts_with("version")) {
+        let what =
+            "the file can't contain a version line, since the version belongs in the file name; remove this line"
+                .into();
+        return Err(ConfigError::Syntax { file: path, line: index + 1, what });
+    }
+    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let version = name.rsplit_once('.').and_then(|(_, hex)| i64::from_str_radix(hex, 16).ok()).unwrap_or(0);
+    let ensemble = parse(&path, &text)?.with_version(version);
+    let servers = ensemble.members().filter_map(|(id, m)| Some((id, ServerLine::of(m)?))).collect();
+    Ok(Some(InitialMembers { servers, ensemble, proposed: proposed(file)? }))
+}
+
+/// The beginning of the first line of files that Zebu writes. It is a comment for Apache's server.
+const SUM: &str = "# crc32 ";
+
+/// Puts a checksum before the lines. Without it, a single wrong byte could change the weight of a server.
+fn with_sum(lines: &str) -> String {
+    let mut crc = flate2::Crc::new();
+    crc.update(lines.as_bytes());
+    format!("{SUM}{:08x} of what follows; delete this line if you change that\n{lines}", crc.sum())
+}
+
+/// Verifies the checksum of a file. Files of Apache's server have none.
+fn check_sum(path: &Path, text: &str) -> Result<(), ConfigError> {
+    let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
+    if text.starts_with(SUM) && text != with_sum(lines) {
+        let what = "the checksum is wrong, so the file is damaged or was edited. Copy the file from another server, or delete \
+                    this line if you have edited the file";
+        return Err(ConfigError::Syntax { file: path.into(), line: 1, what: what.into() });
+    }
+    Ok(())
+}
+
+fn parse(path: &Path, text: &str) -> Result<Ensemble, ConfigError> {
+    let entries = properties::parse(path, text.as_bytes())?;
+    let syntax = |line, what| ConfigError::Syntax { file: path.into(), line, what };
+    let mut lines = String::new();
+    // The core's errors have no line.
+    for entry in &entries {
+        match entry.key.split('.').next() {
+            Some("server") if Member::parse(&entry.value).is_err() => {
+                return Err(Keys::new(path, &entries).wrong(entry, members::SPEC));
+            }
+            Some("server" | "group" | "weight" | "version") => {
+                lines.push_str(&format!("{}={}\n", entry.key, entry.value))
+            }
+            _ => {
+                return Err(syntax(
+                    entry.line,
+                    format!("expected server.N, group.N or weight.N, found {:?}", entry.key),
+                ));
+            }
+        }
+    }
+    Ensemble::parse(&lines).map_err(|e| syntax(1, e.to_string()))
+}
+
+fn proposed(zoo_cfg: &Path) -> Result<Option<Ensemble>, ConfigError> {
+    let path = beside(zoo_cfg, &format!("{DYNAMIC}.next"));
+    match text::read(&path) {
+        Ok(text) => check_sum(&path, &text).and_then(|()| parse(&path, &text).map(Some)),
+        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(ConfigError::Unreadable { file: path, error }),
+    }
+}
+
+/// The members in `zoo.cfg` itself.
+pub(super) fn of_lines(
+    file: &Path,
+    keys: &mut Keys<'_>,
+    servers: BTreeMap<ServerId, ServerLine>,
+    changes: bool,
+) -> Result<InitialMembers, ConfigError> {
+    let member = |line: &ServerLine| Member { client: line.clients_text(), ..Member::new(line.kind, line.to_string()) };
+    let mut ensemble = Ensemble::new(servers.iter().map(|(id, line)| (*id, member(line))).collect());
+    let weighted: Vec<_> = ["group.", "weight."].iter().flat_map(|prefix| keys.with_prefix(prefix)).collect();
+    if let Some(first) = weighted.first() {
+        let lines: String = weighted.iter().map(|entry| format!("{}={}\n", entry.key, entry.value)).collect();
+        let text = format!("{}{lines}", ensemble.lines());
+        ensemble = Ensemble::parse(&text).map_err(|e| ConfigError::Syntax {
+            file: file.into(),
+            line: first.line,
+            what: e.to_string(),
+        })?;
+    }
+    Ok(InitialMembers { servers, ensemble, proposed: if changes { proposed(file)? } else { None } })
+}
+
+/// The path of `zoo.cfg` with `suffix` appended to its name.
+fn beside(zoo_cfg: &Path, suffix: &str) -> PathBuf {
+    let mut name = OsString::from(zoo_cfg.file_name().unwrap_or_default());
+    name.push(suffix);
+    zoo_cfg.with_file_name(name)
+}
+
+/// Writes the configuration files of a server with reconfiguration.
+#[derive(Clone, Debug)]
+pub struct MembershipFiles {
+    zoo_cfg: PathBuf,
+    id: ServerId,
+}
+
+impl MembershipFiles {
+    /// For server `id` with this `zoo.cfg`.
+    pub fn new(zoo_cfg: &Path, id: ServerId) -> MembershipFiles {
+        MembershipFiles { zoo_cfg: zoo_cfg.into(), id }
+    }
+
+    /// Writes the members durably. After a crash, the files have either the old members with the proposal or the new ones.
+    /// A server can continue if this fails, since it also finds newer members in its log when it starts.
+    ///
+    /// # Errors
+    /// A file can't be written.
+    pub fn write(&self, members: &Membership) -> Result<(), FileError> {
+        let next = beside(&self.zoo_cfg, &format!("{DYNAMIC}.next"));
+        if let Some(proposed) = &members.proposed {
+            files::write_whole(&next, with_sum(&proposed.text()).as_bytes())?;
+        }
+        let committed = &members.committed;
+        if committed.version() != 0 {
+            let dynamic = beside(&self.zoo_cfg, &format!("{DYNAMIC}.{:x}", committed.version()));
+            if !dynamic.exists() {
+                files::write_whole(&dynamic, with_sum(&committed.lines()).as_bytes())?;
+            }
+            // A crash may have happened between writing the two files.
+            if self.update_zoo_cfg(&dynamic, committed)? {
+                info!(
+                    "wrote the server list (configuration version {:x}) to {}",
+                    committed.version(),
+                    dynamic.display()
+                );
+            }
+        }
+        if members.proposed.is_none() && next.exists() {
+            files::remove(&next)?;
+            files::sync_dir(next.parent().unwrap_or(Path::new(".")))?;
+        }
+        Ok(())
+    }
+
+    /// Puts the name of the dynamic file into `zoo.cfg` and removes what is now in that file. Keeps everything else. Returns
+    /// whether `zoo.cfg` has changed.
+    fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble) -> Result<bool, FileError> {
+        // Bytes, so that comments in a legacy encoding stay as they are.
+        let original = fs::read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
+        let text = text::normalize(&original);
+        let own = members.member(self.id).and_then(members::ServerLine::of);
+        let has_secure = own.as_ref().is_some_and(|line| line.secure.is_some());
+        let own = own.and_then(|line| line.client);
+        let has_client = own.is_some();
+        // Without a specific host in the dynamic file, the server keeps the one in zoo.cfg.
+        let has_host = own.and_then(|(host, _)| host).as_deref().and_then(one_host).is_some();
+        let moved = |key: &str| {
+            let key = key.rsplit_once("zookeeper.").map_or(key, |(_, bare)| bare);
+            matches!(key, "dynamicConfigFile" | "peerType")
+                || ["server.", "group.", "weight."].iter().any(|prefix| key.starts_with(prefix))
+                || (has_client && key.eq_ignore_ascii_case("clientPort"))
+                || (has_secure && key.eq_ignore_ascii_case("secureClientPort"))
+                || (has_host && key == "clientPortAddress")
+        };
+        let mut kept = Vec::new();
+        let mut held_members = false;
+        for lines in logical_lines(&text) {
+            let entry = properties::parse(&self.zoo_cfg, &lines).ok().and_then(|mut entries| entries.pop());
+            match entry {
+                Some(entry) if moved(&entry.key) => held_members |= entry.key.starts_with("server."),
+                _ => kept.extend(lines),
+            }
+        }
+        if held_members {
+            files::write_whole(&beside(&self.zoo_cfg, ".bak"), &original)?;
+        }
+        let dynamic = std::path::absolute(dynamic).map_err(FileError::new("can't find", dynamic))?;
+        let path = dynamic.display().to_string().replace('\\', "\\\\");
+        kept.extend(format!("dynamicConfigFile={path}\n").bytes());
+        let changed = kept != text;
+        if changed {
+            files::write_whole(&self.zoo_cfg, &kept)?;
+        }
+        Ok(changed)
+    }
+}
+
+/// The logical lines of a properties file, each with its continuation lines.
+fn logical_lines(text: &[u8]) -> Vec<Vec<u8>> {
+    let mut all: Vec<Vec<u8>> = Vec::new();
+    let mut continues = false;
+    for line in text.strip_suffix(b"\n").unwrap_or(text).split(|b| *b == b'\n') {
+        let comment = !continues && matches!(line.trim_ascii_start(), [b'#' | b'!', ..]);
+        let whole = [line, b"\n"].concat();
+        match all.last_mut().filter(|_| continues) {
+            Some(last) => last.extend(whole),
+            None => all.push(whole),
+        }
+        continues = !comment && line.iter().rev().take_while(|b| **b == b'\\').count() % 2 == 1;
+    }
+    all
+}
+
+/// The addresses of all members.
+pub fn lines(members: &Membership) -> BTreeMap<ServerId, ServerLine> {
+    // Later entries replace earlier ones, so the newest address of each member wins.
+    let all = members.committed.members().chain(members.proposed.iter().flat_map(|e| e.members()));
+    all.filter_map(|(id, member)| Some((id, members::ServerLine::of(member)?))).collect()
+}
+
+/// Like [`lines`], for connecting. A server may list itself as `0.0.0.0`, and its list becomes everybody's when it leads.
+/// Its host is then taken from this server's own configuration.
+pub fn reachable_lines(members: &Membership, own: &BTreeMap<ServerId, ServerLine>) -> BTreeMap<ServerId, ServerLine> {
+    replace_wildcards(lines(members), own)
+}
+
+fn replace_wildcards(
+    mut lines: BTreeMap<ServerId, ServerLine>,
+    own: &BTreeMap<ServerId, ServerLine>,
+) -> BTreeMap<ServerId, ServerLine> {
+    for (id, line) in &mut lines {
+        if line.host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_unspecified())
+            && let Some(known) = own.get(id)
+        {
+            line.host.clone_from(&known.host);
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_that_lists_itself_as_a_wildcard_keeps_its_host() {
+        let lines_of = |e: Ensemble| e.members().map(|(id, m)| (id, ServerLine::of(m).unwrap())).collect();
+        let leaders = Ensemble::parse("server.1=0.0.0.0:1:2:participant\nserver.2=new:1:2:participant\n").unwrap();
+        let lines = replace_wildcards(lines_of(leaders), &lines_of(ensemble(0)));
+        assert_eq!(lines.values().map(|line| line.host.as_str()).collect::<Vec<_>>(), ["h1", "new"]);
+    }
+
+    fn ensemble(version: i64) -> Ensemble {
+        let text = "server.1=h1:1:2:participant;0.0.0.0:2181\nserver.2=h2:1:2:participant;0.0.0.0:2181\n";
+        Ensemble::parse(text).expect("valid").with_version(version)
+    }
+
+    #[test]
+    fn members_are_written_in_apaches_format() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("zoo.cfg");
+        let before = "# mine\ntickTime=2000\nserver.1=h1:1:2\nserver.2=h2:\\\n  1:2\nclientPort=2181\npeerType=observer\ndataDir=/d\n";
+        fs::write(&path, before).expect("written");
+        let files = MembershipFiles::new(&path, ServerId(1));
+        let first = ensemble(0x1_0000_0000);
+        files.write(&Membership { committed: ensemble(0), proposed: Some(first.clone()) }).expect("written");
+        let read = |name: &str| fs::read_to_string(dir.path().join(name));
+        assert_eq!(read("zoo.cfg.dynamic.next").expect("there"), with_sum(&first.text()));
+        assert_eq!(read("zoo.cfg").expect("there"), before, "nothing is committed yet");
+        files.write(&Membership { committed: first.clone(), proposed: None }).expect("written");
+        assert_eq!(read("zoo.cfg.dynamic.100000000").expect("there"), with_sum(&first.lines()));
+        let named = format!("dynamicConfigFile={}\n", dir.path().join("zoo.cfg.dynamic.100000000").display());
+        assert_eq!(read("zoo.cfg").expect("there"), format!("# mine\ntickTime=2000\ndataDir=/d\n{named}"));
+        assert_eq!(read("zoo.cfg.bak").expect("there"), before);
+        assert!(read("zoo.cfg.dynamic.next").is_err());
+        // Again, after a crash between the two files: zoo.cfg doesn't have the new file's name yet.
+        fs::write(&path, before).expect("written");
+        files.write(&Membership { committed: first.clone(), proposed: None }).expect("written");
+        assert_eq!(read("zoo.cfg").expect("there"), format!("# mine\ntickTime=2000\ndataDir=/d\n{named}"));
+        // The next one: only the line changes, the copy stays.
+        files.write(&Membership { committed: ensemble(0x1_0000_0007), proposed: None }).expect("written");
+        let text = read("zoo.cfg").expect("there");
+        assert!(
+            text.ends_with("zoo.cfg.dynamic.100000007\n") && text.matches("dynamicConfigFile").count() == 1,
+            "{text}"
+        );
+        assert_eq!(read("zoo.cfg.bak").expect("there"), before);
+    }
+
+    /// Otherwise a client port that was open on one address would be open on all of them after the next start.
+    #[test]
+    fn client_port_address_stays_unless_the_new_line_has_a_host() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("zoo.cfg");
+        for (client, stays) in [("0.0.0.0:2181", true), ("10.0.0.1:2181", false)] {
+            fs::write(&path, "clientPort=2181\nclientPortAddress=127.0.0.1\n").expect("written");
+            let text = format!("server.1=h1:1:2:participant;{client}\n");
+            let committed = Ensemble::parse(&text).expect("valid").with_version(0x1_0000_0000);
+            MembershipFiles::new(&path, ServerId(1)).write(&Membership { committed, proposed: None }).expect("written");
+            let text = fs::read_to_string(&path).expect("there");
+            assert_eq!(text.contains("clientPortAddress=127.0.0.1"), stays, "{client}: {text}");
+            assert!(!text.contains("clientPort="), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_file_from_windows_is_rewritten_with_its_comments() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("zoo.cfg");
+        fs::write(&path, b"\xef\xbb\xbfserver.1=h1:1:2\r\n# Gr\xf6\xdfe\r\n").expect("written");
+        let members = Membership { committed: ensemble(1), proposed: None };
+        MembershipFiles::new(&path, ServerId(1)).write(&members).expect("written");
+        assert!(fs::read(&path).expect("there").starts_with(b"# Gr\xf6\xdfe\ndynamicConfigFile="));
+    }
+
+    /// Truncated or changed files are refused, unless they still have the same content.
+    #[test]
+    fn a_damaged_file_never_changes_the_members() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let zoo_cfg = dir.path().join("zoo.cfg");
+        let text = "group.1=1\ngroup.2=2\nweight.1=1\nweight.2=1\n";
+        let text = format!("{}{text}", ensemble(0).lines());
+        let right = Ensemble::parse(&text).expect("valid").with_version(0x1_0000_0007);
+        let next = right.clone().with_version(0x1_0000_0009);
+        fs::write(&zoo_cfg, "tickTime=2000\n").expect("written");
+        let files = MembershipFiles::new(&zoo_cfg, ServerId(1));
+        files.write(&Membership { committed: right.clone(), proposed: Some(next.clone()) }).expect("written");
+        let entries = properties::parse(&zoo_cfg, &fs::read(&zoo_cfg).expect("read")).expect("valid");
+        let read = || dynamic_file(&zoo_cfg, &mut Keys::new(&zoo_cfg, &entries));
+        let mut refused = 0;
+        for name in ["zoo.cfg.dynamic.100000007", "zoo.cfg.dynamic.next"] {
+            let path = dir.path().join(name);
+            let good = fs::read(&path).expect("read");
+            let cuts = (0..good.len()).map(|length| good[..length].to_vec());
+            let flips = (0..8 * good.len()).map(|bit| {
+                let mut bad = good.clone();
+                bad[bit / 8] ^= 1 << (bit % 8);
+                bad
+            });
+            for bad in cuts.chain(flips) {
+                fs::write(&path, &bad).expect("written");
+                match read() {
+                    Ok(Some(read)) => assert_eq!((read.ensemble, read.proposed), (right.clone(), Some(next.clone()))),
+                    Ok(None) => panic!("zoo.cfg has its name"),
+                    Err(error) => {
+                        refused += 1;
+                        assert!(error.to_string().contains(name), "{error}");
+                    }
+                }
+            }
+            fs::write(&path, &good).expect("written");
+        }
+        assert!(refused > 1000, "only {refused}");
+        // Without the line, as Apache's server writes it, and changed by hand.
+        fs::write(dir.path().join("zoo.cfg.dynamic.100000007"), right.lines()).expect("written");
+        assert_eq!(read().expect("valid").expect("named").ensemble, right);
+    }
+}

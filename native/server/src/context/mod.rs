@@ -1,0 +1,153 @@
+//! The state that all parts of a running server share.
+
+pub mod trace_mask;
+
+use crate::audit::AuditLog;
+use crate::clients::client_conns::ClientConns;
+use crate::clients::limits::Limits;
+use crate::config_file::ZooCfg;
+use crate::kerberos::Acceptor;
+use crate::metrics::Metrics;
+use crate::store::backlog::DiskBacklog;
+use crate::store::request::StoreRequest;
+use crate::store::shared_tree::SharedTree;
+use crate::store::snapshots::LastSnapshot;
+use crate::support::clock::Clock;
+use crate::support::mailbox::Mailbox;
+use parking_lot::Mutex;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use trace_mask::TraceMask;
+use zebu_core::config::Membership;
+use zebu_core::effect::{CloseReason, Serving};
+use zebu_core::server::Server;
+use zebu_core::wire::notification::ServerState;
+
+/// How long the owner thread may take to respond.
+const OWNER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A function that reads the core's server.
+pub type Inspect = dyn FnOnce(&Server<SharedTree>) + Send;
+
+/// A request to the owner thread.
+pub enum OwnerRequest {
+    /// Call a function with the server. It must be quick, since the server waits meanwhile.
+    Inspect(Box<Inspect>),
+    /// Change the files.
+    Store(StoreRequest),
+    /// Stop the server.
+    Shutdown,
+}
+
+impl fmt::Debug for OwnerRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            OwnerRequest::Inspect(_) => "Inspect",
+            OwnerRequest::Store(_) => "Store",
+            OwnerRequest::Shutdown => "Shutdown",
+        })
+    }
+}
+
+/// The queue of the owner thread.
+pub type OwnerMailbox = Mailbox<OwnerRequest>;
+
+/// The state that connections, the owner thread and the commands for operators share.
+pub struct ServerContext {
+    /// The configuration.
+    pub cfg: ZooCfg,
+    /// The audit log, if there is one.
+    pub audit: Option<Arc<AuditLog>>,
+    /// The server's Kerberos key, if clients log in with Kerberos.
+    pub kerberos: Option<Acceptor>,
+    /// The clocks.
+    pub clock: Clock,
+    /// The data tree.
+    pub tree: SharedTree,
+    /// The open client connections.
+    pub conns: Arc<ClientConns>,
+    /// The limits for clients.
+    pub limits: Arc<Limits>,
+    /// The owner thread's queue.
+    pub owner: Arc<OwnerMailbox>,
+    /// What the disk has not synced yet.
+    pub disk: Arc<DiskBacklog>,
+    /// Whether and in which role the server serves clients.
+    pub serving: Mutex<Option<Serving>>,
+    /// The metrics.
+    pub metrics: Arc<Metrics>,
+    /// Which events the log level `trace` includes.
+    pub trace: TraceMask,
+    /// The newest snapshot.
+    pub last_snapshot: LastSnapshot,
+    /// The members of the ensemble.
+    pub members: Mutex<Membership>,
+}
+
+impl ServerContext {
+    /// Creates the context of a server that does not serve clients yet.
+    pub fn new(cfg: ZooCfg, metrics: Arc<Metrics>, last_snapshot: LastSnapshot) -> ServerContext {
+        let conns = Arc::new(ClientConns::new(cfg.limits.memory));
+        ServerContext {
+            audit: None,
+            kerberos: None,
+            clock: Clock::new(),
+            tree: SharedTree::new(conns.clone(), metrics.clone()),
+            conns,
+            limits: Arc::new(Limits::new(cfg.limits.clone(), cfg.service.local_sessions)),
+            owner: Arc::new(Mailbox::new()),
+            disk: Arc::new(DiskBacklog::new(cfg.core().sync_time())),
+            serving: Mutex::new(None),
+            metrics,
+            trace: TraceMask::default(),
+            last_snapshot,
+            members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
+            cfg,
+        }
+    }
+
+    /// The role in which clients are served; `None` if they are not.
+    pub fn serving(&self) -> Option<Serving> {
+        *self.serving.lock()
+    }
+
+    /// Stops serving, and closes all client connections.
+    pub fn stop_serving(&self) {
+        *self.serving.lock() = None;
+        self.conns.close_all(&CloseReason::NotServing);
+    }
+
+    /// `standalone`, or the role.
+    pub fn mode(&self, serving: &Serving) -> &'static str {
+        if self.cfg.standalone { "standalone" } else { role(serving) }
+    }
+
+    /// Whether this server is the leader of an ensemble.
+    pub fn leads(&self, serving: &Serving) -> bool {
+        serving.role == ServerState::Leading && !self.cfg.standalone
+    }
+
+    /// Reads the core's server between two batches. `None` if the owner thread is too busy or has ended.
+    pub async fn inspect<T: Send + 'static>(
+        &self,
+        inspect: impl FnOnce(&Server<SharedTree>) -> T + Send + 'static,
+    ) -> Option<T> {
+        let (reply, result) = oneshot::channel();
+        // The caller may have stopped waiting.
+        self.owner.request(OwnerRequest::Inspect(Box::new(move |server| drop(reply.send(inspect(server))))));
+        timeout(OWNER_TIMEOUT, result).await.ok()?.ok()
+    }
+}
+
+/// The role in Apache's words.
+pub fn role(serving: &Serving) -> &'static str {
+    match serving.role {
+        ServerState::Looking => "read-only",
+        ServerState::Following => "follower",
+        ServerState::Leading => "leader",
+        ServerState::Observing => "observer",
+    }
+}

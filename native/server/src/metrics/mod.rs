@@ -1,0 +1,219 @@
+//! The server's metrics, with the names of Apache's server.
+//!
+//! Connections don't compete for locks: each worker thread has its own group of metrics, which a connection updates once
+//! per wake-up. The owner thread and the storage thread have separate groups. Reading the metrics merges all groups.
+
+pub mod groups;
+pub mod namespace;
+pub mod observers;
+pub mod process;
+pub mod prometheus;
+pub mod report;
+mod sharded;
+pub mod summary;
+
+use groups::{ApplyMetrics, ClientMetrics, DiskMetrics, OwnerMetrics};
+use parking_lot::Mutex;
+use report::{Number, Report};
+use sharded::Sharded;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+macro_rules! counters {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        /// Counters of rare events, which need no group.
+        #[derive(Debug, Default)]
+        pub struct Counters { $($(#[$doc])* pub $name: AtomicU64,)* }
+
+        impl Counters {
+            fn write_to(&self, out: &mut Report) {
+                $(out.counter(stringify!($name), self.$name.load(Relaxed));)*
+            }
+
+            fn reset(&self) {
+                $(self.$name.store(0, Relaxed);)*
+            }
+        }
+    };
+}
+
+counters! {
+    /// Connections refused because there were too many.
+    connection_rejected,
+    /// Connections closed because large requests took too much memory.
+    large_requests_rejected,
+    /// Connections that ended without closing their session.
+    connection_drop_count,
+    /// Handshakes requested.
+    connection_request_count,
+    /// Handshakes that resumed a session.
+    connection_revalidate_count,
+    /// Connections closed because they did not request a session in time.
+    sessionless_connections_expired,
+    /// Connections refused because of too many concurrent TLS handshakes.
+    tls_handshake_exceeded,
+    /// How often a throttled connection checked again without success.
+    request_throttle_wait_count,
+    /// Requests that were not processed before their connections ended.
+    stale_requests_dropped,
+    /// Responses for connections that had ended.
+    stale_replies,
+    /// Always 0. Kept for dashboards that use it.
+    inline_syncs,
+    /// Connections closed because the server was not serving clients.
+    cnxn_closed_without_zk_server_running,
+    /// Failed calls of AdminServer's `snapshot`.
+    snapshot_error_count,
+    /// Calls of `snapshot` that came too early.
+    snapshot_rate_limited_count,
+    /// Failed calls of AdminServer's `restore`.
+    restore_error_count,
+    /// Calls of `restore` that came too early.
+    restore_rate_limited_count,
+}
+
+/// All metrics of the server.
+#[derive(Debug)]
+pub struct Metrics {
+    started: Instant,
+    /// The start of the server in seconds since 1970.
+    pub start_time: i64,
+    /// The number of outstanding requests.
+    pub outstanding: AtomicI64,
+    /// Since when this server leads.
+    pub leading: Mutex<Option<Instant>>,
+    /// Counters of rare events.
+    pub counters: Counters,
+    /// The metrics of client connections, by worker thread.
+    pub clients: Sharded<ClientMetrics>,
+    /// The metrics of the owner thread.
+    pub owner: Mutex<OwnerMetrics>,
+    /// The metrics of applying transactions.
+    pub applied: Mutex<ApplyMetrics>,
+    /// The metrics of the disk.
+    pub disk: Mutex<DiskMetrics>,
+}
+
+/// The latency of requests in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Latency {
+    /// The shortest.
+    pub min: i64,
+    /// The average.
+    pub average: Number,
+    /// The longest.
+    pub max: i64,
+}
+
+impl Metrics {
+    /// Creates metrics that are all zero.
+    pub fn new() -> Metrics {
+        Metrics {
+            started: Instant::now(),
+            start_time: crate::support::clock::wall_millis() / 1000,
+            outstanding: AtomicI64::new(0),
+            leading: Mutex::default(),
+            counters: Counters::default(),
+            clients: Sharded::default(),
+            owner: Mutex::default(),
+            applied: Mutex::default(),
+            disk: Mutex::default(),
+        }
+    }
+
+    /// The time since the start of the server.
+    pub fn uptime(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    /// Milliseconds from the start to `at`.
+    pub fn millis(&self, at: Instant) -> u64 {
+        u64::try_from(at.saturating_duration_since(self.started).as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// The number of outstanding requests.
+    pub fn outstanding(&self) -> u64 {
+        // It may be briefly negative while several connections update it.
+        u64::try_from(self.outstanding.load(Relaxed)).unwrap_or(0)
+    }
+
+    /// The merged metrics of all connections.
+    pub fn all_clients(&self) -> ClientMetrics {
+        let mut all = ClientMetrics::default();
+        self.clients.each(|group| all.merge(group));
+        all
+    }
+
+    /// All measured values. Values that can be looked up on request are not included.
+    pub fn report(&self) -> Report {
+        let mut out = Report::default();
+        let clients = self.all_clients();
+        let latency = clients.latency();
+        out.gauge("avg_latency", latency.average);
+        out.gauge("min_latency", latency.min);
+        out.gauge("max_latency", latency.max);
+        out.gauge("outstanding_requests", self.outstanding());
+        out.gauge("uptime", i64::try_from(self.uptime().as_millis()).unwrap_or(i64::MAX));
+        clients.write_to(&mut out);
+        self.counters.write_to(&mut out);
+        self.owner.lock().write_to(&mut out);
+        self.applied.lock().write_to(&mut out);
+        self.disk.lock().write_to(&mut out);
+        out
+    }
+
+    /// Resets all metrics, for `srst`.
+    pub fn reset(&self) {
+        self.counters.reset();
+        self.clients.each(|group| *group = ClientMetrics::default());
+        self.owner.lock().reset();
+        *self.applied.lock() = ApplyMetrics::default();
+        *self.disk.lock() = DiskMetrics::default();
+    }
+}
+
+impl ClientMetrics {
+    /// The latency of reads and updates together.
+    pub fn latency(&self) -> Latency {
+        let mut all = self.readlatency.clone();
+        all.merge(&self.updatelatency);
+        let whole = |ms: f64| ms as i64;
+        Latency { min: whole(all.min()), average: Number::rounded(all.average()), max: whole(all.max()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn latency_is_rounded_like_apaches() {
+        let metrics = Metrics::new();
+        let latency = || metrics.all_clients().latency();
+        assert_eq!(latency(), Latency { min: 0, average: Number::Real(0.0), max: 0 });
+        for (us, shown) in [(1000, "1.0"), (3000, "2.0"), (500, "1.5"), (1000, "1.375"), (12, "1.1024")] {
+            metrics.clients.with(|group| group.updatelatency.add(us));
+            assert_eq!(latency().average.to_string(), shown);
+        }
+        metrics.clients.with(|group| group.readlatency.add(7999));
+        assert_eq!((latency().min, latency().max), (0, 7));
+    }
+
+    #[test]
+    fn reset_clears_all_metrics() {
+        let metrics = Metrics::new();
+        metrics.clients.with(|group| group.packets_sent += 1);
+        metrics.owner.lock().proposal_count += 1;
+        metrics.owner.lock().ack_latency.add("1", 5);
+        metrics.disk.lock().fsynctime.add(7);
+        metrics.applied.lock().commit_process_time.add(7);
+        metrics.counters.connection_rejected.fetch_add(1, Relaxed);
+        metrics.reset();
+        let numbers = metrics.report().numbers();
+        assert!(!numbers.iter().any(|(name, _)| name.contains("ack_latency") && name.contains("_1_")));
+        for (name, number) in numbers {
+            let expected = if name.ends_with("client_response_size") { -1.0 } else { 0.0 };
+            assert!(name == "uptime" || number.as_f64() == expected, "{name} is {number}");
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Commands about clients: their connections, sessions and watches.
+
+use super::json::Pairs;
+use super::response::{failure, success};
+use crate::context::ServerContext;
+use crate::monitoring::introspection::connections::Connection;
+use crate::monitoring::introspection::sessions::{Global, Sessions};
+use axum::body::Body;
+use axum::http::{Response, StatusCode};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use zebu_core::effect::{CloseReason, ToClient};
+
+/// The short form of a connection.
+#[derive(Serialize)]
+pub struct Brief {
+    remote_socket_address: String,
+    interest_ops: u8,
+    outstanding_requests: usize,
+    packets_received: u64,
+    packets_sent: u64,
+}
+
+impl From<&Connection> for Brief {
+    fn from(c: &Connection) -> Brief {
+        Brief {
+            remote_socket_address: c.remote.to_string(),
+            interest_ops: c.interest,
+            outstanding_requests: c.queued,
+            packets_received: c.stats.received,
+            packets_sent: c.stats.sent,
+        }
+    }
+}
+
+/// The full form of a connection.
+#[derive(Serialize)]
+struct Full {
+    #[serde(flatten)]
+    brief: Brief,
+    session_id: i64,
+    last_operation: &'static str,
+    established: i64,
+    session_timeout: i64,
+    last_cxid: i32,
+    last_zxid: i64,
+    last_response_time: u64,
+    last_latency: u64,
+    min_latency: u64,
+    avg_latency: u64,
+    max_latency: u64,
+}
+
+impl From<&Connection> for Full {
+    fn from(c: &Connection) -> Full {
+        Full {
+            brief: c.into(),
+            session_id: c.session.map_or(0, |session| session.0),
+            last_operation: c.stats.last_op,
+            established: c.established,
+            session_timeout: c.stats.timeout,
+            last_cxid: c.stats.last_cxid,
+            last_zxid: c.stats.last_zxid,
+            last_response_time: c.stats.last_response,
+            last_latency: c.stats.last_latency,
+            min_latency: c.stats.min_latency,
+            avg_latency: c.stats.avg_latency,
+            max_latency: c.stats.max_latency,
+        }
+    }
+}
+
+/// The short forms of plain connections and of those with TLS.
+pub fn brief(context: &ServerContext) -> (Vec<Brief>, Vec<Brief>) {
+    by_transport(context)
+}
+
+/// The plain connections and those with TLS.
+fn by_transport<T: for<'a> From<&'a Connection>>(context: &ServerContext) -> (Vec<T>, Vec<T>) {
+    let (secure, plain): (Vec<_>, Vec<_>) = context.connections(None).into_iter().partition(|c| c.secure);
+    let tell = |all: Vec<Connection>| all.iter().map(T::from).collect();
+    (tell(plain), tell(secure))
+}
+
+/// `connections`.
+pub fn connections(context: &ServerContext) -> impl Serialize + use<> {
+    let (plain, secure) = by_transport::<Full>(context);
+    Pairs(vec![("connections", plain), ("secure_connections", secure)])
+}
+
+/// `dump`.
+pub fn dump(context: &ServerContext, sessions: Sessions) -> impl Serialize + use<> {
+    #[derive(Serialize)]
+    struct Dump {
+        expiry_time_to_session_ids: Pairs<String, Vec<i64>>,
+        session_id_to_ephemeral_paths: Pairs<String, Vec<Arc<str>>>,
+    }
+    let mut buckets = sessions.local.unwrap_or_default();
+    if let Global::Tracked(global) = sessions.global {
+        global.into_iter().for_each(|(at, ids)| buckets.entry(at).or_default().extend(ids));
+    }
+    let expiries = buckets.into_iter().map(|(at, ids)| (at.to_string(), ids.iter().map(|id| id.0).collect())).collect();
+    let ephemerals = context.ephemerals().into_iter().map(|(session, paths)| (session.0.to_string(), paths));
+    Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: Pairs(ephemerals.collect()) }
+}
+
+/// `watch_summary`.
+pub fn watch_summary(context: &ServerContext) -> impl Serialize + use<> {
+    let watches = context.watch_summary();
+    Pairs(vec![
+        ("num_connections", watches.connections),
+        ("num_paths", watches.paths),
+        ("num_total_watches", watches.total),
+    ])
+}
+
+/// `watches`.
+pub fn watches(context: &ServerContext) -> impl Serialize + use<> {
+    let all = context.watches_by_session().into_iter().map(|(session, paths)| (session.0.to_string(), paths));
+    Pairs(vec![("session_id_to_watched_paths", Pairs(all.collect()))])
+}
+
+/// `watches_by_path`.
+pub fn watches_by_path(context: &ServerContext) -> impl Serialize + use<> {
+    let watches = context.watches_by_path();
+    let all = watches.chunk_by(|one, next| one.0 == next.0).map(|of_path| {
+        let ids: Vec<i64> = of_path.iter().map(|(_, session)| session.0).collect();
+        (of_path[0].0.clone(), ids)
+    });
+    Pairs(vec![("path_to_session_ids", Pairs(all.collect()))])
+}
+
+/// `shed_connections`: closes a part of the connections, so that the clients connect to other servers.
+pub fn shed(context: &ServerContext, command: &str, body: &[u8]) -> Response<Body> {
+    #[derive(Deserialize)]
+    struct Wanted {
+        percentage: u8,
+    }
+    let wanted = serde_json::from_slice::<Wanted>(body).ok().filter(|wanted| wanted.percentage <= 100);
+    let Some(Wanted { percentage }) = wanted else {
+        let what = "the request body must be {\"percentage\": n} with an integer n from 0 to 100";
+        return failure(command, StatusCode::BAD_REQUEST, what);
+    };
+    let conns = context.conns.all();
+    let count = (conns.len() * usize::from(percentage)).div_ceil(100);
+    // The newest connections are closed first: they have the fewest watches, and a client that reconnects at once does
+    // not cause another one to be closed.
+    for conn in conns.iter().rev().take(count) {
+        conn.push(ToClient::Close(CloseReason::NotServing));
+    }
+    tracing::info!("AdminServer: closing {count} of {} client connections (shed_connections)", conns.len());
+    success(command, &Pairs(vec![("connections_shed", count), ("percentage_requested", usize::from(percentage))]))
+}

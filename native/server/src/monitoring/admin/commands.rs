@@ -1,0 +1,291 @@
+//! The commands of AdminServer and how each is run.
+
+use super::json::Pairs;
+use super::response::{failure, refusal, success};
+use super::restore::Restores;
+use super::snapshot::Snapshots;
+use super::{auth, clients, quorum, server};
+use crate::config_file::Admin;
+use crate::context::ServerContext;
+use crate::monitoring::introspection::NOT_SERVING;
+use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
+use axum::body::{Body, to_bytes};
+use axum::http::{Response, StatusCode};
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+/// The longest body of a request, except for `restore`.
+const BODY_MAX: usize = 64 << 10;
+
+/// A request for a command.
+pub struct Call {
+    /// The command's name, from the path.
+    pub name: String,
+    /// Whether the method is POST; otherwise it is GET.
+    pub is_post: bool,
+    /// The query parameters.
+    pub query: HashMap<String, String>,
+    /// The client's address.
+    pub remote: IpAddr,
+    /// The `Authorization` header.
+    pub authorization: Option<String>,
+    /// The request body.
+    pub body: Body,
+}
+
+/// A command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    Configuration,
+    Connections,
+    ConnectionStatReset,
+    Dirs,
+    Dump,
+    Environment,
+    GetTraceMask,
+    Hash,
+    InitialConfiguration,
+    IsReadOnly,
+    LastSnapshot,
+    Leader,
+    Monitor,
+    ObserverConnectionStatReset,
+    Observers,
+    Restore,
+    Ruok,
+    ServerStats,
+    SetTraceMask,
+    ShedConnections,
+    Snapshot,
+    StatReset,
+    Stats,
+    SystemProperties,
+    VotingView,
+    WatchSummary,
+    Watches,
+    WatchesByPath,
+    Zabstate,
+}
+
+/// All commands, sorted by name.
+pub const COMMANDS: [Command; 29] = [
+    Command::Configuration,
+    Command::ConnectionStatReset,
+    Command::Connections,
+    Command::Dirs,
+    Command::Dump,
+    Command::Environment,
+    Command::GetTraceMask,
+    Command::Hash,
+    Command::InitialConfiguration,
+    Command::IsReadOnly,
+    Command::LastSnapshot,
+    Command::Leader,
+    Command::Monitor,
+    Command::ObserverConnectionStatReset,
+    Command::Observers,
+    Command::Restore,
+    Command::Ruok,
+    Command::ServerStats,
+    Command::SetTraceMask,
+    Command::ShedConnections,
+    Command::Snapshot,
+    Command::StatReset,
+    Command::Stats,
+    Command::SystemProperties,
+    Command::VotingView,
+    Command::WatchSummary,
+    Command::Watches,
+    Command::WatchesByPath,
+    Command::Zabstate,
+];
+
+impl Command {
+    /// The name and its aliases.
+    const fn names(self) -> &'static [&'static str] {
+        match self {
+            Command::Configuration => &["configuration", "conf", "config"],
+            Command::Connections => &["connections", "cons"],
+            Command::ConnectionStatReset => &["connection_stat_reset", "crst"],
+            Command::Dirs => &["dirs"],
+            Command::Dump => &["dump"],
+            Command::Environment => &["environment", "env", "envi"],
+            Command::GetTraceMask => &["get_trace_mask", "gtmk"],
+            Command::Hash => &["hash"],
+            Command::InitialConfiguration => &["initial_configuration", "icfg"],
+            Command::IsReadOnly => &["is_read_only", "isro"],
+            Command::LastSnapshot => &["last_snapshot", "lsnp"],
+            Command::Leader => &["leader", "lead"],
+            Command::Monitor => &["monitor", "mntr"],
+            Command::ObserverConnectionStatReset => &["observer_connection_stat_reset", "orst"],
+            Command::Observers => &["observers", "obsr"],
+            Command::Restore => &["restore", "rest"],
+            Command::Ruok => &["ruok"],
+            Command::ServerStats => &["server_stats", "srvr"],
+            Command::SetTraceMask => &["set_trace_mask", "stmk"],
+            Command::ShedConnections => &["shed_connections", "shed"],
+            Command::Snapshot => &["snapshot", "snap"],
+            Command::StatReset => &["stat_reset", "srst"],
+            Command::Stats => &["stats", "stat"],
+            Command::SystemProperties => &["system_properties", "sysp"],
+            Command::VotingView => &["voting_view"],
+            Command::WatchSummary => &["watch_summary", "wchs"],
+            Command::Watches => &["watches", "wchc"],
+            Command::WatchesByPath => &["watches_by_path", "wchp"],
+            Command::Zabstate => &["zabstate"],
+        }
+    }
+
+    /// The name.
+    pub fn name(self) -> &'static str {
+        self.names().first().copied().unwrap_or_default()
+    }
+
+    /// Finds a command by name and method.
+    fn find(name: &str, is_post: bool) -> Option<Command> {
+        COMMANDS.into_iter().find(|c| c.is_posted() == is_post && c.names().contains(&name))
+    }
+
+    const fn is_posted(self) -> bool {
+        matches!(self, Command::Restore | Command::ShedConnections)
+    }
+
+    /// Whether it needs a server that serves clients.
+    const fn needs_server(self) -> bool {
+        !matches!(
+            self,
+            Command::Environment | Command::GetTraceMask | Command::SetTraceMask | Command::SystemProperties
+        )
+    }
+
+    /// Whether it needs all permissions on the root znode.
+    const fn needs_auth(self) -> bool {
+        matches!(self, Command::Restore | Command::ShedConnections | Command::Snapshot)
+    }
+}
+
+/// Runs commands.
+pub struct Commands {
+    context: Arc<ServerContext>,
+    snapshots: Snapshots,
+    restores: Arc<Restores>,
+}
+
+impl Commands {
+    /// Creates the commands of this server.
+    pub fn new(cfg: &Admin, context: Arc<ServerContext>) -> Commands {
+        let restores = Arc::new(Restores::new(cfg, context.clone()));
+        Commands { context, snapshots: Snapshots::new(cfg), restores }
+    }
+
+    /// Runs a command. As in Apache's server, errors of the older commands also have the status 200.
+    pub async fn run(&self, call: Call) -> Response<Body> {
+        let Some(command) = Command::find(&call.name, call.is_post) else {
+            let what = format!("Unknown command: {}", call.name);
+            return failure(&call.name, StatusCode::OK, &what);
+        };
+        let name = command.name();
+        let context = &self.context;
+        let serving = context.serving();
+        if command.needs_server() && serving.is_none() {
+            return failure(name, StatusCode::OK, NOT_SERVING);
+        }
+        if command.needs_auth()
+            && let Err(refusal) = auth::check(context, call.authorization.as_deref(), call.remote)
+        {
+            return failure(name, refusal.status(), refusal.text(name));
+        }
+        let nothing = Pairs::<&str, ()>(Vec::new());
+        // The commands below need a server that serves clients.
+        let Some(serving) = serving else {
+            return match command {
+                Command::Environment => success(name, &server::environment()),
+                Command::SystemProperties => success(name, &server::system_properties(context)),
+                Command::SetTraceMask => self.set_trace_mask(&call),
+                _ => success(name, &server::trace_mask(context)),
+            };
+        };
+        match command {
+            Command::Configuration => success(name, &server::configuration(context)),
+            Command::Connections => QUICK.run(context, move |c| success(name, &clients::connections(c))).await,
+            Command::ConnectionStatReset => {
+                QUICK.run(context, ServerContext::reset_connections).await;
+                success(name, &nothing)
+            }
+            Command::Dirs => DISK.run(context, move |c| success(name, &server::dirs(c))).await,
+            Command::Dump => match context.sessions().await {
+                Some(sessions) => SLOW.run(context, move |c| success(name, &clients::dump(c, sessions))).await,
+                None => failure(name, StatusCode::OK, NOT_SERVING),
+            },
+            Command::Environment => success(name, &server::environment()),
+            Command::GetTraceMask => success(name, &server::trace_mask(context)),
+            Command::Hash => success(name, &server::hash(context)),
+            Command::InitialConfiguration => success(name, &server::initial_configuration(context)),
+            Command::IsReadOnly => success(name, &server::is_read_only(&serving)),
+            Command::LastSnapshot => success(name, &server::last_snapshot(context)),
+            Command::Leader => match quorum::leader(context).await {
+                Some(leader) => success(name, &leader),
+                None => refusal(name, "server is not initialized"),
+            },
+            Command::Monitor => success(name, &server::monitor(context, &serving).await),
+            Command::ObserverConnectionStatReset => {
+                context.metrics.owner.lock().observers.reset();
+                success(name, &nothing)
+            }
+            Command::Observers => success(name, &quorum::observers(context).await),
+            Command::Restore => self.restores.clone().run(name, &call.query, call.body).await,
+            Command::Ruok => success(name, &nothing),
+            Command::ServerStats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, false))).await,
+            Command::SetTraceMask => self.set_trace_mask(&call),
+            Command::ShedConnections => match to_bytes(call.body, BODY_MAX).await {
+                Ok(body) => clients::shed(context, name, &body),
+                Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request body is too large"),
+            },
+            Command::Snapshot => self.snapshots.take(context, name, &call.query).await,
+            Command::StatReset => {
+                context.metrics.reset();
+                success(name, &nothing)
+            }
+            Command::Stats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, true))).await,
+            Command::SystemProperties => success(name, &server::system_properties(context)),
+            Command::VotingView => success(name, &quorum::voting_view(context)),
+            Command::WatchSummary => success(name, &clients::watch_summary(context)),
+            Command::Watches => SLOW.run(context, move |c| success(name, &clients::watches(c))).await,
+            Command::WatchesByPath => SLOW.run(context, move |c| success(name, &clients::watches_by_path(c))).await,
+            Command::Zabstate => success(name, &quorum::zabstate(context).await),
+        }
+    }
+
+    fn set_trace_mask(&self, call: &Call) -> Response<Body> {
+        let name = Command::SetTraceMask.name();
+        match call.query.get("traceMask").map(|mask| mask.parse()) {
+            None => refusal(name, "setTraceMask requires long traceMask argument"),
+            Some(Err(_)) => refusal(name, "setTraceMask requires long traceMask argument, got something else"),
+            Some(Ok(mask)) => {
+                self.context.trace.set(mask);
+                success(name, &server::trace_mask(&self.context))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn names_are_unique_and_found_with_their_method() {
+        let mut seen = BTreeSet::new();
+        for command in COMMANDS {
+            for name in command.names() {
+                assert!(seen.insert(*name), "{name} is twice");
+                assert_eq!(Command::find(name, command.is_posted()), Some(command));
+                assert_eq!(Command::find(name, !command.is_posted()), None);
+            }
+        }
+        assert!(COMMANDS.is_sorted_by_key(|c| c.name()));
+        assert_eq!(Command::find("nosuch", false), None);
+    }
+}

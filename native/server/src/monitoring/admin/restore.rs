@@ -1,0 +1,242 @@
+//! `restore`: receives a backup, checks it, and has the leader replace the data of the whole ensemble with it.
+
+use super::json::Pairs;
+use super::rate_limit::RateLimit;
+use super::response::{failure, success};
+use crate::config_file::{Admin, RestorePolicy};
+use crate::context::{OwnerRequest, ServerContext};
+use crate::store::backup::{Backup, unpacks_beyond};
+use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
+use crate::store::request::{is_empty, restored_zxid};
+use crate::store::snapshots::{self, Unusable};
+use crate::support::files::{self, FileError};
+use axum::body::Body;
+use axum::http::{Response, StatusCode};
+use futures_core::Stream as _;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::fs::File;
+use std::future::poll_fn;
+use std::io::Write as _;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use tracing::{info, warn};
+use zebu_core::disk::names::{self, Compression};
+use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::server::ReadStore as _;
+
+// The names of temporary files. If a crash leaves files with such names, the next start removes them.
+const UPLOAD: &str = "snapshot.upload.tmp";
+const STAGED: &str = "snapshot.staged.tmp";
+
+/// How long the client may pause while it sends the backup.
+const UPLOAD_PAUSE: Duration = Duration::from_secs(30);
+
+/// How long to wait for the ensemble to take over the new state.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The most epochs that a running ensemble skips. Learners refuse a leader that is 2^24 epochs ahead.
+const EPOCH_STEP_MAX: i64 = 1 << 23;
+
+/// A compressed backup may always unpack to this many bytes.
+const UNPACKED_ALLOWANCE: u64 = 16 << 20;
+
+/// How many times its size it may unpack to beyond that, so that a small request can't use up the memory.
+const UNPACKED_RATIO_MAX: u64 = 100;
+
+/// Why a restore failed.
+#[derive(Debug, thiserror::Error)]
+enum RestoreError {
+    #[error("restores are disabled by admin.restore.enabled=false")]
+    Disabled,
+    #[error("another restore is running on this server")]
+    Running,
+    #[error("the next restore is allowed in {0} s; to change the interval, set admin.rateLimiterIntervalInMS")]
+    TooEarly(u128),
+    #[error("the backup did not arrive completely: {0}")]
+    Upload(String),
+    #[error("the backup exceeds the limit of {0} bytes (a third of the free space in dataDir); free some space")]
+    TooLarge(u64),
+    #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
+    UnpacksTooLarge(u64),
+    #[error("the request body is not a usable snapshot: {0}")]
+    Invalid(#[from] Unusable),
+    #[error("the backup's epoch {0} is too far ahead of the ensemble's epoch; stop all servers and use zebu restore")]
+    FarAhead(Epoch),
+    #[error("this server has no leader; try again when it has one")]
+    NoLeader,
+    #[error("send the backup to the leader, server {0}; the leader restores it on all servers")]
+    NotLeader(ServerId),
+    #[error(transparent)]
+    Refused(#[from] RestoreRefusal),
+    #[error("another server became the leader, and its data replaced the restored data; try again on the new leader")]
+    Discarded,
+    #[error("the restore may or may not have succeeded; check this server's log and the data")]
+    Unconfirmed,
+    #[error(transparent)]
+    File(#[from] FileError),
+}
+
+impl RestoreError {
+    fn status(&self) -> StatusCode {
+        match self {
+            Self::Disabled | Self::NoLeader | Self::Discarded => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Running | Self::TooEarly(_) => StatusCode::TOO_MANY_REQUESTS,
+            Self::Upload(_) | Self::Invalid(Unusable::Wrong(_)) => StatusCode::BAD_REQUEST,
+            Self::TooLarge(_) | Self::UnpacksTooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::FarAhead(_) | Self::NotLeader(_) | Self::Refused(_) => StatusCode::CONFLICT,
+            Self::Invalid(Unusable::Unreadable(_)) | Self::Unconfirmed | Self::File(_) => {
+                StatusCode::INTERNAL_SERVER_ERROR
+            }
+        }
+    }
+}
+
+/// Runs restores, one at a time.
+pub struct Restores {
+    context: Arc<ServerContext>,
+    /// The folder of the snapshots.
+    dir: PathBuf,
+    policy: RestorePolicy,
+    /// Locked while a restore runs.
+    limit: Mutex<RateLimit>,
+}
+
+impl Restores {
+    /// Creates it before the first restore.
+    pub fn new(cfg: &Admin, context: Arc<ServerContext>) -> Restores {
+        let dir = context.cfg.data_dir.join("version-2");
+        Restores { context, dir, policy: cfg.restore, limit: Mutex::new(RateLimit::new(cfg.restore_interval)) }
+    }
+
+    /// Restores the backup in `body`. The work has its own thread, so it is finished even if the client stops waiting.
+    pub async fn run(self: Arc<Self>, command: &str, query: &HashMap<String, String>, body: Body) -> Response<Body> {
+        let overwrite = self.policy == RestorePolicy::MayOverwrite
+            && query.get("overwrite").is_some_and(|text| text.eq_ignore_ascii_case("true"));
+        let work = move || self.exclusively(body, overwrite).inspect_err(|error| self.report(error));
+        match tokio::task::spawn_blocking(work).await.unwrap_or(Err(RestoreError::Unconfirmed)) {
+            Ok(zxid) => success(command, &Pairs(vec![("last_zxid", zxid.0)])),
+            Err(error) => failure(command, error.status(), &error.to_string()),
+        }
+    }
+
+    fn report(&self, error: &RestoreError) {
+        warn!("AdminServer: restore failed: {error}");
+        let counters = &self.context.metrics.counters;
+        let is_limited = error.status() == StatusCode::TOO_MANY_REQUESTS;
+        let counter = if is_limited { &counters.restore_rate_limited_count } else { &counters.restore_error_count };
+        counter.fetch_add(1, Relaxed);
+    }
+
+    fn exclusively(&self, body: Body, overwrite: bool) -> Result<Zxid, RestoreError> {
+        if self.policy == RestorePolicy::Disabled {
+            return Err(RestoreError::Disabled);
+        }
+        let mut limit = self.limit.try_lock().ok_or(RestoreError::Running)?;
+        let begun = Instant::now();
+        if let Some(seconds) = limit.seconds_left(begun) {
+            return Err(RestoreError::TooEarly(seconds));
+        }
+        // By default everybody may send a backup, so a server with data must not spend disk space or memory on it.
+        if self.policy == RestorePolicy::OnlyEmpty && !self.context.tree.read(|state| is_empty(&state.tree)) {
+            return Err(RestoreRefusal::NotEmpty.into());
+        }
+        let result = self.receive(body).and_then(|backup| self.restore(&backup, overwrite).map(|()| backup.zxid));
+        for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
+            if let Err(error) = files::remove(&path) {
+                warn!("AdminServer: {error}; this temporary file will be removed when the server restarts");
+            }
+        }
+        // A failed try doesn't count, so that an operator can correct a mistake at once.
+        if result.is_ok() {
+            limit.ran(Instant::now());
+            self.context.metrics.disk.lock().restore_time.took(begun.elapsed());
+        }
+        result
+    }
+
+    fn receive(&self, body: Body) -> Result<Backup, RestoreError> {
+        let path = self.dir.join(UPLOAD);
+        let mut file = File::create(&path).map_err(FileError::new("can't create", &path))?;
+        let disk = nix::sys::statvfs::fstatvfs(&file)
+            .map_err(|errno| FileError::new("can't determine the free disk space for", &path)(errno.into()))?;
+        // The backup is written twice, and a full disk would stop the server.
+        let most = (disk.blocks_available() as u64).saturating_mul(disk.fragment_size() as u64) / 3;
+        let (mut pieces, mut size) = (body.into_data_stream(), 0_u64);
+        loop {
+            let next = timeout(UPLOAD_PAUSE, poll_fn(|cx| Pin::new(&mut pieces).poll_next(cx)));
+            let piece = match Handle::current().block_on(next) {
+                Ok(Some(piece)) => piece.map_err(|error| RestoreError::Upload(error.to_string()))?,
+                Ok(None) => break,
+                Err(_) => return Err(RestoreError::Upload("the client stopped sending".into())),
+            };
+            size += piece.len() as u64;
+            if size > most {
+                return Err(RestoreError::TooLarge(most));
+            }
+            file.write_all(&piece).map_err(FileError::new("can't write", &path))?;
+        }
+        let most = size.saturating_mul(UNPACKED_RATIO_MAX).max(UNPACKED_ALLOWANCE).min(most);
+        if unpacks_beyond(&path, most)? {
+            return Err(RestoreError::UnpacksTooLarge(most));
+        }
+        Ok(Backup::open(&path)?)
+    }
+
+    fn restore(&self, backup: &Backup, overwrite: bool) -> Result<(), RestoreError> {
+        let context = &self.context;
+        let serving = context.serving().filter(|serving| !serving.is_read_only()).ok_or(RestoreError::NoLeader)?;
+        let (is_empty, digest) = context.tree.read(|state| (is_empty(&state.tree), state.tree.digest()));
+        if serving.leader != context.cfg.id {
+            // Scripts for Apache's server send the backup to every server.
+            return if digest == backup.digest { Ok(()) } else { Err(RestoreError::NotLeader(serving.leader)) };
+        }
+        // The owner thread checks this again. Checking it here saves the memory for a second tree.
+        if !is_empty && !overwrite {
+            return Err(RestoreRefusal::NotEmpty.into());
+        }
+        if backup.zxid.epoch().0 - serving.epoch.0 > EPOCH_STEP_MAX {
+            return Err(RestoreError::FarAhead(backup.zxid.epoch()));
+        }
+        info!("AdminServer: replacing all data with a backup: {backup}");
+        let zxid = restored_zxid(serving.epoch);
+        let staged = Box::new(self.stage(backup, zxid, overwrite)?);
+        let (reply, installed) = oneshot::channel();
+        context.owner.request(OwnerRequest::Store(StoreRequest::Restore(staged, reply)));
+        installed.blocking_recv().map_err(|_| RestoreError::Unconfirmed)??;
+        self.await_commit(zxid)?;
+        info!("AdminServer: restored the backup; the old files are in {}/replaced-by.{:x}", self.dir.display(), zxid.0);
+        Ok(())
+    }
+
+    /// Does the slow work while the server still serves clients.
+    fn stage(&self, backup: &Backup, zxid: Zxid, overwrite: bool) -> Result<StagedBackup, RestoreError> {
+        let mut tree = backup.load(zxid)?;
+        let members = self.context.members.lock().committed.clone();
+        if !self.context.cfg.standalone {
+            tree.install_config(members.text().into(), members.version(), crate::support::clock::wall_millis());
+        }
+        let file = self.dir.join(STAGED);
+        snapshots::write_as(&file, &tree, Compression::None)?;
+        Ok(StagedBackup { tree, file, accepted: backup.accepted_epoch(), config_version: members.version(), overwrite })
+    }
+
+    /// Waits for the next epoch. If its leader had other data, that has replaced the restored snapshot by then.
+    fn await_commit(&self, zxid: Zxid) -> Result<(), RestoreError> {
+        let begun = Instant::now();
+        while self.context.serving().is_none_or(|serving| serving.is_read_only()) {
+            if begun.elapsed() > COMMIT_TIMEOUT {
+                return Err(RestoreError::Unconfirmed);
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        let is_kept = self.dir.join(names::snapshot(zxid, Compression::None)).exists();
+        if is_kept { Ok(()) } else { Err(RestoreError::Discarded) }
+    }
+}

@@ -1,0 +1,98 @@
+//! The four-letter words, in the format of Apache's server. The facts come from [`crate::monitoring::introspection`].
+
+mod configuration;
+mod connections;
+mod dump;
+mod environment;
+mod monitor;
+mod push;
+mod statistics;
+mod trace;
+mod watches;
+
+use crate::config_file::words::WORDS;
+use crate::context::ServerContext;
+use crate::monitoring::introspection::NOT_SERVING;
+use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
+use std::sync::Arc;
+use zebu_core::effect::Serving;
+use zebu_core::id::ClientConnId;
+
+/// What telnet sends when it is interrupted.
+const TELNET_CLOSE: &[u8; 4] = b"\xff\xf4\xff\xfd";
+
+/// Whether these four bytes are a word. Otherwise they are the length of a frame.
+pub fn is_word(bytes: [u8; 4]) -> bool {
+    bytes == *TELNET_CLOSE || WORDS.iter().any(|word| *word.as_bytes() == bytes)
+}
+
+/// Whether the word is followed by an argument of eight bytes.
+pub fn takes_argument(word: [u8; 4]) -> bool {
+    word == *b"stmk"
+}
+
+/// The response to a word from the connection `asking`. `argument` is what follows `stmk`.
+pub async fn answer(
+    context: &Arc<ServerContext>,
+    word: [u8; 4],
+    argument: Option<[u8; 8]>,
+    asking: ClientConnId,
+) -> String {
+    // Only telnet's close is not valid text. It gets no response.
+    let Ok(word) = std::str::from_utf8(&word) else { return String::new() };
+    if !context.cfg.whitelist.contains(word) {
+        return format!("{word} is not executed because it is not in the whitelist.\n");
+    }
+    match (word, context.serving()) {
+        ("ruok", _) => "imok".into(),
+        ("envi", _) => environment::text(),
+        ("gtmk", _) => trace::get(context),
+        ("stmk", _) => trace::set(context, argument),
+        ("isro", None) => "null".into(),
+        ("hash", None) => NOT_SERVING.into(),
+        (_, None) => format!("{NOT_SERVING}\n"),
+        (word, Some(serving)) => answer_serving(context, word, serving, asking).await,
+    }
+}
+
+/// The response to a word that needs a server which serves clients.
+async fn answer_serving(context: &Arc<ServerContext>, word: &str, serving: Serving, asking: ClientConnId) -> String {
+    match word {
+        "isro" => if serving.is_read_only() { "ro" } else { "rw" }.into(),
+        "srvr" => statistics::srvr(context, &serving),
+        "stat" => QUICK.run(context, move |context| statistics::stat(context, &serving, asking)).await,
+        "srst" => statistics::reset(context),
+        "cons" => QUICK.run(context, move |context| connections::cons(context, asking)).await,
+        "crst" => QUICK.run(context, connections::reset).await,
+        "conf" => configuration::conf(&context.configuration()),
+        "dirs" => DISK.run(context, configuration::dirs).await,
+        "dump" => match context.sessions().await {
+            Some(sessions) => SLOW.run(context, move |context| dump::text(context, &sessions, asking)).await,
+            None => format!("{NOT_SERVING}\n"),
+        },
+        "hash" => monitor::hash(context),
+        "mntr" => monitor::mntr(context, &serving).await,
+        "wchs" => watches::summary(context.watch_summary()),
+        "wchc" => SLOW.run(context, |context| watches::by_session(&context.watches_by_session())).await,
+        "wchp" => SLOW.run(context, |context| watches::by_path(&context.watches_by_path())).await,
+        _ => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_apaches_words_are_recognised() {
+        for word in WORDS {
+            let bytes = word.as_bytes().first_chunk::<4>().copied();
+            assert!(bytes.is_some_and(is_word), "{word}");
+        }
+        assert!(WORDS.is_sorted() && is_word(*TELNET_CLOSE));
+        for other in [*b"orst", *b"RUOK", [0, 0, 0, 44], [0; 4]] {
+            assert!(!is_word(other), "{other:?}");
+        }
+        assert!(takes_argument(*b"stmk") && !takes_argument(*b"gtmk"));
+    }
+}

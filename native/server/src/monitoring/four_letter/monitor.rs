@@ -1,0 +1,32 @@
+//! `mntr` and `hash`.
+
+use super::push::push;
+use crate::context::ServerContext;
+use crate::monitoring::introspection::version::version;
+use std::sync::Arc;
+use zebu_core::effect::Serving;
+use zebu_core::server::ReadStore as _;
+
+/// All metrics.
+pub async fn mntr(context: &Arc<ServerContext>, serving: &Serving) -> String {
+    let mut out = String::new();
+    let mut line = |key: &str, value: &dyn std::fmt::Display| push(&mut out, format_args!("zk_{key}\t{value}\n"));
+    line("version", &version());
+    line("server_state", &context.mode(serving));
+    context.peer_state(serving).into_iter().for_each(|state| line("peer_state", &state));
+    for (name, number) in context.report().await.numbers() {
+        line(&name, &number);
+    }
+    out
+}
+
+/// The tree's digest at every 128th transaction.
+pub fn hash(context: &ServerContext) -> String {
+    let mut out = String::new();
+    context.tree.read(|s| {
+        for (zxid, digest) in s.tree.digests().iter() {
+            push(&mut out, format_args!("{:x}: {digest}\n", zxid.0));
+        }
+    });
+    out
+}

@@ -1,0 +1,50 @@
+//! `wchs`, `wchc` and `wchp`: data watches in total, by session and by path.
+
+use super::push::push;
+use crate::monitoring::introspection::watches::WatchSummary;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use zebu_core::id::SessionId;
+
+/// The number of watches.
+pub fn summary(watches: WatchSummary) -> String {
+    let WatchSummary { connections, paths, total } = watches;
+    format!("{connections} connections watching {paths} paths\nTotal watches:{total}\n")
+}
+
+/// The watched paths of each session.
+pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
+    let mut out = String::new();
+    for (session, paths) in watches {
+        push(&mut out, format_args!("{session}\n"));
+        paths.iter().for_each(|path| push(&mut out, format_args!("\t{path}\n")));
+    }
+    out + "\n"
+}
+
+/// The watching sessions of each path.
+pub fn by_path(watches: &[(Arc<str>, SessionId)]) -> String {
+    let mut out = String::new();
+    for of_path in watches.chunk_by(|one, next| one.0 == next.0) {
+        push(&mut out, format_args!("{}\n", of_path[0].0));
+        of_path.iter().for_each(|(_, session)| push(&mut out, format_args!("\t{session}\n")));
+    }
+    out + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_format_is_apaches() {
+        let session = SessionId(0x0100_003c_c7b3_00c0);
+        let one = WatchSummary { connections: 1, paths: 1, total: 1 };
+        assert_eq!(summary(one), "1 connections watching 1 paths\nTotal watches:1\n");
+        let watches = BTreeMap::from([(session, vec!["/f4v".into()])]);
+        assert_eq!(by_session(&watches), "0x100003cc7b300c0\n\t/f4v\n\n");
+        let watches = [("/f4v".into(), session)];
+        assert_eq!(by_path(&watches), "/f4v\n\t0x100003cc7b300c0\n\n");
+        assert_eq!((by_session(&BTreeMap::new()), by_path(&[])), ("\n".into(), "\n".into()));
+    }
+}

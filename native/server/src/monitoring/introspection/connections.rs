@@ -1,0 +1,81 @@
+//! Client connections.
+
+use crate::clients::client_conns::Transport;
+use crate::clients::conn_stats::ConnStatsSnapshot;
+use crate::context::ServerContext;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
+use zebu_core::id::{ClientConnId, SessionId};
+
+/// The details of one connection.
+#[derive(Clone, Copy, Debug)]
+pub struct Connection {
+    /// The client's address.
+    pub remote: SocketAddr,
+    /// Whether it uses TLS.
+    pub secure: bool,
+    /// What the server waits for, as Java's interest bits: 1 for reading.
+    pub interest: u8,
+    /// The number of outstanding requests.
+    pub queued: usize,
+    /// The session, once there is one.
+    pub session: Option<SessionId>,
+    /// When it was accepted, milliseconds since 1970.
+    pub established: i64,
+    /// Its statistics.
+    pub stats: ConnStatsSnapshot,
+    /// When it times out if the client stays silent, milliseconds since 1970.
+    pub expires: i64,
+}
+
+impl ServerContext {
+    /// The number of local and of remote connections without a client certificate.
+    pub fn connections_by_place(&self) -> (usize, usize) {
+        let mut all = self.conns.all();
+        all.retain(|conn| conn.transport != Transport::MutualTls);
+        let local = all.iter().filter(|conn| conn.remote.ip().is_loopback()).count();
+        (local, all.len() - local)
+    }
+
+    /// The open connections, oldest first. `asking` is the connection that sent the four-letter word. As in Apache's
+    /// server, it has no interest bits, and the word counts as a received packet.
+    pub fn connections(&self, asking: Option<ClientConnId>) -> Vec<Connection> {
+        let started = crate::support::clock::wall_millis().saturating_sub_unsigned(self.metrics.millis(Instant::now()));
+        let sessionless = i64::try_from(self.cfg.sessionless_timeout.as_millis()).unwrap_or(i64::MAX);
+        let all = self.conns.all();
+        let connections = all.iter().map(|conn| {
+            let asks = asking == Some(conn.id);
+            let mut stats = conn.stats.snapshot();
+            stats.received += u64::from(asks);
+            let heard = started.saturating_add_unsigned(conn.stats.heard.load(Relaxed));
+            let expires = match stats.timeout {
+                0 => conn.established.saturating_add(sessionless),
+                timeout => heard.saturating_add(timeout),
+            };
+            Connection {
+                remote: conn.remote,
+                secure: conn.transport != Transport::Plain,
+                interest: u8::from(!asks),
+                queued: conn.pending.load(Relaxed),
+                session: conn.session(),
+                established: conn.established,
+                stats,
+                expires,
+            }
+        });
+        connections.collect()
+    }
+}
+
+/// Groups connections by the second in which they time out (milliseconds since 1970).
+pub fn by_expiry(connections: &[Connection]) -> BTreeMap<i64, Vec<Connection>> {
+    let mut groups: BTreeMap<i64, Vec<Connection>> = BTreeMap::new();
+    for connection in connections {
+        // Rounded up, so that no connection ends before the reported time.
+        let second = connection.expires.div_euclid(1000).saturating_add(1).saturating_mul(1000);
+        groups.entry(second).or_default().push(*connection);
+    }
+    groups
+}

@@ -1,0 +1,57 @@
+//! Logs which directories and settings a server uses, so that a wrong path or a lost setting is noticed at the start.
+
+use crate::config_file::{AuditTarget, Finding, Verdict, ZooCfg};
+use crate::support::memory_limit::usable_memory;
+use std::path::Path;
+use tracing::info;
+
+/// Logs the summary.
+pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
+    info!("snapshots in {}, transaction log in {}", directory(&cfg.data_dir), directory(&cfg.data_log_dir));
+    info!(
+        "tickTime {} ms, initLimit {}, syncLimit {}, session timeouts {} to {} ms, maxClientCnxns {}, jute.maxbuffer {}",
+        cfg.tick_ms,
+        cfg.init_limit,
+        cfg.sync_limit,
+        cfg.min_session_ms,
+        cfg.max_session_ms,
+        cfg.max_client_cnxns,
+        cfg.max_buffer
+    );
+    let purge = cfg
+        .purge_interval
+        .map_or("off".into(), |every| format!("every {every:?} (keeps {} snapshots)", cfg.snap_retain));
+    let audit = match &cfg.audit {
+        None => "off".into(),
+        Some(AuditTarget::StandardError) => "written to standard error".into(),
+        Some(AuditTarget::File(file)) => format!("in {}", absolute(file)),
+    };
+    let on = |is_on: bool| if is_on { "on" } else { "off" };
+    let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some() || cfg.kerberos.is_some()));
+    info!("snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}", cfg.snap_count);
+    let client_kib = if cfg.limits.memory == usize::MAX { 0 } else { cfg.limits.memory >> 10 };
+    let (threads, usable_mib) = (cfg.client_threads, usable_memory() >> 20);
+    info!("clientThreads {threads}, clientMemoryLimitInKb {client_kib}, usable memory {usable_mib} MiB");
+    if cfg.busy_poll {
+        info!("busyPoll is on: a steady stream of writes gets a lower latency, and may use a whole core");
+    }
+    if let Some(kerberos) = &cfg.kerberos {
+        info!("Kerberos for clients: principal {}, keytab {}", kerberos.principal, kerberos.keytab.display());
+    }
+    let own = cfg.file.display().to_string();
+    let applied = findings.iter().filter(|finding| matches!(finding.verdict, Verdict::Supported | Verdict::Adjusted));
+    let others: Vec<_> =
+        applied.map(|f| (f.origin.source(), f.setting.as_str())).filter(|(source, _)| *source != own).collect();
+    for group in others.chunk_by(|one, next| one.0 == next.0) {
+        let Some((source, _)) = group.first() else { continue };
+        info!("settings from {source}: {}", group.iter().map(|(_, setting)| *setting).collect::<Vec<_>>().join(" "));
+    }
+}
+
+fn directory(dir: &Path) -> String {
+    format!("{}{}", absolute(dir), if dir.join("version-2").exists() { "" } else { " (new)" })
+}
+
+fn absolute(path: &Path) -> String {
+    std::path::absolute(path).as_deref().unwrap_or(path).display().to_string()
+}

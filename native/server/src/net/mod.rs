@@ -1,0 +1,6 @@
+//! What all ports share: listening, file descriptors and HTTP.
+
+pub mod descriptors;
+pub(crate) mod http;
+pub(crate) mod listen;
+pub(crate) mod refusals;

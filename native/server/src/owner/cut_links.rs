@@ -1,0 +1,79 @@
+//! Cuts the links of a server that `zebu demo` has started. A firewall would need root, so the server holds back what
+//! arrives from the other server, as a network does during a short outage. The core only notices its timeouts.
+//!
+//! The demo names the servers on standard input, which no other process can write to.
+
+use crate::stream::PeerConns;
+use crate::support::mailbox::OwnerMessage;
+use std::collections::BTreeSet;
+use std::sync::mpsc;
+use zebu_core::id::ServerId;
+use zebu_core::input::Input;
+
+/// The cut links towards this server.
+#[derive(Debug)]
+pub struct CutLinks {
+    changes: mpsc::Receiver<BTreeSet<ServerId>>,
+    cut: BTreeSet<ServerId>,
+    conns: PeerConns,
+    held: Vec<(ServerId, Input)>,
+}
+
+impl CutLinks {
+    /// Reads lines with the ids of the servers from which nothing arrives. `wake` is called after each line.
+    ///
+    /// # Errors
+    /// The thread can't be started.
+    pub fn from_stdin(wake: impl Fn() + Send + 'static) -> std::io::Result<CutLinks> {
+        let (sender, changes) = mpsc::channel();
+        std::thread::Builder::new().name("zebu-demo".into()).spawn(move || {
+            // All links heal if the demo disappears.
+            for line in std::io::stdin().lines().map_while(Result::ok).chain([String::new()]) {
+                let ids = line.split_whitespace().filter_map(|id| id.parse().ok()).map(ServerId);
+                if sender.send(ids.collect()).is_ok() {
+                    wake();
+                }
+            }
+        })?;
+        Ok(CutLinks { changes, cut: BTreeSet::new(), conns: PeerConns::default(), held: Vec::new() })
+    }
+
+    /// Takes out of a batch what arrives on cut links, and adds what has waited on healed ones.
+    pub fn apply<Q>(&mut self, batch: &mut Vec<OwnerMessage<Q>>) {
+        let released = self.released().into_iter().map(OwnerMessage::Input).collect();
+        for message in std::mem::replace(batch, released) {
+            batch.extend(match message {
+                OwnerMessage::Input(input) => self.pass(input).map(OwnerMessage::Input),
+                request @ OwnerMessage::Request(_) => Some(request),
+            });
+        }
+    }
+
+    /// The inputs that were held back on links that have healed since the last call.
+    fn released(&mut self) -> Vec<Input> {
+        let Some(cut) = self.changes.try_iter().last() else { return Vec::new() };
+        self.cut = cut;
+        self.held.extract_if(.., |(from, _)| !self.cut.contains(from)).map(|(_, input)| input).collect()
+    }
+
+    /// Returns the input, unless it arrives on a cut link.
+    fn pass(&mut self, input: Input) -> Option<Input> {
+        let Some(from) = self.conns.sender(&input).filter(|from| self.cut.contains(from)) else { return Some(input) };
+        match &input {
+            // The core must learn about the connection, so that it closes it after its timeout.
+            Input::Connected { .. } => return Some(input),
+            // It may no longer be true when the link heals.
+            Input::Refused { .. } => return None,
+            Input::Notification { .. } => {
+                self.held.retain(|(other, held)| *other != from || !matches!(held, Input::Notification { .. }));
+            }
+            // The sender has given up, so its packets are lost.
+            Input::Closed { conn } => {
+                self.held.retain(|(_, held)| !matches!(held, Input::Packet { conn: other, .. } if other == conn));
+            }
+            _ => {}
+        }
+        self.held.push((from, input));
+        None
+    }
+}

@@ -1,0 +1,104 @@
+//! Carries out restores for operators, on the owner thread between two batches.
+//!
+//! A restore is the last write of a leader's epoch. The leader stores the new state at a zxid of that epoch above all
+//! its proposals, and starts its core again as after a crash. It has the longest history, so it wins the election and
+//! sends the state to the others. If they elect another leader without it, the restore is discarded like any write that
+//! was not committed. In both cases all servers end with the same data.
+
+use crate::context::{OwnerRequest, ServerContext};
+use crate::store::request::{RestoreRefusal, RestoreReply, StagedBackup, is_empty};
+use crate::store::shared_tree::SharedTree;
+use crate::store::thread::Storage;
+use crate::support::entropy;
+use crate::support::mailbox::OwnerMessage;
+use zebu_core::config::Config;
+use zebu_core::disk_integrity::DiskIntegrity;
+use zebu_core::effect::{DropReason, Effect, Effects};
+use zebu_core::id::ServerId;
+use zebu_core::input::Input;
+use zebu_core::server::{ReadStore as _, Recovered, Server};
+use zebu_core::zab::Role;
+
+/// What the owner thread lends to a request. All earlier effects must have been carried out.
+pub struct Maintenance<'a> {
+    /// The core's server. A restore replaces it.
+    pub server: &'a mut Server<SharedTree>,
+    /// Takes new effects.
+    pub fx: &'a mut Effects,
+    /// Takes messages that belong to the next batch.
+    pub messages: &'a mut Vec<OwnerMessage<OwnerRequest>>,
+    /// The shared state.
+    pub context: &'a ServerContext,
+    /// The storage thread.
+    pub storage: &'a Storage,
+}
+
+impl Maintenance<'_> {
+    /// Carries out a restore. It gets no reply if the disk fails, which stops the server.
+    pub fn run(mut self, staged: StagedBackup, reply: RestoreReply) {
+        let allowed = self.check(&staged);
+        if allowed.is_err() || self.restore(staged) {
+            // The sender may have stopped waiting.
+            let _ = reply.send(allowed);
+        }
+    }
+
+    fn check(&self, staged: &StagedBackup) -> Result<(), RestoreRefusal> {
+        let (peer, zxid) = (self.server.peer(), staged.tree.applied());
+        let leads = matches!(peer.role(), Role::Leading(leader) if leader.established() == Some(zxid.epoch()));
+        // With a gap before it, no server can take the new state for the continuation of its log.
+        let has_gap = peer.state().history.last().0 < zxid.0 - 1;
+        let members = peer.members();
+        if !leads || !has_gap || members.proposed.is_some() || members.committed.version() != staged.config_version {
+            return Err(RestoreRefusal::EnsembleChanged);
+        }
+        // Apache's server keeps its old log after a SNAP. As a later leader, it could send a member that has missed the
+        // restore only the transactions after it.
+        let synced = self.server.status().learners;
+        let is_missing = |id: &ServerId| *id != self.context.cfg.id && !synced.contains(id);
+        if let Some(id) = members.committed.members().map(|(id, _)| id).find(is_missing) {
+            return Err(RestoreRefusal::MemberMissing(id));
+        }
+        if !staged.overwrite && !self.context.tree.read(|state| is_empty(&state.tree)) {
+            return Err(RestoreRefusal::NotEmpty);
+        }
+        Ok(())
+    }
+
+    /// False if the disk has failed.
+    fn restore(&mut self, staged: StagedBackup) -> bool {
+        let StagedBackup { tree, file, accepted, .. } = staged;
+        let (context, zxid) = (self.context, tree.applied());
+        // Above the current epoch in any case. That keeps read-only mode from showing the state before it is committed.
+        let accepted = accepted.max(zxid.epoch().next());
+        context.stop_serving();
+        // The learners stay connected meanwhile, so that their election doesn't begin without this server.
+        if !self.storage.restore(file, zxid, accepted) {
+            return false;
+        }
+        self.forget_old_files();
+        self.fx.push(Effect::Serving(None));
+        if let Role::Leading(leader) = self.server.peer().role() {
+            leader.connections().for_each(|conn| self.fx.push(Effect::Drop { conn, why: DropReason::RoleChanged }));
+        }
+        let ensemble = self.server.peer().members().committed.clone();
+        let config = Config { ensemble, proposed: None, ..context.cfg.core() };
+        let (current, integrity) = (zxid.epoch(), DiskIntegrity::Intact);
+        let recovered = Recovered { accepted, current, tree, snapshot: zxid, integrity, ..Recovered::empty() };
+        let (lineage, tree, now) = (self.server.peer().lineage(), context.tree.clone(), context.clock.now());
+        *self.server = Server::start_with_lineage(config, entropy::seed(), recovered, lineage, tree, now, self.fx);
+        self.server.offer_disk(zxid);
+        self.server.offer_snapshot_streams();
+        context.last_snapshot.written(zxid);
+        true
+    }
+
+    /// Drops waiting reports of the storage thread. The new core would take them for reports about its own writes.
+    fn forget_old_files(&mut self) {
+        self.context.owner.take_all(self.messages);
+        self.messages
+            .retain(|message| !matches!(message, OwnerMessage::Input(Input::Synced { .. } | Input::Compacted { .. })));
+        // The other messages must not wait until the next one arrives.
+        self.context.owner.push(Input::Tick);
+    }
+}

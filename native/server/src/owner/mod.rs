@@ -1,0 +1,330 @@
+//! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
+//! resulting effects. No other thread uses the server.
+
+mod busy_poll;
+mod counter_warnings;
+pub mod cut_links;
+mod foreign_data;
+mod latency;
+mod leaderless;
+mod maintenance;
+mod outputs;
+mod snapshot_schedule;
+
+pub use outputs::Outputs;
+
+use crate::context::OwnerRequest;
+use crate::metrics::Metrics;
+use crate::recording::Recorder;
+use crate::store::lineage::LineageWriter;
+use crate::store::request::{RestoreReply, StagedBackup, StoreRequest};
+use crate::store::shared_tree::SharedTree;
+use crate::store::thread::Records;
+use crate::stream::Readers;
+use crate::support::mailbox::{OwnerMessage, Timer};
+use busy_poll::BusyPoll;
+use counter_warnings::CounterWarnings;
+use cut_links::CutLinks;
+use foreign_data::ForeignDataLog;
+use latency::LatencyTracker;
+use leaderless::Leaderless;
+use maintenance::Maintenance;
+use snapshot_schedule::SnapshotSchedule;
+use std::time::{Duration, Instant};
+use tokio::runtime::Runtime;
+use zebu_core::effect::{Effects, HaltReason};
+use zebu_core::input::{Input, Submission};
+use zebu_core::server::{ReadStore as _, Server};
+use zebu_core::time::{self, Now};
+use zebu_core::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
+use zebu_core::wire::notification::ServerState;
+use zebu_core::wire::peer::{Forwarded, PeerMsg};
+
+/// How many inputs are processed before their effects are executed.
+const BATCH: usize = 1024;
+
+/// How long a server of the demo waits for the lab, which would otherwise miss its first election.
+const WAIT_FOR_LAB: Duration = Duration::from_secs(1);
+
+/// How long the tasks of quorum connections run after the last batch, to send what is left. That may be the commit that
+/// names the next leader.
+const LAST_PACKETS: Duration = Duration::from_millis(20);
+
+/// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
+/// `cut_links`. The tasks of `runtime` run on this thread, between two batches.
+pub fn run(
+    runtime: Runtime,
+    mut server: Server<SharedTree>,
+    fx: Effects,
+    outputs: &Outputs,
+    mut readers: Readers,
+    lineage: LineageWriter,
+    cut_links: Option<CutLinks>,
+) -> Option<HaltReason> {
+    let context = &outputs.context;
+    let clock = context.clock;
+    server.offer_disk(context.last_snapshot.get().0);
+    server.offer_snapshot_streams();
+    // The server may have stopped during a reconfiguration. The core only reports changes.
+    if server.peer().members().proposed.is_some() {
+        outputs.update_transports(server.peer().members());
+    }
+    let recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
+    if cut_links.is_some() {
+        readers.await_first(WAIT_FOR_LAB, &server, || clock.now().mono, fx.as_slice());
+    }
+    let mut owner = Owner {
+        runtime,
+        server,
+        fx,
+        outputs,
+        readers,
+        cut_links,
+        recorder,
+        messages: Vec::with_capacity(BATCH),
+        latency: LatencyTracker::new(clock.now()),
+        leaderless: Leaderless::default(),
+        foreign_data: ForeignDataLog::default(),
+        lineage,
+        timer: Timer::default(),
+        counter_warnings: CounterWarnings::default(),
+        busy_poll: BusyPoll::new(context.cfg.busy_poll),
+        snapshots: SnapshotSchedule::default(),
+        halted: None,
+        stopped: false,
+    };
+    owner.carry_out();
+    while owner.halted.is_none() && !owner.stopped {
+        owner.next_batch();
+    }
+    owner.finish();
+    owner.halted
+}
+
+/// The core's server, and everything else that only the owner thread uses.
+struct Owner<'a> {
+    runtime: Runtime,
+    server: Server<SharedTree>,
+    fx: Effects,
+    outputs: &'a Outputs,
+    readers: Readers,
+    cut_links: Option<CutLinks>,
+    recorder: Option<Recorder>,
+    messages: Vec<OwnerMessage<OwnerRequest>>,
+    latency: LatencyTracker,
+    leaderless: Leaderless,
+    foreign_data: ForeignDataLog,
+    lineage: LineageWriter,
+    timer: Timer,
+    counter_warnings: CounterWarnings,
+    busy_poll: BusyPoll,
+    snapshots: SnapshotSchedule,
+    halted: Option<HaltReason>,
+    /// Whether a shutdown was requested.
+    stopped: bool,
+}
+
+impl Owner<'_> {
+    /// Closes the connections of clients, and sends the last packets.
+    fn finish(&mut self) {
+        if self.halted.is_none() {
+            self.lineage.store(self.server.peer());
+        }
+        self.outputs.context.stop_serving();
+        self.runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
+    }
+
+    /// Waits for messages or a timer, and processes them.
+    fn next_batch(&mut self) {
+        let context = &self.outputs.context;
+        let deadline = self.server.next_deadline().map(|(at, _)| at);
+        let wake_at = deadline.into_iter().chain(self.readers.deadline()).min().map(|at| context.clock.std_instant(at));
+        self.runtime.block_on(self.busy_poll.ready(&context.owner, wake_at, &mut self.timer));
+        self.process(deadline);
+    }
+
+    /// Processes the waiting messages, and the core's timers if `deadline` has passed.
+    fn process(&mut self, deadline: Option<time::Instant>) {
+        let (outputs, context) = (self.outputs, &self.outputs.context);
+        let waiting = context.owner.take(BATCH, &mut self.messages);
+        if let Some(cut_links) = &mut self.cut_links {
+            cut_links.apply(&mut self.messages);
+        }
+
+        let now = context.clock.now();
+        measure_inputs(&self.messages, waiting, &mut self.latency, &context.metrics);
+        let mut requests = self.step_messages(now);
+        let Owner { server, fx, readers, recorder, .. } = self;
+        if deadline.is_some_and(|at| at <= now.mono) {
+            step(server, now, Input::Tick, fx, recorder, readers);
+        }
+
+        self.leaderless.check(server.peer(), now.mono);
+        self.foreign_data.check(server.peer(), now.mono);
+        self.lineage.check(server.peer(), now.mono);
+        if let Some(recorder) = recorder {
+            recorder.end_batch(server, now, fx.as_slice());
+        }
+        self.counter_warnings.check(server, now.mono);
+
+        self.carry_out();
+        let history = &self.server.peer().state().history;
+        self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
+        self.readers.flush(&self.server, now.mono);
+
+        while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
+            match request {
+                StoreRequest::Snapshot(reply) => self.snapshots.request(reply),
+                StoreRequest::Restore(staged, reply) => self.restore(*staged, reply),
+            }
+        }
+        if self.halted.is_none()
+            && let Some(job) = self.snapshots.next_job(context)
+        {
+            outputs.storage.snapshot(job);
+        }
+    }
+
+    /// Passes the inputs of a batch to the core. Returns the requests that have to wait for its effects.
+    fn step_messages(&mut self, now: Now) -> Vec<StoreRequest> {
+        let Owner { server, fx, readers, recorder, messages, latency, outputs, .. } = self;
+        let context = &outputs.context;
+        let (mut requests, mut prepared, mut last_ended) = (Vec::new(), Vec::new(), None);
+
+        let mut batch = messages.drain(..);
+        while let Some(message) = batch.next() {
+            // Once for each full group of messages, so never in a small batch.
+            if (batch.len() + 1).is_multiple_of(PRELOAD_COUNT) && server.peer().server_state() == ServerState::Leading {
+                preload(&context.tree, batch.as_slice());
+                last_ended = None;
+            }
+            batch.as_slice().get(1).into_iter().for_each(prefetch_message);
+
+            // Between two writes, the clock is read only once.
+            let previous = last_ended.take();
+            match message {
+                OwnerMessage::Input(input) => {
+                    let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
+                    step(server, now, input, fx, recorder, readers);
+                    last_ended = begun.map(|_| Instant::now());
+                    prepared.extend(begun.zip(last_ended).map(|(begun, ended)| ended - begun));
+                }
+                OwnerMessage::Request(OwnerRequest::Inspect(inspect)) => {
+                    context.metrics.owner.lock().observers.refresh(|conn| outputs.quorum.as_ref()?.transport(conn));
+                    inspect(server);
+                }
+                OwnerMessage::Request(OwnerRequest::Store(request)) => requests.push(request),
+                OwnerMessage::Request(OwnerRequest::Shutdown) => self.stopped = true,
+            }
+        }
+
+        if !prepared.is_empty() {
+            let mut group = context.metrics.owner.lock();
+            prepared.into_iter().for_each(|took| group.prep_process_time.took(took));
+        }
+        requests
+    }
+
+    fn restore(&mut self, staged: StagedBackup, reply: RestoreReply) {
+        let Owner { server, fx, messages, outputs: Outputs { context, storage, .. }, .. } = self;
+        Maintenance { server, fx, messages, context, storage }.run(staged, reply);
+        // There are effects if the core was replaced. Then everything that follows the core starts again.
+        if !fx.as_slice().is_empty() {
+            self.snapshots = SnapshotSchedule::default();
+            self.recorder.take();
+            self.recorder = Recorder::start(&context.cfg, server, context.clock.now(), fx.as_slice());
+            self.readers.close_all();
+        }
+        self.carry_out();
+    }
+
+    /// Executes the effects. Those for the disk come last, so that the other servers' disks start first.
+    fn carry_out(&mut self) {
+        let Owner { fx, outputs, latency, .. } = self;
+        let mut records = Records::new();
+        if !fx.as_slice().is_empty() {
+            if let Some(audit) = &outputs.audit {
+                audit.observe(fx.as_slice(), &outputs.context.tree);
+            }
+            self.halted = outputs::carry_out(
+                fx,
+                &self.server.peer().state().history,
+                outputs,
+                latency,
+                &mut records,
+                &mut self.snapshots,
+            );
+            if let Some(quorum) = &outputs.quorum {
+                quorum.flush();
+            }
+        }
+
+        // Also without effects, since the tree queues watch events itself.
+        outputs.context.conns.wake_queued();
+        outputs.storage.store(records);
+    }
+}
+
+/// Passes an input to the core. Every input must go through here, or a recording can't be replayed.
+fn step(
+    server: &mut Server<SharedTree>,
+    now: Now,
+    input: Input,
+    fx: &mut Effects,
+    recorder: &mut Option<Recorder>,
+    readers: &mut Readers,
+) {
+    if let Some(recorder) = recorder {
+        recorder.input(now, &input);
+    }
+    readers.input(&input);
+    let earlier = fx.as_slice().len();
+    server.step(now, input, fx);
+    readers.stepped(server, now.mono, &fx.as_slice()[earlier..]);
+}
+
+/// The body of a client's write, from this server or forwarded.
+fn write_in(message: &OwnerMessage<OwnerRequest>) -> Option<&[u8]> {
+    match message {
+        OwnerMessage::Input(
+            Input::Submit { request: Submission::Write { body, .. }, .. }
+            | Input::Packet { msg: PeerMsg::Request(Forwarded { body, .. }), .. },
+        ) => Some(body),
+        OwnerMessage::Input(_) | OwnerMessage::Request(_) => None,
+    }
+}
+
+/// Starts to load the bytes that the core will read of this message.
+fn prefetch_message(message: &OwnerMessage<OwnerRequest>) {
+    if let Some(body) = write_in(message) {
+        prefetch(body);
+    } else if let OwnerMessage::Input(Input::Packet { msg: PeerMsg::Proposal { txn, .. }, .. }) = message {
+        prefetch_head(txn);
+    }
+}
+
+/// Loads the znodes that the leader needs for the next few of these messages.
+fn preload(tree: &SharedTree, messages: &[OwnerMessage<OwnerRequest>]) {
+    let mut writes = messages.iter().take(PRELOAD_COUNT).filter_map(write_in).peekable();
+    if writes.peek().is_some() {
+        tree.read(|state| state.tree.preload(writes));
+    }
+}
+
+fn measure_inputs(
+    messages: &[OwnerMessage<OwnerRequest>],
+    waiting: usize,
+    latency: &mut LatencyTracker,
+    metrics: &Metrics,
+) {
+    if messages.is_empty() {
+        return;
+    }
+    let mut group = metrics.owner.lock();
+    group.prep_processor_queue_size.add(waiting as u64);
+    for message in messages {
+        if let OwnerMessage::Input(input) = message {
+            latency.input(input, &mut group);
+        }
+    }
+}

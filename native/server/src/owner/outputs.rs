@@ -1,0 +1,215 @@
+//! Passes the core's effects to the network, the clients, the disk and the log.
+
+use crate::audit::EphemeralAudit;
+use crate::config_file::ServerLine;
+use crate::context::trace_mask::{self, TraceMask};
+use crate::context::{OwnerRequest, ServerContext, role};
+use crate::owner::latency::LatencyTracker;
+use crate::owner::snapshot_schedule::SnapshotSchedule;
+use crate::peers::election::Election;
+use crate::peers::quorum::Quorum;
+use crate::store::thread::{Records, Storage};
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
+use tracing::{debug, info, trace, warn};
+use zebu_core::config::Membership;
+use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
+use zebu_core::id::ServerId;
+use zebu_core::input::Input;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::wire::notification::ServerState;
+use zebu_core::wire::peer::PeerMsg;
+use zebu_core::zab::history::History;
+use zebu_core::zab::sync::HistoryFault;
+
+/// Where the core's effects go.
+pub struct Outputs {
+    /// The state that is shared with other threads.
+    pub context: Arc<ServerContext>,
+    /// The storage thread.
+    pub storage: Storage,
+    /// The quorum port; `None` on a standalone server.
+    pub quorum: Option<Quorum<OwnerRequest>>,
+    /// The election port; `None` on a standalone server.
+    pub election: Option<Election>,
+    /// The audit of ephemeral znodes, if there is an audit log.
+    pub audit: Option<EphemeralAudit>,
+    /// Called when the members change.
+    pub on_members: Box<OnMembers>,
+}
+
+/// A function that takes the new members.
+pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send + Sync;
+
+impl Outputs {
+    /// Passes new members to all parts that need them, also if they are only proposed.
+    fn members_changed(&self, members: &Membership) {
+        let servers = self.update_transports(members);
+        *self.context.members.lock() = members.clone();
+        (self.on_members)(&servers);
+    }
+
+    /// Passes the members to the quorum port and the election port, and returns their addresses.
+    pub(super) fn update_transports(&self, members: &Membership) -> BTreeMap<ServerId, ServerLine> {
+        let cfg = &self.context.cfg;
+        let servers = crate::config_file::reachable_lines(members, &cfg.servers);
+        if let Some(quorum) = &self.quorum {
+            quorum.move_port(members, cfg);
+            quorum.members(&servers);
+        }
+        if let Some(election) = &self.election {
+            election.move_port(members, cfg);
+            election.members(&servers);
+        }
+        servers
+    }
+
+    /// Connects to a leader's quorum port, on the host where its election port was reached. The configuration may still
+    /// have another host.
+    fn dial(&self, quorum: &Quorum<OwnerRequest>, to: ServerId) {
+        let moved = self.election.as_ref().and_then(|election| election.moved_to(to));
+        let mut servers = crate::config_file::reachable_lines(&self.context.members.lock(), &self.context.cfg.servers);
+        if let Some(mut line) = servers.remove(&to) {
+            line.host = moved.unwrap_or(line.host);
+            quorum.members(&BTreeMap::from([(to, line)]));
+        }
+        quorum.dial(to);
+    }
+}
+
+/// Executes effects, but only adds those for the disk to `records`. Returns the reason if the core has stopped.
+pub(super) fn carry_out(
+    fx: &mut Effects,
+    history: &History,
+    out: &Outputs,
+    latency: &mut LatencyTracker,
+    records: &mut Records,
+    snapshots: &mut SnapshotSchedule,
+) -> Option<HaltReason> {
+    let context = &out.context;
+    let uncommitted = LazyCell::new(|| history.after(history.committed()).map(|entry| entry.txn.len()).sum::<usize>());
+    let now = context.clock.now();
+    {
+        let mut group = context.metrics.owner.lock();
+        fx.as_slice().iter().for_each(|effect| latency.effect(effect, now, &mut group));
+    }
+    for effect in fx.drain() {
+        match effect {
+            Effect::Store { lsn, record } => {
+                if let Record::Install { zxid, .. } = &record {
+                    context.last_snapshot.written(*zxid);
+                }
+                if let Record::Membership(members) = &record {
+                    out.members_changed(members);
+                }
+                records.push((lsn, record));
+            }
+            Effect::Send { conn, msg } => {
+                let kind = match msg {
+                    PeerMsg::Ping { .. } | PeerMsg::Pong { .. } => trace_mask::Kind::ServerPing,
+                    _ => trace_mask::Kind::ServerPacket,
+                };
+                if context.trace.includes(kind) {
+                    trace!("quorum connection {conn}: sending {}", msg.name());
+                }
+                if let Some(quorum) = &out.quorum {
+                    quorum.send(conn, msg, || *uncommitted);
+                }
+            }
+            Effect::ToClient { conn, msg } => {
+                let is_reply = matches!(msg, ToClient::Reply { .. });
+                if !context.conns.queue(conn, msg) && is_reply {
+                    context.metrics.counters.stale_replies.fetch_add(1, Relaxed);
+                }
+            }
+            Effect::Notify { to, notification } if to == context.cfg.id => {
+                context.owner.push(Input::Notification { from: to, notification })
+            }
+            Effect::Notify { to, notification } => {
+                if let Some(election) = &out.election {
+                    election.notify(to, notification);
+                }
+            }
+            Effect::Dial { to } => match &out.quorum {
+                Some(quorum) => out.dial(quorum, to),
+                None => context.owner.push(Input::DialFailed { to }),
+            },
+            Effect::SendHistory { conn, request } => match &out.quorum {
+                Some(quorum) => quorum.send_history(conn, request, &context.tree),
+                None => context.owner.push(Input::HistoryFailed { conn, why: HistoryFault::NotThere }),
+            },
+            Effect::Drop { conn, why } => {
+                if let Some(quorum) = &out.quorum {
+                    quorum.drop_conn(conn, &why);
+                }
+            }
+            Effect::Compact { .. } => snapshots.set_due(),
+            Effect::Serving(serving) => {
+                *context.serving.lock() = serving;
+                let leads = serving.is_some_and(|s| s.role == ServerState::Leading);
+                *context.metrics.leading.lock() = leads.then(Instant::now);
+                match serving {
+                    Some(_) if out.election.is_none() => info!("serving clients as a standalone server"),
+                    Some(s) if s.is_read_only() => info!("serving clients in read-only mode, since there is no leader"),
+                    Some(s) => {
+                        info!("serving clients as {}, epoch {}, leader is server {}", role(&s), s.epoch, s.leader)
+                    }
+                    None => {
+                        info!("not serving clients; closing their connections");
+                        context.conns.close_all(&CloseReason::NotServing);
+                    }
+                }
+            }
+            Effect::Halt(reason) => {
+                records.clear();
+                return Some(reason);
+            }
+            Effect::Report(note) => log_note(&note, &context.trace),
+        }
+    }
+    None
+}
+
+/// Logs a note of the core: changes of role, epoch and quorum at level `info`, intermediate steps at level `debug`.
+fn log_note(note: &ProtocolEvent, mask: &TraceMask) {
+    match note {
+        ProtocolEvent::Committed { .. } | ProtocolEvent::Proposed { .. } | ProtocolEvent::Acked { .. } => {
+            if mask.includes(trace_mask::Kind::ServerPacket) {
+                trace!("{note}");
+            }
+        }
+        ProtocolEvent::IntegrityLost { .. } => warn!("{note}"),
+        ProtocolEvent::Recovered { .. }
+        | ProtocolEvent::IntegrityRestored { .. }
+        | ProtocolEvent::ElectionStarted { .. }
+        | ProtocolEvent::Phase { .. }
+        | ProtocolEvent::Elected { .. }
+        | ProtocolEvent::JoinsLeader { .. }
+        | ProtocolEvent::EpochAgreed { .. }
+        | ProtocolEvent::SyncPlanned { .. }
+        | ProtocolEvent::SyncsFromDisk { .. }
+        | ProtocolEvent::Syncing { .. }
+        | ProtocolEvent::Truncated { .. }
+        | ProtocolEvent::Established { .. }
+        | ProtocolEvent::StoodDown { .. }
+        | ProtocolEvent::ConfigProposed { .. }
+        | ProtocolEvent::ConfigActivated { .. }
+        | ProtocolEvent::LeadershipTransferred { .. }
+        | ProtocolEvent::SessionExpired { .. } => info!("{note}"),
+        ProtocolEvent::QuotaExceeded { .. }
+        | ProtocolEvent::DigestMismatchExplained { .. }
+        | ProtocolEvent::ConfigRejected { .. } => warn!("{note}"),
+        ProtocolEvent::VoteAdopted { .. }
+        | ProtocolEvent::CandidateGivenUp { .. }
+        | ProtocolEvent::RoundJoined { .. }
+        | ProtocolEvent::QuorumOfVotes { .. }
+        | ProtocolEvent::EpochProposed { .. }
+        | ProtocolEvent::EpochAccepted { .. }
+        | ProtocolEvent::SessionOpened { .. }
+        | ProtocolEvent::SessionClosed { .. }
+        | ProtocolEvent::ContainerRemoved { .. } => debug!("{note}"),
+    }
+}

@@ -1,0 +1,417 @@
+//! One peer on the election port: its connection and the waiting notifications.
+
+use super::place::{Place, Places, Unreachable};
+use super::reach::Reach;
+use crate::net::listen;
+use crate::peers::channel::{Channel, Reader, Writer};
+use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
+use bytes::{Bytes, BytesMut};
+use parking_lot::Mutex;
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::Notify;
+use tokio::task::AbortHandle;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, info, warn};
+use zebu_core::id::ServerId;
+use zebu_core::input::Input;
+use zebu_core::wire::frame::split_frame;
+use zebu_core::wire::notification::{MAX_MESSAGE, Notification, ServerState};
+
+/// When a connection that lasted at least this long ends, the peer is contacted to check whether it is still running.
+pub const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(1);
+
+/// After this much silence, a notification is sent together with an inquiry to check the connection.
+const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
+
+/// How long the response may take. Otherwise the connection is replaced, which does no harm if the peer was only busy.
+const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long an idle connection may give no sign of life before the system ends it.
+pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// After this many connections that the peer accepted without connecting back, a warning is logged.
+const MAX_UNANSWERED_CALLS: u32 = 3;
+
+/// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
+const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
+
+/// Receives inputs for the core: new connections, notifications and refused connections.
+pub type Deliver = dyn Fn(Input) + Send + Sync;
+
+/// The settings of all election connections.
+#[derive(Clone)]
+pub struct Rules {
+    /// The id of this server.
+    pub me: ServerId,
+    /// The first message on a connection. It changes with this server's address.
+    pub initial: Arc<Mutex<Bytes>>,
+    /// How long a connection attempt may take.
+    pub connect_timeout: Duration,
+    /// How long a peer may take to identify itself.
+    pub handshake_timeout: Duration,
+    /// TLS and SASL.
+    pub security: Arc<PeerSecurity>,
+}
+
+/// A peer.
+pub struct Peer {
+    pub id: ServerId,
+    places: Mutex<Places>,
+    slot: Mutex<Slot>,
+    /// Signals that there is something to send or a connection to open.
+    wake: Notify,
+    reach: Reach,
+}
+
+/// The connection to a peer and what waits to be sent.
+#[derive(Default)]
+struct Slot {
+    /// The newest notification that is not sent yet.
+    waiting: Option<Bytes>,
+    /// An inquiry to send in addition.
+    inquiry: Option<Inquiry>,
+    connection: Option<Connection>,
+    /// Whether to connect now: the peer with the smaller id asked for it, or its connection ended and it has to be checked
+    /// whether it is still running.
+    call: bool,
+    /// How many connections the peer has accepted since it last connected back.
+    calls: u32,
+    /// The number of connections so far, which identifies the current one.
+    connections: u64,
+    /// Whether a connection ended because of TLS or SASL, and no notification has arrived since.
+    was_refused: bool,
+}
+
+impl Slot {
+    fn is_current(&self, number: u64) -> bool {
+        self.connection.as_ref().is_some_and(|connection| connection.number == number)
+    }
+
+    fn end_connection(&mut self) {
+        if let Some(old) = self.connection.take() {
+            old.task.abort();
+        }
+    }
+}
+
+/// A message that the peer answers with its current notification.
+struct Inquiry {
+    message: Bytes,
+    /// Whether the core requested it. Otherwise it only checks the connection.
+    is_wanted: bool,
+}
+
+/// An open connection.
+struct Connection {
+    number: u64,
+    remote: Option<IpAddr>,
+    task: AbortHandle,
+    wake: Arc<Notify>,
+}
+
+/// Checks whether the peer still responds on a connection.
+struct Pulse {
+    /// When something was last received.
+    heard: Mutex<Instant>,
+    /// When the last inquiry was sent.
+    asked: Mutex<Instant>,
+    /// Signals a new inquiry.
+    wake: Notify,
+}
+
+impl Peer {
+    pub fn new(id: ServerId, listed: Place) -> Peer {
+        Peer {
+            id,
+            places: Mutex::new(Places::new(listed)),
+            slot: Mutex::default(),
+            wake: Notify::new(),
+            reach: Reach::new(id),
+        }
+    }
+
+    /// Whether this is the configured address.
+    pub fn is_listed_at(&self, place: &Place) -> bool {
+        self.places.lock().listed == *place
+    }
+
+    /// The host where it was reached, if it differs from the configured one.
+    pub fn moved_to(&self) -> Option<String> {
+        self.places.lock().moved().map(|place| place.host.clone())
+    }
+
+    /// Sends a notification. It replaces a waiting one.
+    pub fn notify(&self, note: &Notification) {
+        let mut slot = self.slot.lock();
+        let is_wanted = note.is_inquiry() || slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
+        if !note.is_inquiry() {
+            slot.waiting = Some(note.frame());
+        }
+        // Only a server that looks for a leader needs responses.
+        let looks = note.state == ServerState::Looking;
+        slot.inquiry = looks.then(|| Inquiry { message: note.inquiry().frame(), is_wanted });
+        match &slot.connection {
+            Some(connection) => connection.wake.notify_one(),
+            None => self.wake.notify_one(),
+        }
+    }
+
+    /// Ends its connection.
+    pub fn end(&self) {
+        self.slot.lock().end_connection();
+    }
+
+    /// Connects to a peer with a smaller id, which asked for it.
+    pub fn call_back(&self, named: Option<Place>) {
+        if let Some(place) = named {
+            self.places.lock().name(place);
+        }
+        self.reconnect();
+    }
+
+    /// Replaces its connection.
+    pub fn reconnect(&self) {
+        let mut slot = self.slot.lock();
+        slot.end_connection();
+        slot.call = true;
+        self.wake.notify_one();
+    }
+
+    /// Whether a server that claims to be this peer may replace the current connection. It may not if it comes from another
+    /// address while the peer is connected and running at its configured address.
+    pub async fn admits(&self, remote: IpAddr, named: Option<Place>, limit: Duration) -> bool {
+        let Some(place) = named else { return true };
+        let listed = self.places.lock().listed.clone();
+        if place == listed {
+            self.places.lock().name(place);
+            return true;
+        }
+        let is_there = listed.connect(limit.min(STABLE_CONNECTION_AGE)).await.is_ok();
+        let connected = self.slot.lock().connection.as_ref().and_then(|connection| connection.remote);
+        if is_there && connected.is_some_and(|other| other != remote) {
+            return false;
+        }
+        self.places.lock().name(place.clone());
+        if !is_there {
+            self.note_place(&place);
+        }
+        true
+    }
+
+    fn note_place(&self, place: &Place) {
+        let mut places = self.places.lock();
+        if places.reached(place) {
+            info!(
+                "election port: reached server {} at {place} instead of {}; update the line server.{} in zoo.cfg",
+                self.id, places.listed, self.id
+            );
+        }
+    }
+
+    /// Opens connections when they are needed.
+    pub async fn run(self: Arc<Self>, rules: Rules, deliver: Arc<Deliver>) {
+        loop {
+            self.wake.notified().await;
+            // The core sends a notification on each new connection, which would open the next one at once.
+            if self.slot.lock().was_refused {
+                sleep(PAUSE_AFTER_REFUSAL).await;
+            }
+            {
+                let mut slot = self.slot.lock();
+                let wanted = slot.waiting.is_some() || slot.inquiry.is_some() || slot.call;
+                slot.call = false;
+                if slot.connection.is_some() || !wanted {
+                    continue;
+                }
+            }
+            match self.call(&rules).await {
+                Ok(channel) if self.id < rules.me => {
+                    debug!("election port: connected to server {}", self.id);
+                    self.keep(channel, deliver.clone());
+                }
+                // The peer with the larger id opens the lasting connection. This one only asked for it.
+                Ok(channel) => {
+                    tokio::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
+                    let mut slot = self.slot.lock();
+                    slot.calls += 1;
+                    if slot.calls >= MAX_UNANSWERED_CALLS && slot.connection.is_none() {
+                        self.reach.failed(format!(
+                            "it accepts connections but does not connect back. Check that its zoo.cfg lists server {} \
+                             and that no firewall blocks connections to this server's election port",
+                            rules.me
+                        ));
+                    }
+                }
+                Err(why) => {
+                    let is_refused = matches!(why, Unreachable::Refused(_));
+                    self.reach.failed(why.to_string());
+                    if is_refused {
+                        deliver(Input::Refused { by: self.id });
+                    }
+                }
+            }
+        }
+    }
+
+    /// Closes a connection that only asked the peer to connect back. If the peer refuses, it sends the reason first.
+    async fn close_call(self: Arc<Self>, channel: Channel) {
+        let Channel { mut reader, writer, mut received, .. } = channel;
+        // The peer may have closed the connection first.
+        let _ = writer.close().await;
+        match reader.read_buf(&mut received).await {
+            Ok(_) => expect_message(&received).unwrap_or_else(|why| self.refused(&why)),
+            Err(e) if e.kind() == io::ErrorKind::InvalidData => self.refused(&e.into()),
+            Err(e) => debug!("election port: server {} closed the connection: {e}", self.id),
+        }
+    }
+
+    /// Records that a connection ended because of TLS or SASL.
+    fn refused(&self, why: &HandshakeError) {
+        self.reach.failed(why.to_string());
+        let mut slot = self.slot.lock();
+        (slot.was_refused, slot.calls) = (true, 0);
+    }
+
+    /// Connects to the peer at one of its known addresses and identifies this server.
+    async fn call(&self, rules: &Rules) -> Result<Channel, Unreachable> {
+        let to_try = self.places.lock().to_try(rules.connect_timeout);
+        let mut failed = None;
+        for (place, limit) in to_try {
+            match place.connect(limit).await {
+                Ok(stream) => {
+                    listen::tune(&stream, KEEPALIVE_TIMEOUT);
+                    let initial = rules.initial.lock().clone();
+                    let handshake = rules.security.connect(&place.host, stream, &initial);
+                    let channel = within(rules.handshake_timeout, handshake).await;
+                    let channel = channel.map_err(|e| Unreachable::Failed(place.clone(), e.to_string()))?;
+                    self.note_place(&place);
+                    return Ok(channel);
+                }
+                // The configured address is tried first, and its error is what an operator needs to know.
+                Err(why) => failed = failed.or(Some(why)),
+            }
+        }
+        Err(failed.unwrap_or_else(|| Unreachable::Refused(self.places.lock().listed.clone())))
+    }
+
+    /// Uses a new connection instead of the current one.
+    pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
+        let Channel { reader, writer, received, remote } = channel;
+        let remote = remote.map(|address| address.ip().to_canonical());
+        // After a refusal, only a notification shows that the peer accepts this server.
+        if !self.slot.lock().was_refused {
+            self.reach.succeeded();
+        }
+        let mut slot = self.slot.lock();
+        slot.end_connection();
+        slot.connections += 1;
+        slot.calls = 0;
+        // Waiting messages may be outdated. The core sends its current notification.
+        (slot.waiting, slot.inquiry) = (None, None);
+        let number = slot.connections;
+        let wake = Arc::new(Notify::new());
+        deliver(Input::ElectionConnected { with: self.id });
+        let (peer, woken, since) = (self.clone(), wake.clone(), Instant::now());
+        let task = tokio::spawn(async move {
+            let pulse = Pulse { heard: Mutex::new(since), asked: Mutex::new(since), wake: Notify::new() };
+            let ended = tokio::select! {
+                ended = peer.receive(number, reader, received, deliver, &pulse) => ended,
+                ended = peer.send(writer, &woken, &pulse) => ended,
+                () = pulse.stops() => Err("it does not respond".into()),
+            };
+            match ended {
+                Ok(()) => debug!("election port: server {} closed the connection", peer.id),
+                Err(why) => info!("election port: closing the connection to server {}: {why}", peer.id),
+            }
+            let mut slot = peer.slot.lock();
+            if slot.is_current(number) {
+                slot.connection = None;
+                slot.call |= since.elapsed() >= STABLE_CONNECTION_AGE;
+                if slot.waiting.is_some() || slot.call {
+                    peer.wake.notify_one();
+                }
+            }
+        });
+        slot.connection = Some(Connection { number, remote, task: task.abort_handle(), wake });
+    }
+
+    async fn receive(
+        &self,
+        number: u64,
+        mut read: Reader,
+        mut buf: BytesMut,
+        deliver: Arc<Deliver>,
+        pulse: &Pulse,
+    ) -> Result<(), String> {
+        loop {
+            if let Err(why) = expect_message(&buf) {
+                self.refused(&why);
+                return Ok(());
+            }
+            while let Some(payload) = split_frame(&mut buf, MAX_MESSAGE).map_err(|e| e.to_string())? {
+                if payload.is_empty() {
+                    return Err("it sent an empty message".into());
+                }
+                match Notification::decode(payload) {
+                    Ok(note) => {
+                        // A message from a replaced connection must not count for the new one.
+                        let mut slot = self.slot.lock();
+                        if std::mem::take(&mut slot.was_refused) {
+                            self.reach.succeeded();
+                        }
+                        if slot.is_current(number) {
+                            deliver(Input::Notification { from: self.id, notification: note });
+                        }
+                    }
+                    Err(e) => warn!("election port: ignoring an invalid message from server {}: {e}", self.id),
+                }
+            }
+            match read.read_buf(&mut buf).await {
+                Ok(0) => return Ok(()),
+                Ok(_) => *pulse.heard.lock() = Instant::now(),
+                Err(e) if e.kind() == io::ErrorKind::ConnectionReset => return Ok(()),
+                Err(e) if e.kind() == io::ErrorKind::InvalidData => {
+                    self.refused(&e.into());
+                    return Ok(());
+                }
+                Err(e) => return Err(e.to_string()),
+            }
+        }
+    }
+
+    async fn send(&self, mut write: Writer, wake: &Notify, pulse: &Pulse) -> Result<(), String> {
+        loop {
+            wake.notified().await;
+            let (message, inquiry) = {
+                let mut slot = self.slot.lock();
+                (slot.waiting.take(), slot.inquiry.take())
+            };
+            if let Some(message) = message {
+                write.write_all(&message).await.map_err(|e| e.to_string())?;
+            }
+            let is_quiet = pulse.heard.lock().elapsed() >= IDLE_BEFORE_INQUIRY;
+            if let Some(inquiry) = inquiry.filter(|inquiry| inquiry.is_wanted || is_quiet) {
+                *pulse.asked.lock() = Instant::now();
+                pulse.wake.notify_one();
+                write.write_all(&inquiry.message).await.map_err(|e| e.to_string())?;
+            }
+        }
+    }
+}
+
+impl Pulse {
+    /// Returns when the peer has not responded to an inquiry in time.
+    async fn stops(&self) {
+        loop {
+            self.wake.notified().await;
+            let asked = *self.asked.lock();
+            sleep(INQUIRY_TIMEOUT).await;
+            if *self.heard.lock() < asked {
+                return;
+            }
+        }
+    }
+}

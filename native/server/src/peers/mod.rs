@@ -1,0 +1,8 @@
+//! Connections between servers: the quorum port and the election port.
+
+mod channel;
+pub mod election;
+mod peer_listener;
+pub mod peer_security;
+pub mod quorum;
+mod quorum_sasl;

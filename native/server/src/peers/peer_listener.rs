@@ -1,0 +1,189 @@
+//! The listeners of the quorum port and the election port. They move when a reconfiguration changes this server's line.
+
+use crate::config_file::{ServerLine, ZooCfg, bracketed, reachable_lines};
+use crate::net::listen::{ListenError, listen, listen_patiently};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+use tokio::net::{TcpListener, lookup_host};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+use tracing::{info, warn};
+use zebu_core::config::Membership;
+
+/// The pause between two attempts to open a new address.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// How long an address may fail without a warning. If two servers swap ports, one has to wait for the other.
+const FIRST_WARNING: Duration = Duration::from_secs(1);
+
+/// The time between two warnings.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// A port for other servers.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum PeerPort {
+    Quorum,
+    Election,
+}
+
+impl PeerPort {
+    fn name(self) -> &'static str {
+        match self {
+            PeerPort::Quorum => "quorum port",
+            PeerPort::Election => "election port",
+        }
+    }
+
+    fn of(self, line: &ServerLine) -> u16 {
+        match self {
+            PeerPort::Quorum => line.quorum_port,
+            PeerPort::Election => line.election_port,
+        }
+    }
+
+    fn address(self, line: &ServerLine, cfg: &ZooCfg) -> Address {
+        // A server that lists itself as 0.0.0.0 may not have the address under which the others know it.
+        let wildcard = cfg.own_line().filter(|own| own.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()));
+        let host = (!cfg.quorum_listen_on_all_ips).then(|| wildcard.unwrap_or(line).host.clone());
+        Address { host, port: self.of(line) }
+    }
+}
+
+/// Where to listen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Address {
+    /// `None` for all addresses of the machine.
+    host: Option<String>,
+    port: u16,
+}
+
+/// A handle to the task that keeps one port open.
+pub(super) struct PeerListener {
+    port: PeerPort,
+    wanted: watch::Sender<Vec<Address>>,
+}
+
+impl PeerListener {
+    /// Opens the port of `own`. `accept` starts the task of a listener; the task is aborted to close it.
+    pub async fn start(
+        port: PeerPort,
+        cfg: &ZooCfg,
+        own: &ServerLine,
+        accept: impl Fn(TcpListener) -> JoinHandle<()> + Send + Sync + 'static,
+    ) -> Result<PeerListener, ListenError> {
+        let (address, key) = (port.address(own, cfg), format!("server.{}", cfg.id));
+        let first =
+            listen_patiently(address.host.as_deref(), address.port, port.name(), &key, cfg.bind_retries).await?;
+        let mut listeners = Listeners { port, key, accept: Box::new(accept), open: Vec::new() };
+        listeners.add(&address, first);
+
+        let (wanted, changes) = watch::channel(vec![address]);
+        tokio::spawn(listeners.run(changes));
+        Ok(PeerListener { port, wanted })
+    }
+
+    /// A handle without a listener.
+    #[cfg(test)]
+    pub fn unused(port: PeerPort) -> PeerListener {
+        PeerListener { port, wanted: watch::Sender::new(Vec::new()) }
+    }
+
+    /// Moves to this server's newest address. A server that is no member stays where it is.
+    pub fn follow(&self, members: &Membership, cfg: &ZooCfg) {
+        let newest = reachable_lines(members, &cfg.servers);
+        let Some(own) = newest.get(&cfg.id) else { return };
+
+        // Servers that don't know of an open reconfiguration need the old address, unless it has a new use.
+        let committed = Membership { committed: members.committed.clone(), proposed: None };
+        let old = reachable_lines(&committed, &cfg.servers).remove(&cfg.id).filter(|old| {
+            let has_port = |line: &ServerLine| [line.quorum_port, line.election_port].contains(&self.port.of(old));
+            !newest.values().any(|line| line.host == old.host && has_port(line))
+        });
+
+        self.wanted.send_replace(old.iter().chain([own]).map(|line| self.port.address(line, cfg)).collect());
+    }
+}
+
+/// The open listeners of one port.
+struct Listeners {
+    port: PeerPort,
+    /// The key of this server's line.
+    key: String,
+    accept: Box<dyn Fn(TcpListener) -> JoinHandle<()> + Send + Sync>,
+    open: Vec<Open>,
+}
+
+struct Open {
+    /// The addresses that it serves. There are several if a host has several names.
+    addresses: Vec<Address>,
+    bound: Option<SocketAddr>,
+    task: JoinHandle<()>,
+}
+
+impl Listeners {
+    /// Follows the changes, and retries until the newest one has succeeded.
+    async fn run(mut self, mut changes: watch::Receiver<Vec<Address>>) {
+        while changes.changed().await.is_ok() {
+            let mut warn_at = Instant::now() + FIRST_WARNING;
+            loop {
+                let wanted = changes.borrow_and_update().clone();
+                let Err(error) = self.move_to(&wanted).await else { break };
+                if warn_at <= Instant::now() {
+                    warn_at = Instant::now() + WARNING_INTERVAL;
+                    warn!(
+                        "{}. Other servers may not reach this one; retrying. Make the address available, or change {} \
+                         with reconfig",
+                        error.without_advice(),
+                        self.key
+                    );
+                }
+                sleep(RETRY).await;
+            }
+        }
+    }
+
+    async fn move_to(&mut self, wanted: &[Address]) -> Result<(), ListenError> {
+        let mut result = Ok(());
+        for address in wanted {
+            result = self.open(address).await.and(result);
+        }
+
+        // A host that this machine doesn't have may be translated to the old one, so that stays open. But whoever uses
+        // the new address may be waiting for the old one.
+        if result.as_ref().is_err_and(|error| !error.is_in_use) {
+            return result;
+        }
+        for unneeded in self.open.extract_if(.., |open| !open.addresses.iter().any(|old| wanted.contains(old))) {
+            unneeded.task.abort();
+        }
+        result
+    }
+
+    /// Listens at an address, unless that is so already.
+    async fn open(&mut self, address: &Address) -> Result<(), ListenError> {
+        if self.open.iter().any(|open| open.addresses.contains(address)) {
+            return Ok(());
+        }
+
+        let (host, port) = (address.host.as_deref(), address.port);
+        // If the host can't be resolved, `listen` reports that.
+        if let Some(host) = host
+            && let Ok(mut resolved) = lookup_host((host, port)).await
+            && let Some(same) = resolved.find_map(|at| self.open.iter().position(|open| open.bound == Some(at)))
+        {
+            self.open[same].addresses.push(address.clone());
+            return Ok(());
+        }
+
+        let listener = listen(host, port, None, self.port.name(), &self.key).await?;
+        info!("{}: listening on {}:{port} after a reconfiguration", self.port.name(), bracketed(host.unwrap_or("*")));
+        self.add(address, listener);
+        Ok(())
+    }
+
+    fn add(&mut self, address: &Address, listener: TcpListener) {
+        let bound = listener.local_addr().ok();
+        self.open.push(Open { addresses: vec![address.clone()], bound, task: (self.accept)(listener) });
+    }
+}

@@ -1,0 +1,228 @@
+//! Sends a learner what the leader no longer has as transactions in memory: the log from the disk, or a snapshot.
+//!
+//! A separate thread produces both piece by piece, as fast as the learner receives them. So even a large sync needs
+//! little memory and does not slow down clients.
+
+use super::log_stream::{LogStream, LogStreamError};
+use crate::store::live_snapshot::LiveSnapshot;
+use crate::support::files::{self, FileError};
+use bytes::{Bytes, BytesMut};
+use std::path::PathBuf;
+use tokio::sync::mpsc::Sender;
+use tracing::{info, warn};
+use zebu_core::id::{ConnId, Zxid};
+use zebu_core::input::Input;
+use zebu_core::protocol_event::SyncKind;
+use zebu_core::wire::peer::{PeerMsg, SnapFrame};
+use zebu_core::zab::sync::{HistoryFault, HistoryRequest, joins_log};
+
+/// The size of a piece in bytes.
+const PIECE: usize = 256 << 10;
+
+/// How many pieces may wait to be sent.
+pub const PIECES: usize = 4;
+
+/// A learner keeps a DIFF in memory until it is synced. So many bytes of it don't count for `snapshotSizeFactor`, if they
+/// are in the file in which the learner's log ends.
+const FREE_BYTES: u64 = 16 << 20;
+
+/// The files of the history.
+#[derive(Clone, Debug)]
+pub struct HistoryFiles {
+    /// The folder of the snapshots.
+    pub snapshots: PathBuf,
+    /// The folder of the log.
+    pub logs: PathBuf,
+    /// `snapshotSizeFactor`: how large the log to send may be, relative to the snapshot, before a snapshot is sent instead.
+    pub size_factor: f64,
+}
+
+/// Why sending stops early.
+enum Stop {
+    /// The connection has ended.
+    Gone,
+    /// The log can't be read, or the snapshot can't be completed.
+    Fault(String),
+}
+
+impl From<FileError> for Stop {
+    fn from(error: FileError) -> Stop {
+        Stop::Fault(error.to_string())
+    }
+}
+
+impl From<LogStreamError> for Stop {
+    fn from(error: LogStreamError) -> Stop {
+        Stop::Fault(error.to_string())
+    }
+}
+
+/// Passes the requested history to the connection's writer and reports the result to the core. `snapshot` is sent if the
+/// log is not good enough.
+pub fn send(
+    files: &HistoryFiles,
+    conn: ConnId,
+    request: HistoryRequest,
+    snapshot: Option<LiveSnapshot>,
+    pieces: &Sender<Bytes>,
+    tell: &dyn Fn(Input),
+) {
+    let mut out = Out { pieces, buf: BytesMut::new() };
+    let begun = |kind| tell(Input::HistoryBegun { conn, kind });
+    let done = match (request, snapshot) {
+        (HistoryRequest::Begin { last, upto, .. }, Some(snapshot)) => {
+            files.begin(&mut out, last, snapshot, upto, &begun)
+        }
+        (HistoryRequest::Begin { .. }, None) => {
+            return tell(Input::HistoryFailed { conn, why: HistoryFault::NotThere });
+        }
+        (HistoryRequest::Continue { after, upto }, _) => files.go_on(&mut out, after, upto),
+    };
+
+    match done.and_then(|upto| out.flush().map(|()| upto)) {
+        Ok(upto) => tell(Input::HistorySent { conn, upto }),
+        // The connection itself reports that to the core.
+        Err(Stop::Gone) => {}
+        Err(Stop::Fault(why)) => {
+            warn!(
+                "quorum connection {conn}: can't bring a learner up to date: {why}. It gets a snapshot when it returns"
+            );
+            tell(Input::HistoryFailed { conn, why: HistoryFault::Interrupted });
+        }
+    }
+}
+
+/// The position in the log from which a learner continues.
+struct Found {
+    /// The first transaction that it is missing.
+    first: (Zxid, Bytes),
+    log: LogStream,
+}
+
+/// Collects packets and passes them to the connection's writer.
+struct Out<'a> {
+    pieces: &'a Sender<Bytes>,
+    buf: BytesMut,
+}
+
+impl Out<'_> {
+    fn packet(&mut self, packet: &PeerMsg) -> Result<(), Stop> {
+        packet.encode(&mut self.buf);
+        self.hand_over_pieces()
+    }
+
+    fn hand_over_pieces(&mut self) -> Result<(), Stop> {
+        if self.buf.len() < PIECE { Ok(()) } else { self.flush() }
+    }
+
+    fn flush(&mut self) -> Result<(), Stop> {
+        if self.buf.is_empty() {
+            return Ok(());
+        }
+        let piece = std::mem::take(&mut self.buf).freeze();
+        self.pieces.blocking_send(piece).map_err(|_| Stop::Gone)
+    }
+}
+
+impl HistoryFiles {
+    /// Sends a learner the log after `last` if possible, otherwise the snapshot. Returns the last transaction that was sent.
+    fn begin(
+        &self,
+        out: &mut Out<'_>,
+        last: Option<Zxid>,
+        snapshot: LiveSnapshot,
+        upto: Zxid,
+        begun: &dyn Fn(SyncKind),
+    ) -> Result<Zxid, Stop> {
+        if let Some(last) = last.filter(|_| self.size_factor >= 0.0) {
+            match self.find(last, snapshot.file_size() as f64 * self.size_factor) {
+                Ok(Some(Found { first, log })) => {
+                    drop(snapshot);
+                    begun(SyncKind::Diff);
+                    out.packet(&PeerMsg::Diff { target: upto })?;
+                    return send_log(out, log, Some(first), last, upto);
+                }
+                Ok(None) => {}
+                Err(error) => {
+                    warn!("can't read the log after zxid {last}: {error}; sending the learner a snapshot instead")
+                }
+            }
+        }
+
+        begun(SyncKind::Snap);
+        send_snapshot(out, snapshot)
+    }
+
+    /// Finds the position for a learner whose log ends at `last`. `None` if its log does not match, or if the log after
+    /// that is larger than `limit`.
+    fn find(&self, last: Zxid, limit: f64) -> Result<Option<Found>, LogStreamError> {
+        let mut log = LogStream::open(&self.logs, last)?;
+        if log.further_files() as f64 > limit {
+            return Ok(None);
+        }
+
+        let Some(first) = log.next_entry()? else { return Ok(None) };
+        let is_short = log.remaining().saturating_sub(FREE_BYTES) as f64 <= limit;
+        Ok((is_short && joins_log(last, log.before(), first.0)).then_some(Found { first, log }))
+    }
+
+    /// Sends the log after a transaction that the learner has. After a snapshot file all log files are kept; otherwise the
+    /// log has to prove that no transaction is missing.
+    fn go_on(&self, out: &mut Out<'_>, after: Zxid, upto: Zxid) -> Result<Zxid, Stop> {
+        let is_snapshot = files::snapshots(&self.snapshots)?.iter().any(|(zxid, ..)| *zxid == after);
+        let mut log = LogStream::open(&self.logs, after)?;
+        let first = log.next_entry()?;
+        let joins = first
+            .as_ref()
+            .is_some_and(|(next, _)| (is_snapshot && next.follows(after)) || joins_log(after, log.before(), *next));
+        if !joins {
+            let next = first.map_or("nothing".into(), |(next, _)| next.to_string());
+            return Err(Stop::Fault(format!(
+                "{}: the log does not continue from transaction {after} (next in the log: {next})",
+                self.logs.display()
+            )));
+        }
+        send_log(out, log, first, after, upto)
+    }
+}
+
+/// Sends the transactions after `from` up to `upto`, each with its COMMIT.
+fn send_log(
+    out: &mut Out<'_>,
+    mut log: LogStream,
+    first: Option<(Zxid, Bytes)>,
+    from: Zxid,
+    upto: Zxid,
+) -> Result<Zxid, Stop> {
+    let (mut sent, mut next) = (from, first);
+    while let Some((zxid, txn)) = next.take_if(|(zxid, _)| *zxid <= upto) {
+        out.packet(&PeerMsg::Proposal { zxid, txn })?;
+        out.packet(&PeerMsg::Commit { zxid })?;
+        sent = zxid;
+        if sent < upto {
+            next = log.next_entry()?;
+        }
+    }
+    if sent == upto {
+        Ok(sent)
+    } else {
+        Err(Stop::Fault(format!("the log ends at {sent}, although transactions up to {upto} had been written to disk")))
+    }
+}
+
+/// Sends a SNAP and returns its zxid.
+fn send_snapshot(out: &mut Out<'_>, mut snapshot: LiveSnapshot) -> Result<Zxid, Stop> {
+    info!("sending a snapshot of {} znodes at {} to a learner", snapshot.znodes(), snapshot.zxid());
+    let frame = SnapFrame::new(snapshot.zxid());
+    out.buf.extend_from_slice(&frame.before);
+
+    while let Some(piece) = snapshot.next_piece().map_err(|error| Stop::Fault(error.to_string()))? {
+        out.buf.extend_from_slice(&piece);
+        out.hand_over_pieces()?;
+    }
+    out.buf.extend_from_slice(frame.after);
+    Ok(snapshot.zxid())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,127 @@
+//! Reads the transactions after a given one from log files while the server keeps writing them.
+
+use crate::store::log::source::{FileSource, scan};
+use crate::store::log_index::LogIndex;
+use crate::support::files::{self, FileError, ReadAhead};
+use bytes::Bytes;
+use std::collections::VecDeque;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use zebu_core::disk::txn_log::{LogEnd, LogScanner};
+use zebu_core::id::Zxid;
+
+/// Why the log can't be read further.
+#[derive(Debug, thiserror::Error)]
+pub enum LogStreamError {
+    /// A file can't be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// A file is damaged, or transactions are missing.
+    #[error("{path}: transactions between {last} and {found} are missing", path = path.display())]
+    Hole { path: PathBuf, found: Zxid, last: Zxid },
+}
+
+/// Iterates over the transactions, in constant memory.
+pub struct LogStream {
+    after: Zxid,
+    before: Option<Zxid>,
+    last: Option<Zxid>,
+    /// The files that are not read yet. If one is purged meanwhile, the stream ends with an error.
+    files: VecDeque<PathBuf>,
+    open: Option<(PathBuf, LogScanner<FileSource>)>,
+    /// Whether the last file ended with an incomplete record.
+    torn: bool,
+    further_files: u64,
+    remaining: u64,
+    index: LogIndex,
+}
+
+impl LogStream {
+    /// Starts with the file that contains `after`, if it still exists.
+    ///
+    /// # Errors
+    /// The files can't be listed.
+    pub fn open(dir: &Path, after: Zxid) -> Result<LogStream, FileError> {
+        let index = LogIndex::read_own(dir)?;
+        let all = files::logs(dir)?;
+        let first = all.iter().rposition(|(first, _)| *first <= after).unwrap_or(0);
+        let files: VecDeque<_> = all.into_iter().skip(first).map(|(_, path)| path).collect();
+
+        let (mut remaining, mut further_files) = (0, 0);
+        for path in files.iter().rev() {
+            let file = std::fs::metadata(path).map_err(FileError::new("can't get the size of", path))?;
+            further_files = remaining;
+            remaining += file.len().min(file.blocks() * 512);
+        }
+        Ok(LogStream {
+            after,
+            before: None,
+            last: None,
+            files,
+            open: None,
+            torn: false,
+            further_files,
+            remaining,
+            index,
+        })
+    }
+
+    /// The last transaction in the log up to `after`; known after the first call of [`LogStream::next_entry`].
+    pub fn before(&self) -> Option<Zxid> {
+        self.before
+    }
+
+    /// The size of the files on disk, without the first one.
+    pub fn further_files(&self) -> u64 {
+        self.further_files
+    }
+
+    /// Roughly the size of the log that is not read yet.
+    pub fn remaining(&self) -> u64 {
+        self.remaining
+    }
+
+    /// The next transaction; `None` at the end. There may be a gap between [`LogStream::before`] and the first one if the
+    /// server once replaced its data by a leader's snapshot; the caller has to check that.
+    ///
+    /// # Errors
+    /// A transaction after the last returned one is missing or damaged.
+    pub fn next_entry(&mut self) -> Result<Option<(Zxid, Bytes)>, LogStreamError> {
+        loop {
+            let Some((path, scanner)) = &mut self.open else {
+                let Some(path) = self.files.pop_front() else { return Ok(None) };
+                let scanner = scan(&path, ReadAhead::Off)?;
+                self.open = Some((path, scanner));
+                continue;
+            };
+            let Some(record) = scanner.next_record()? else {
+                self.torn = !matches!(scanner.end(), Some(LogEnd::Clean { .. }));
+                // Damage before the requested transactions does not matter.
+                if self.last.is_some() || !scanner.skip_damage() {
+                    self.open = None;
+                }
+                continue;
+            };
+            self.remaining = self.remaining.saturating_sub(record.entry.len() as u64);
+            let zxid = record.zxid;
+            if zxid <= self.after {
+                self.before = Some(zxid);
+                self.torn = false;
+                continue;
+            }
+            // If a new epoch follows an incomplete file, the zxids would not show missing transactions.
+            let last = self.last.or(self.before);
+            let ends_torn = last.is_some_and(|last| self.torn && zxid.epoch() != last.epoch());
+            // Nor would they show a missing file.
+            let previous = self.last.unwrap_or(self.after);
+            let skips =
+                zxid.epoch() != previous.epoch() && self.index.next_after(previous).is_some_and(|next| next < zxid);
+            if ends_torn || (skips && zxid.follows(previous)) || self.last.is_some_and(|last| !zxid.follows(last)) {
+                let last = last.unwrap_or(self.after);
+                return Err(LogStreamError::Hole { path: path.clone(), found: zxid, last });
+            }
+            (self.last, self.torn) = (Some(zxid), false);
+            return Ok(Some((zxid, record.entry)));
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Counts the memory of a connection's task, and releases what a burst has left.
+
+use super::Connection;
+use crate::clients::memory::{SMALL, Usage};
+use std::time::{Duration, Instant};
+use zebu_core::input::Input;
+
+/// The most memory that a connection keeps in its lists for good.
+const LISTS_KEPT: usize = 8 << 10;
+
+/// How long it keeps more. A busy connection should not allocate them for each batch.
+const TRIM_AFTER: Duration = Duration::from_secs(1);
+
+impl Connection {
+    /// Reports how much memory this connection uses, and since when its client has hardly read anything.
+    pub(super) fn report(&mut self, unread_since: Option<Instant>) {
+        let usage = self.usage();
+        // Messages pile up in the outbox of a client that doesn't read, however little this task holds.
+        let matters = usage.total() > SMALL || (unread_since.is_some() && self.handle.has_messages());
+        if std::mem::replace(&mut self.has_reported, matters) || matters {
+            self.handle.holds(usage, unread_since.filter(|_| matters));
+            self.context.conns.relieve_if_full();
+        }
+    }
+
+    pub(super) fn usage(&self) -> Usage {
+        // Outstanding requests may be slices of the receive buffer.
+        let requests = self.incoming.peak().max(self.incoming.bytes.len() + self.metrics.waiting_bytes());
+        let listing = self.steps.listing().map_or(0, |_| self.listing_bytes);
+        let found = self.found.as_ref().map_or(0, |read| read.size);
+        let own = requests + listing + found + self.out.len() + self.list_bytes();
+        Usage { own, shared: self.link.waiting_event_bytes() } + self.inbox.usage() + self.steps.content()
+    }
+
+    /// The capacity of the lists that grow with the requests in flight.
+    fn list_bytes(&self) -> usize {
+        self.metrics.list_bytes() + self.steps.list_bytes() + self.submits.capacity() * size_of::<Input>()
+    }
+
+    /// When [`Connection::trim`] is due.
+    pub(super) fn next_trim(&mut self) -> Option<Instant> {
+        if self.trim_at.is_none() && self.list_bytes() > LISTS_KEPT {
+            self.trim_at = Some(Instant::now() + TRIM_AFTER);
+        }
+        self.trim_at
+    }
+
+    /// Releases the unused capacity of all lists.
+    pub(super) fn trim(&mut self) {
+        self.trim_at = None;
+        self.link.shrink_to_fit();
+        self.metrics.shrink_to_fit();
+        self.steps.shrink_to_fit();
+        self.submits.shrink_to_fit();
+        self.large_waiting.shrink_to_fit();
+    }
+}

@@ -1,0 +1,615 @@
+//! One client connection. Its task decodes frames, answers reads, submits writes to the owner thread and sends responses.
+
+mod disk_wait;
+mod finishing;
+mod incoming;
+mod kerberos;
+mod memory;
+mod read_allowance;
+mod reading;
+mod sizes;
+mod spare;
+mod steps;
+pub mod stream;
+#[cfg(test)]
+mod tests;
+mod writing;
+
+use super::connection_metrics::ConnectionMetrics;
+use crate::audit::WriteAudit;
+use crate::clients::client_conns::ConnHandle;
+use crate::clients::events::{EventRun, frames};
+use crate::clients::message_queue::{MessageQueue, Queued};
+use crate::context::ServerContext;
+use crate::context::trace_mask::Kind;
+use crate::kerberos::{Acceptor, Exchange};
+use crate::monitoring::four_letter;
+use crate::store::backlog::Source;
+use bytes::{Bytes, BytesMut};
+use incoming::Incoming;
+use read_allowance::ReadAllowance;
+use reading::FoundRead;
+use sizes::WRITE_SIZE;
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+use steps::{Step, Steps};
+use stream::{Stream, WriteError};
+use tokio::io::AsyncReadExt as _;
+use tokio::time::{sleep, sleep_until};
+use tracing::{Level, debug, enabled, trace, warn};
+use zebu_core::client_conn::{ClientConn, ClientConnEffect, Message};
+use zebu_core::effect::{CloseReason, ToClient};
+use zebu_core::id::ClientConnId;
+use zebu_core::input::{Input, Submission};
+use zebu_core::server::ReadStore as _;
+use zebu_core::tree::preload::PRELOAD_COUNT;
+use zebu_core::wire::client::{put_reply, reply_frame};
+use zebu_core::wire::op::OpCode;
+
+/// The most outstanding requests of a connection. Above this limit nothing is read from it.
+const PENDING_MAX: usize = 1000;
+
+/// The same limit for the bytes of its outstanding requests.
+const PENDING_BYTES_MAX: usize = 16 << 20;
+
+/// The longest list of effects that a connection keeps for reuse.
+const EFFECTS_KEPT: usize = 4;
+
+/// With fewer reads in a row, loading their znodes together gains nothing.
+const PRELOAD_FROM: usize = 3;
+
+/// Why [`Connection::serve`] has returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Served {
+    /// The connection is closed.
+    Ended,
+    /// It must be closed with [`Connection::finish`].
+    Closing,
+}
+
+/// The state of a connection's task.
+pub struct Connection {
+    link: ClientConn,
+    handle: Arc<ConnHandle>,
+    context: Arc<ServerContext>,
+    opened: Instant,
+    /// Whether the first bytes may still turn out to be a four-letter word.
+    is_new: bool,
+    incoming: Incoming,
+    /// Responses that are not written yet.
+    out: BytesMut,
+    steps: Steps,
+    /// An empty list for the link's effects, so that none has to be allocated for each request.
+    effects: Vec<ClientConnEffect>,
+    /// Messages from the server that are not processed yet.
+    inbox: MessageQueue,
+    /// A read whose response follows the messages in `inbox`, and precedes all later ones.
+    found: Option<Box<FoundRead>>,
+    /// The memory of a response that is being sent in pieces, and when to measure it again.
+    listing_bytes: usize,
+    look_at: Instant,
+    /// Whether the handle has a report that must be kept up to date.
+    has_reported: bool,
+    trim_at: Option<Instant>,
+    submits: Vec<Input>,
+    allowance: ReadAllowance,
+    metrics: ConnectionMetrics,
+    audit: Option<WriteAudit>,
+    kerberos: Option<Exchange>,
+    /// How many of its requests are included in the total of outstanding requests.
+    counted: usize,
+    /// The bytes of its large requests that are included in the total.
+    large: usize,
+    /// The counted bytes of each outstanding request; empty if there is no limit.
+    large_waiting: VecDeque<usize>,
+    /// The counted bytes of the frame that is being received, once its size has been checked.
+    announced: Option<usize>,
+    /// If the last request was a closeSession, the time until which the client is expected to send nothing more.
+    silent_until: Option<Instant>,
+    /// Whether the next frame was left unprocessed because of the disk.
+    waits_for_disk: bool,
+    closing: Option<CloseReason>,
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        if let Some(audit) = &mut self.audit {
+            self.handle.drain_into(&mut self.inbox);
+            self.inbox.own().for_each(|msg| audit.answered(msg));
+        }
+        if self.context.limits.throttles() {
+            self.context.metrics.counters.stale_requests_dropped.fetch_add(self.incoming.frames(), Relaxed);
+        }
+        self.context.metrics.outstanding.fetch_sub(self.counted as i64, Relaxed);
+        self.context.limits.release(self.large);
+    }
+}
+
+impl Connection {
+    /// Creates a connection whose link already has these `effects`.
+    pub fn new(
+        link: ClientConn,
+        effects: Vec<ClientConnEffect>,
+        handle: Arc<ConnHandle>,
+        context: Arc<ServerContext>,
+    ) -> Connection {
+        let now = Instant::now();
+        let mut steps = Steps::default();
+        steps.extend(effects);
+        Connection {
+            audit: context.audit.clone().map(|log| WriteAudit::new(log, handle.remote.ip())),
+            kerberos: context.kerberos.as_ref().map(Acceptor::exchange),
+            allowance: ReadAllowance::new(context.cfg.max_buffer),
+            link,
+            handle,
+            context,
+            opened: now,
+            is_new: true,
+            incoming: Incoming::new(now),
+            out: BytesMut::new(),
+            steps,
+            effects: Vec::new(),
+            inbox: MessageQueue::default(),
+            found: None,
+            listing_bytes: 0,
+            look_at: now,
+            has_reported: false,
+            trim_at: None,
+            submits: Vec::new(),
+            metrics: ConnectionMetrics::new(now),
+            counted: 0,
+            large: 0,
+            large_waiting: VecDeque::new(),
+            announced: None,
+            silent_until: None,
+            waits_for_disk: false,
+            closing: None,
+        }
+    }
+
+    fn id(&self) -> ClientConnId {
+        self.link.id()
+    }
+
+    /// Serves the client until either side closes the connection.
+    pub async fn run(mut self, mut stream: impl Stream) {
+        if self.serve(&mut stream).await == Served::Closing {
+            self.finish(&mut stream).await;
+        }
+    }
+
+    /// Like [`Connection::run`], but leaves the last responses to the caller.
+    pub async fn serve(&mut self, stream: &mut impl Stream) -> Served {
+        let (remote, opened) = (self.handle.remote, self.opened);
+        // One timer for the whole connection. Moving it to a later time is cheap, and setting a new one is not.
+        let mut timer = pin!(sleep_until(opened.into()));
+        loop {
+            let limit = match self.link.session() {
+                Some(_) => self.incoming.heard + self.silence_limit(),
+                None => opened + self.silence_limit(),
+            };
+            let wake_at = self.next_trim().map_or(limit, |at| at.min(limit));
+            if timer.deadline() != wake_at.into() {
+                timer.as_mut().reset(wake_at.into());
+            }
+            let stalled = self.is_stalled();
+            // While requests are throttled, a little is read ahead to detect closed connections and to know how long
+            // requests wait.
+            let may_read = if stalled || self.waits_for_disk { self.incoming.has_room() } else { self.may_read() };
+            if may_read {
+                self.incoming.make_room();
+            }
+            self.report(None);
+            tokio::select! {
+                biased;
+                () = self.handle.woken() => {}
+                read = stream.read_buf(&mut self.incoming.bytes), if may_read => match read {
+                    Ok(0) => {
+                        self.count_drop();
+                        break;
+                    }
+                    Ok(count) => self.received(count),
+                    Err(e) => {
+                        debug!("client {remote}: {e}");
+                        self.count_drop();
+                        break;
+                    }
+                },
+                () = async { sleep(self.context.limits.rules.stall).await }, if stalled => {
+                    if !self.incoming.bytes.is_empty() {
+                        self.context.metrics.counters.request_throttle_wait_count.fetch_add(1, Relaxed);
+                    }
+                }
+                () = self.context.disk.room_for(Source::Client), if self.waits_for_disk => {}
+                () = &mut timer => {
+                    if wake_at < limit {
+                        self.trim();
+                        continue;
+                    }
+                    if self.link.session().is_none() {
+                        self.context.metrics.counters.sessionless_connections_expired.fetch_add(1, Relaxed);
+                    }
+                    debug!("client {remote}: closing connection, the client was silent for too long");
+                    break;
+                }
+            }
+            if self.is_new
+                && let Some(&word) = self.incoming.bytes.first_chunk::<4>()
+            {
+                if !four_letter::is_word(word) {
+                    self.is_new = false;
+                } else {
+                    let argument = self.incoming.bytes.get(4..).and_then(|rest| rest.first_chunk::<8>()).copied();
+                    if argument.is_none() && four_letter::takes_argument(word) {
+                        continue;
+                    }
+                    self.answer_word(stream, word, argument).await;
+                    return Served::Ended;
+                }
+            }
+            if self.handle.is_evicted() {
+                break;
+            }
+            self.take_messages();
+            loop {
+                self.process();
+                if self.out.is_empty() || self.closing.is_some() {
+                    break;
+                }
+                let is_full = self.out.len() >= WRITE_SIZE || !self.steps.is_empty() || !self.inbox.is_empty();
+                match self.write(stream).await {
+                    Ok(came) if came || is_full => {}
+                    Ok(_) => break,
+                    Err(WriteError::Io(e)) => {
+                        debug!("client {remote}: {e}");
+                        self.count_drop();
+                        return Served::Ended;
+                    }
+                    Err(WriteError::Evicted) => return Served::Ended,
+                    Err(e @ WriteError::SlowReader) => {
+                        warn!("client {remote}: closing connection, {e}");
+                        return Served::Ended;
+                    }
+                }
+            }
+            if let Some(why) = &self.closing {
+                match why {
+                    CloseReason::NotServing if self.link.session().is_none() => {
+                        self.context.metrics.counters.cnxn_closed_without_zk_server_running.fetch_add(1, Relaxed);
+                    }
+                    CloseReason::BadRequest(what) => warn!("client {remote}: closing connection: {what}"),
+                    why => debug!("client {remote}: closing connection: {why}"),
+                }
+                return Served::Closing;
+            }
+        }
+        Served::Ended
+    }
+
+    /// Answers a four-letter word and closes the connection.
+    async fn answer_word(&mut self, stream: &mut impl Stream, word: [u8; 4], argument: Option<[u8; 8]>) {
+        self.context.metrics.clients.with(|group| {
+            group.packets_received += 1;
+            group.bytes_received_count += 4;
+        });
+        let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
+        self.out = Bytes::from(answer).into();
+        match self.write(stream).await {
+            Ok(_) => self.finish(stream).await,
+            Err(e) => debug!("client {}: {e}", self.handle.remote),
+        }
+    }
+
+    /// Processes messages and frames until there is enough to write.
+    fn process(&mut self) {
+        spare::borrow(&mut self.out);
+        self.execute_steps();
+        self.waits_for_disk = false;
+        let (mut frames, mut preloaded) = (0, 0);
+        while self.closing.is_none()
+            && self.out.len() < WRITE_SIZE
+            && self.steps.is_empty()
+            && self.may_read()
+            && self.disk_admits_next()
+            && self.announce()
+        {
+            if frames >= preloaded && self.link.pending() == 0 {
+                preloaded = frames + self.preload();
+            }
+            frames += 1;
+            match self.incoming.take(self.context.cfg.max_buffer) {
+                Ok(None) => break,
+                Ok(Some((frame, _))) if frame.is_empty() => {
+                    self.closing = Some(CloseReason::BadRequest("the client sent an empty frame".into()));
+                }
+                Ok(Some((frame, arrived))) => self.on_frame(frame, arrived),
+                Err(e) => self.closing = Some(CloseReason::BadRequest(format!("{e} (jute.maxbuffer)"))),
+            }
+        }
+        if !self.submits.is_empty() {
+            self.context.owner.push_all(self.submits.drain(..));
+        }
+        if self.out.is_empty() {
+            spare::give_back(&mut self.out);
+        }
+        self.count();
+        self.metrics.flush(&self.handle, &self.context.metrics);
+    }
+
+    /// Loads the znodes of the getData requests that come next, and returns their number.
+    fn preload(&self) -> usize {
+        let reads = || self.incoming.next_bodies(OpCode::GetData).take(PRELOAD_COUNT);
+        let count = reads().count();
+        if count >= PRELOAD_FROM {
+            self.context.tree.read(|state| state.tree.preload_with_data(reads()));
+        }
+        count
+    }
+
+    fn traces(&self, kind: Kind) -> bool {
+        self.context.trace.includes(kind)
+    }
+
+    /// How long the client may be silent.
+    fn silence_limit(&self) -> Duration {
+        match self.link.session_timeout_ms() {
+            Some(ms) => Duration::from_millis(u64::try_from(ms).unwrap_or(0)),
+            None => self.context.cfg.sessionless_timeout,
+        }
+    }
+
+    /// Records that `count` bytes were received.
+    fn received(&mut self, count: usize) {
+        let now = Instant::now();
+        self.incoming.came(count, now);
+        self.metrics.heard(now);
+        self.handle.heard();
+    }
+
+    /// Counts a connection that the client closed or lost.
+    fn count_drop(&self) {
+        self.context.metrics.counters.connection_drop_count.fetch_add(1, Relaxed);
+    }
+
+    /// Takes the messages from the server.
+    fn take_messages(&mut self) {
+        if self.found.is_none() {
+            self.handle.drain_into(&mut self.inbox);
+        }
+    }
+
+    fn may_read(&self) -> bool {
+        let pending = self.link.pending();
+        let all = self.outstanding();
+        let has_room = pending < PENDING_MAX && self.metrics.waiting_bytes() < PENDING_BYTES_MAX;
+        (pending == 0 || (has_room && all < self.context.limits.rules.outstanding)) && !self.context.limits.stalls(all)
+    }
+
+    /// The number of outstanding requests of all connections, including recent changes of this one.
+    fn outstanding(&self) -> usize {
+        let uncounted = self.link.pending() as i64 - self.counted as i64;
+        usize::try_from(self.context.metrics.outstanding.load(Relaxed) + uncounted).unwrap_or(0)
+    }
+
+    /// Whether requests of all connections are throttled now.
+    fn is_stalled(&self) -> bool {
+        self.context.limits.stalls(self.outstanding())
+    }
+
+    /// Checks the size of the next frame before memory is allocated for it. False if it is refused.
+    fn announce(&mut self) -> bool {
+        if self.announced.is_some() || self.context.limits.rules.large_threshold.is_none() {
+            return true;
+        }
+        let Some(length) = self.incoming.bytes.first_chunk::<4>() else { return true };
+        match self.context.limits.announce(usize::try_from(i32::from_be_bytes(*length)).unwrap_or(0)) {
+            Some(bytes) => {
+                self.large += bytes;
+                self.announced = Some(bytes);
+                true
+            }
+            None => {
+                let why = "large requests already use too much memory (largeRequestMaxBytes)".into();
+                self.context.metrics.counters.large_requests_rejected.fetch_add(1, Relaxed);
+                self.closing = Some(CloseReason::BadRequest(why));
+                false
+            }
+        }
+    }
+
+    /// Updates the total of outstanding requests.
+    fn count(&mut self) {
+        let pending = self.link.pending();
+        if pending != self.counted {
+            self.context.metrics.outstanding.fetch_add(pending as i64 - self.counted as i64, Relaxed);
+            self.handle.pending.store(pending, Relaxed);
+            self.counted = pending;
+        }
+        while self.large_waiting.len() > pending {
+            let bytes = self.large_waiting.pop_front().unwrap_or(0);
+            self.release_large(bytes);
+        }
+    }
+
+    fn release_large(&mut self, bytes: usize) {
+        self.large -= bytes;
+        self.context.limits.release(bytes);
+    }
+
+    /// Processes a frame that arrived at `arrived`.
+    fn on_frame(&mut self, frame: Bytes, arrived: Instant) {
+        let op = self.metrics.frame(&frame);
+        self.expect_after(op);
+        if self.context.limits.throttles() {
+            self.metrics.throttled(arrived);
+        }
+        let kind = if op == Some(OpCode::Ping) { Kind::ClientPing } else { Kind::ClientRequest };
+        if self.traces(kind) {
+            trace!("client {}: {}", self.handle.remote, op.map_or("an unknown operation", OpCode::name));
+        }
+        let pending = self.link.pending();
+        let mut effects = std::mem::take(&mut self.effects);
+        if let (Some(OpCode::Sasl), Some(exchange)) = (op, &mut self.kerberos) {
+            let rules = &self.context.cfg.access;
+            kerberos::on_sasl(exchange, &mut self.link, rules, self.handle.remote, frame, &mut effects);
+        } else if !(self.context.limits.waited_too_long(arrived) && self.link.reject_late(&frame, &mut effects)) {
+            self.link.on_frame(frame, &mut effects);
+        }
+        let is_queued = self.link.pending() > pending;
+        self.metrics.taken(is_queued);
+        match self.announced.take() {
+            Some(bytes) if is_queued => self.large_waiting.push_back(bytes),
+            Some(bytes) => self.release_large(bytes),
+            None => {}
+        }
+        if op.is_some_and(|op| matches!(op, OpCode::Auth | OpCode::Sasl)) {
+            self.link.limit_submitted_reads(self.allowance.of(self.link.auth()));
+        }
+        self.start_steps(effects);
+        self.execute_steps();
+    }
+
+    /// Like [`Connection::add_steps`], but executes a single effect at once if it is next anyway. That is the usual case.
+    fn start_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
+        let is_next =
+            effects.len() == 1 && self.steps.is_empty() && self.closing.is_none() && self.out.len() < WRITE_SIZE;
+        let only = effects.pop_if(|_| is_next);
+        self.add_steps(effects);
+        if let Some(effect) = only {
+            self.carry_out(effect);
+        }
+    }
+
+    /// Queues the link's effects, and keeps the list for the next ones unless it is long.
+    fn add_steps(&mut self, mut effects: Vec<ClientConnEffect>) {
+        if !effects.is_empty() {
+            self.steps.extend(effects.drain(..));
+        }
+        if effects.capacity() <= EFFECTS_KEPT {
+            self.effects = effects;
+        }
+    }
+
+    /// Executes the link's effects and passes it the server's messages, one at a time: a message may unblock a read, which
+    /// has to be answered before the next message. Stops when there is enough to write; the rest follows after the write.
+    fn execute_steps(&mut self) {
+        while self.closing.is_none() && self.out.len() < WRITE_SIZE {
+            match self.steps.take() {
+                Some(Step::Link(effect)) => self.carry_out(effect),
+                Some(Step::List(mut listing)) => {
+                    if !listing.append(&mut self.out, WRITE_SIZE) {
+                        self.steps.put_back(Step::List(listing));
+                    }
+                }
+                None => match self.inbox.pop_front() {
+                    Some(Queued::Events(run)) => self.on_events(&run),
+                    Some(Queued::Own(msg)) => self.on_server(msg),
+                    None => {
+                        let Some(read) = self.found.take() else { return };
+                        self.answer_found(*read);
+                    }
+                },
+            }
+        }
+    }
+
+    fn carry_out(&mut self, effect: ClientConnEffect) {
+        match effect {
+            ClientConnEffect::Write(bytes) => {
+                frames(&bytes).for_each(|frame| self.metrics.wrote(frame));
+                self.out.extend_from_slice(&bytes);
+            }
+            ClientConnEffect::Submit(request) => {
+                match &request {
+                    Submission::Connect(_) if self.leads_without_clients() => {
+                        self.closing = Some(CloseReason::NotServing);
+                        return;
+                    }
+                    Submission::Connect(request) => {
+                        if !self.context.limits.admits(request) {
+                            self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
+                            let why = "too many clients are connecting at once (connection_throttle_tokens)".into();
+                            self.closing = Some(CloseReason::BadRequest(why));
+                            return;
+                        }
+                        let deficit = self.context.limits.token_deficit();
+                        self.context.metrics.clients.with(|group| group.connection_token_deficit.add(deficit));
+                        let counters = &self.context.metrics.counters;
+                        counters.connection_request_count.fetch_add(1, Relaxed);
+                        if request.session.0 != 0 {
+                            counters.connection_revalidate_count.fetch_add(1, Relaxed);
+                        }
+                    }
+                    Submission::Read { read, .. } => self.metrics.submitted_read(&read.path),
+                    Submission::Write { .. } | Submission::Sync { .. } | Submission::Gone => self.metrics.submitted(),
+                }
+                if let Some(audit) = &mut self.audit {
+                    audit.submitted(&request);
+                }
+                self.submits.push(Input::Submit { conn: self.id(), request });
+            }
+            ClientConnEffect::Read { xid, request } => self.read(xid, request),
+            ClientConnEffect::Identified => self.context.tree.identified(self.id(), self.link.auth()),
+            ClientConnEffect::Close(why) => self.closing = Some(why),
+        }
+    }
+
+    /// Whether `leaderServes=no` keeps sessions off this server now.
+    fn leads_without_clients(&self) -> bool {
+        !self.context.cfg.leader_serves && self.context.serving().is_some_and(|serving| self.context.leads(&serving))
+    }
+
+    fn on_events(&mut self, run: &EventRun) {
+        if self.traces(Kind::EventDelivery) && enabled!(Level::TRACE) {
+            run.events()
+                .for_each(|event| trace!("client {}: sending {:?}", self.handle.remote, ToClient::Event(event)));
+        }
+
+        let mut effects = std::mem::take(&mut self.effects);
+        self.link.on_encoded_event(run.fired_by, run.frames.clone(), &mut effects);
+        self.start_steps(effects);
+    }
+
+    fn on_server(&mut self, msg: ToClient) {
+        if let Some(audit) = &mut self.audit {
+            audit.answered(&msg);
+        }
+        if let ToClient::Reply { outcome, .. } = &msg
+            && let Some(size) = self.metrics.replied(outcome)
+        {
+            self.read_answered(size);
+        }
+        let connects = matches!(msg, ToClient::Connected(_));
+        // The server may have become the leader since the request was submitted.
+        if connects && self.leads_without_clients() {
+            self.closing = Some(CloseReason::NotServing);
+            return;
+        }
+        let mut effects = std::mem::take(&mut self.effects);
+        match &msg {
+            ToClient::Reply { xid, zxid, outcome } if self.steps.is_empty() => {
+                self.link.on_reply_with(*xid, *zxid, outcome, &mut effects, |earlier| {
+                    if earlier.is_empty() {
+                        let start = self.out.len();
+                        put_reply(&mut self.out, *xid, *zxid, outcome);
+                        self.metrics.wrote(&self.out[start..]);
+                    } else {
+                        earlier.push(ClientConnEffect::Write(reply_frame(*xid, *zxid, outcome)));
+                    }
+                });
+            }
+            _ => Message::from(msg).deliver(&mut self.link, &mut effects),
+        }
+        self.metrics.completed_to(self.link.pending());
+        if let Some(session) = self.link.session().filter(|_| connects) {
+            let timeout = i64::from(self.link.session_timeout_ms().unwrap_or(0));
+            self.handle.stats.timeout.store(timeout, Relaxed);
+            self.handle.set_session(session);
+            self.handle.heard();
+        }
+        self.start_steps(effects);
+    }
+}

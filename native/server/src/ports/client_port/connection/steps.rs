@@ -1,0 +1,84 @@
+//! The queue of steps to execute for a client.
+
+use crate::clients::memory::Usage;
+use std::collections::VecDeque;
+use zebu_core::client_conn::ClientConnEffect;
+use zebu_core::wire::client::Listing;
+
+/// A queue of steps.
+#[derive(Debug, Default)]
+pub struct Steps {
+    queue: VecDeque<Step>,
+    content: Usage,
+}
+
+/// One step.
+#[derive(Debug)]
+pub enum Step {
+    /// Execute an effect of the link.
+    Link(ClientConnEffect),
+    /// Send the rest of a list of children. The step before sends the start of the response.
+    List(Listing),
+}
+
+fn content(step: &Step) -> Usage {
+    match step {
+        Step::Link(ClientConnEffect::Write(bytes)) if bytes.is_unique() => Usage { own: bytes.len(), shared: 0 },
+        // Bytes from `Memory::counted_copy` are never unique, and no others are cloned.
+        Step::Link(ClientConnEffect::Write(bytes)) => Usage { own: 0, shared: bytes.len() },
+        Step::Link(_) | Step::List(_) => Usage::default(),
+    }
+}
+
+impl Steps {
+    /// Whether the queue is empty.
+    pub fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Adds a step.
+    pub fn push(&mut self, step: Step) {
+        self.content = self.content + content(&step);
+        self.queue.push_back(step);
+    }
+
+    /// Adds effects of the link.
+    pub fn extend(&mut self, effects: impl IntoIterator<Item = ClientConnEffect>) {
+        effects.into_iter().for_each(|effect| self.push(Step::Link(effect)));
+    }
+
+    /// Takes the next step.
+    pub fn take(&mut self) -> Option<Step> {
+        let step = self.queue.pop_front()?;
+        let taken = content(&step);
+        self.content.own -= taken.own;
+        self.content.shared -= taken.shared;
+        Some(step)
+    }
+
+    /// Puts back a step that is not finished.
+    pub fn put_back(&mut self, step: Step) {
+        self.content = self.content + content(&step);
+        self.queue.push_front(step);
+    }
+
+    /// The bytes that the steps will write, without a listing.
+    pub fn content(&self) -> Usage {
+        self.content
+    }
+
+    /// The capacity of the queue in bytes.
+    pub fn list_bytes(&self) -> usize {
+        self.queue.capacity() * size_of::<Step>()
+    }
+
+    /// Releases the unused capacity.
+    pub fn shrink_to_fit(&mut self) {
+        self.queue.shrink_to_fit();
+    }
+
+    /// The list of children that is being sent. There is at most one, since reads are answered one by one.
+    pub fn listing(&self) -> Option<&Listing> {
+        if let Some(Step::List(listing)) = self.queue.front() { Some(listing) } else { None }
+    }
+}

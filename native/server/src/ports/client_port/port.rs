@@ -1,0 +1,209 @@
+//! The client port: accepts connections and checks their limits.
+
+use super::connection::{Connection, Served};
+use crate::clients::client_conns::Transport;
+use crate::clients::limits::Handshake;
+use crate::context::ServerContext;
+use crate::net::descriptors::Descriptors;
+use crate::net::listen::accept;
+use crate::net::refusals::Refusals;
+use crate::ports::watch_cleanup;
+use crate::support::entropy;
+use crate::tls::{Tls, is_handshake};
+use parking_lot::Mutex;
+use socket2::SockRef;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::fmt::Display;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+use tracing::{debug, warn};
+use zebu_core::auth::x509;
+use zebu_core::client_conn::ClientConn;
+use zebu_core::id::ClientConnId;
+
+/// Accepts clients, on one or several listeners.
+pub struct ClientPort {
+    context: Arc<ServerContext>,
+    /// The number of connections by client address.
+    by_ip: Mutex<HashMap<IpAddr, usize>>,
+    descriptors: Descriptors,
+    refused: Refused,
+}
+
+/// A connection that counts towards the limits. Dropping it releases what the server keeps for it.
+struct Admitted {
+    port: Arc<ClientPort>,
+    remote: SocketAddr,
+    /// `None` until the TLS handshake has ended.
+    id: Option<ClientConnId>,
+}
+
+impl Drop for Admitted {
+    fn drop(&mut self) {
+        let ClientPort { context, by_ip, .. } = &*self.port;
+        if let Some(id) = self.id {
+            context.conns.close(id);
+            watch_cleanup::connection_ended(context, id);
+        }
+        context.limits.connection_closed();
+        if let Entry::Occupied(mut count) = by_ip.lock().entry(self.remote.ip()) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
+    }
+}
+
+/// Refused connections by reason.
+#[derive(Debug, Default)]
+pub struct Refused {
+    descriptors: Refusals,
+    all: Refusals,
+    by_ip: Refusals,
+}
+
+/// Whether a client port uses TLS.
+#[derive(Clone)]
+pub enum ListenerMode {
+    /// Without TLS.
+    Plain,
+    /// Only with TLS.
+    Tls(Tls),
+    /// Both; the first byte from the client decides.
+    PlainOrTls(Tls),
+}
+
+impl ClientPort {
+    /// Creates a port without listeners.
+    pub fn new(context: Arc<ServerContext>, descriptors: Descriptors) -> ClientPort {
+        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default() }
+    }
+
+    /// Accepts connections forever.
+    pub async fn run(self: Arc<Self>, listener: TcpListener, mode: ListenerMode) {
+        loop {
+            let (stream, remote) = accept(&listener, "client port").await;
+            self.admit(stream, remote, mode.clone());
+        }
+    }
+
+    /// Starts the task of a new connection, unless a limit is reached.
+    fn admit(self: &Arc<Self>, stream: TcpStream, remote: SocketAddr, mode: ListenerMode) {
+        let ip = remote.ip().to_canonical();
+        if !self.descriptors.admit(&stream) {
+            self.refuse(remote, &self.refused.descriptors, "no file descriptors left for clients");
+            return;
+        }
+        if !self.context.limits.connection_opened() {
+            let why = format_args!("{} connections are open, which is the limit (maxCnxns)", self.context.conns.len());
+            self.refuse(remote, &self.refused.all, why);
+            return;
+        }
+        {
+            let mut by_ip = self.by_ip.lock();
+            let count = by_ip.entry(ip).or_insert(0);
+            let most = self.context.cfg.max_client_cnxns;
+            if most > 0 && *count >= most {
+                let why = format_args!(
+                    "{} connections from this address are open, which is the limit (maxClientCnxns)",
+                    *count
+                );
+                self.refuse(remote, &self.refused.by_ip, why);
+                self.context.limits.connection_closed();
+                return;
+            }
+            *count += 1;
+        }
+        let admitted = Admitted { port: self.clone(), remote: SocketAddr::new(ip, remote.port()), id: None };
+        tokio::spawn(admitted.serve(stream, mode));
+    }
+
+    fn refuse(&self, remote: SocketAddr, refusals: &Refusals, why: impl Display) {
+        self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
+        refusals.log(format_args!("client port: refused connection from {remote}: {why}"));
+    }
+}
+
+impl Admitted {
+    async fn serve(self, stream: TcpStream, mode: ListenerMode) {
+        let remote = self.remote;
+        let tls = match mode {
+            ListenerMode::Plain => None,
+            ListenerMode::Tls(tls) => Some(tls),
+            ListenerMode::PlainOrTls(tls) => {
+                let mut first = [0];
+                match timeout(self.port.context.cfg.sessionless_timeout, stream.peek(&mut first)).await {
+                    Ok(Ok(1)) => Some(tls).filter(|_| is_handshake(first[0])),
+                    _ => {
+                        debug!("client {remote}: disconnected without sending anything");
+                        return;
+                    }
+                }
+            }
+        };
+        match tls {
+            None => self.serve_plain(stream).await,
+            // Boxed, or the task of every connection would be as large as one with TLS.
+            Some(tls) => Box::pin(self.serve_tls(stream, tls)).await,
+        }
+    }
+
+    async fn serve_plain(mut self, mut stream: TcpStream) {
+        let mut connection = self.open(Transport::Plain, None);
+        if connection.serve(&mut stream).await == Served::Closing {
+            // The last response and the end of the stream then share a packet. An error doesn't matter: both are sent
+            // anyway.
+            let _ = SockRef::from(&stream).set_tcp_cork(true);
+            connection.finish(&mut stream).await;
+        }
+    }
+
+    async fn serve_tls(mut self, stream: TcpStream, tls: Tls) {
+        let remote = self.remote;
+        let Some(handshake) = Handshake::begin(&self.port.context.limits) else {
+            self.port.context.metrics.counters.tls_handshake_exceeded.fetch_add(1, Relaxed);
+            warn!(
+                "client {remote}: closing connection, too many concurrent TLS handshakes \
+                        (netty.server.outstandingHandshake.limit)"
+            );
+            return;
+        };
+        let accepted = timeout(self.port.context.cfg.sessionless_timeout, tls.accept(stream)).await;
+        drop(handshake);
+        match accepted {
+            Ok(Ok((stream, subject))) => {
+                let transport = if subject.is_some() { Transport::MutualTls } else { Transport::Tls };
+                self.open(transport, subject).run(stream).await;
+            }
+            Ok(Err(e)) => warn!("client {remote}: closing connection, TLS handshake failed: {e}"),
+            Err(_) => warn!("client {remote}: closing connection, TLS handshake timed out"),
+        }
+    }
+
+    /// Opens the connection. `subject` comes from the client's certificate.
+    fn open(&mut self, transport: Transport, subject: Option<String>) -> Connection {
+        let remote = self.remote;
+        let handle = self.port.context.conns.open(remote, transport);
+        let id = *self.id.insert(handle.id);
+        let mut link = ClientConn::new(id, &remote.ip().to_string()).with_rules(self.port.context.cfg.access.clone());
+        if self.port.context.cfg.access.sasl_users.is_some() {
+            match entropy::secret() {
+                Ok(nonce) => link = link.with_sasl(&nonce),
+                Err(e) => {
+                    warn!("client {remote}: continuing without SASL, the system's random number generator failed: {e}")
+                }
+            }
+        }
+        let mut effects = Vec::new();
+        if let Some(subject) = subject {
+            debug!("client {remote}: authenticated by certificate as {subject}");
+            link.identify(x509::identities(&self.port.context.cfg.access, &subject), &mut effects);
+        }
+        Connection::new(link, effects, handle, self.port.context.clone())
+    }
+}

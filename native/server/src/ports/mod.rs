@@ -1,0 +1,5 @@
+//! The ports for clients and for Apache's observers.
+
+pub mod client_port;
+pub mod observer_port;
+mod watch_cleanup;

@@ -1,0 +1,49 @@
+//! Why a server could not start or had to stop.
+
+use crate::config_file::ConfigError;
+use crate::kerberos::KerberosError;
+use crate::net::listen::ListenError;
+use crate::store::dir::DirError;
+use crate::store::recovery::RecoveryError;
+use crate::support::files::FileError;
+use crate::tls::TlsError;
+use zebu_core::effect::HaltReason;
+
+/// Why a server could not start or had to stop.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServeError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error("audit.file: {0}")]
+    Audit(FileError),
+    #[error(transparent)]
+    Dir(#[from] DirError),
+    #[error(transparent)]
+    Recovery(#[from] RecoveryError),
+    #[error(transparent)]
+    Listen(#[from] ListenError),
+    #[error(transparent)]
+    Tls(#[from] TlsError),
+    #[error(transparent)]
+    Kerberos(#[from] KerberosError),
+    #[error("can't create a thread or socket: {0}")]
+    System(#[from] std::io::Error),
+    #[error("{0}{advice}", advice = if matches!(.0, HaltReason::Diverged(_)) { DIVERGED_ADVICE } else { "" })]
+    Halted(HaltReason),
+}
+
+const DIVERGED_ADVICE: &str = ". Either of them may be wrong, so don't delete any data. Run `zebu data verify` on every \
+     server. If several servers stop with this message, stop the leader and start them again";
+
+impl ServeError {
+    /// The exit code: that of Apache's server if it has one for the case.
+    pub fn exit_code(&self) -> u8 {
+        match self {
+            ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) | ServeError::Kerberos(_) => 2,
+            ServeError::Dir(_) | ServeError::Recovery(_) | ServeError::Halted(HaltReason::Storage(_)) => 3,
+            ServeError::Listen(_) => 14,
+            ServeError::System(_) | ServeError::Halted(_) => 1,
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Opens the ports of a server.
+
+use super::error::ServeError;
+use crate::config_file::{ServerLine, ZooCfg};
+use crate::context::{OwnerRequest, ServerContext};
+use crate::monitoring::prometheus_http;
+use crate::net::listen::listen_soon;
+use crate::peers::election::Election;
+use crate::peers::peer_security::PeerSecurity;
+use crate::peers::quorum::Quorum;
+use crate::ports::client_port::listener::ClientListener;
+use crate::ports::client_port::port::{ClientPort, ListenerMode};
+use crate::tls::Tls;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tracing::{error, info};
+use zebu_core::id::ServerId;
+use zebu_core::input::Input;
+
+/// Opens the quorum port and the election port; `None` on a standalone server.
+pub async fn open_peer_ports(
+    context: &ServerContext,
+    owner_runtime: &Handle,
+) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
+    let cfg = &context.cfg;
+    let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
+    let security = Arc::new(PeerSecurity::new(cfg)?);
+    let quorum =
+        Quorum::start(cfg, own, security.clone(), context.owner.clone(), context.disk.clone(), owner_runtime.clone())
+            .await?;
+    let owner = context.owner.clone();
+    let deliver = Arc::new(move |input| match input {
+        Input::Notification { from, notification } => owner.push_notification(from, notification),
+        input => owner.push(input),
+    });
+    Ok(Some((quorum, Election::start(cfg, own, security, deliver).await?)))
+}
+
+/// The listeners for clients and for metrics.
+pub struct Listeners {
+    client: Option<TcpListener>,
+    secure: Option<TcpListener>,
+    pub metrics: Vec<prometheus_http::Port>,
+}
+
+pub async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
+    let client = match cfg.client_port {
+        Some(port) => {
+            let (host, key) = (cfg.client_host.as_deref(), "clientPort or clientPortAddress");
+            let listener = listen_soon(host, port, cfg.client_backlog, "client port", key).await?;
+            info!("listening for clients on {}", listener.local_addr()?);
+            Some(listener)
+        }
+        None => None,
+    };
+    let secure = match cfg.secure.as_ref().and_then(|secure| Some((secure, secure.port?))) {
+        Some((secure, port)) => {
+            let (host, key) = (secure.host.as_deref(), "secureClientPort or secureClientPortAddress");
+            let listener = listen_soon(host, port, cfg.client_backlog, "secure client port", key).await?;
+            info!("listening for clients with TLS on {}", listener.local_addr()?);
+            Some(listener)
+        }
+        None => None,
+    };
+    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg)?).await?;
+    Ok(Listeners { client, secure, metrics })
+}
+
+impl Listeners {
+    /// Accepts clients from now on. Returns a function that moves the ports when the members change.
+    pub fn accept_clients(
+        &mut self,
+        cfg: &ZooCfg,
+        port: Arc<ClientPort>,
+        tls: Option<Tls>,
+        runtime: &Handle,
+    ) -> impl Fn(&BTreeMap<ServerId, ServerLine>) + use<> {
+        let mode = match tls.clone().filter(|_| cfg.secure.as_ref().is_some_and(|secure| secure.unified)) {
+            Some(tls) => ListenerMode::PlainOrTls(tls),
+            None => ListenerMode::Plain,
+        };
+
+        let plain = ClientListener::start(port.clone(), mode, runtime.clone(), self.client.take(), cfg);
+        let secure = tls
+            .map(|tls| ClientListener::start(port, ListenerMode::Tls(tls), runtime.clone(), self.secure.take(), cfg));
+
+        let me = cfg.id;
+        move |servers| {
+            let Some(own) = servers.get(&me) else { return };
+            plain.moved(own);
+            match &secure {
+                Some(secure) => secure.moved(own),
+                None if own.secure.is_some() => error!(
+                    "server.{me} now has a TLS port; to open it, add the ssl.* settings to zoo.cfg and restart this server"
+                ),
+                None => {}
+            }
+        }
+    }
+}

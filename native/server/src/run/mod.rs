@@ -1,0 +1,251 @@
+//! The life of one server: it recovers its data, opens its ports, runs and stops.
+
+mod error;
+mod listeners;
+mod tasks;
+
+pub use error::ServeError;
+
+use crate::audit::{EphemeralAudit, ServerAudit};
+use crate::config_file::{Finding, MembershipFiles, ZooCfg, warnings};
+use crate::context::{OwnerRequest, ServerContext};
+use crate::kerberos::Acceptor;
+use crate::metrics::Metrics;
+use crate::monitoring::{admin, prometheus_http, startup_summary};
+use crate::net::descriptors::Descriptors;
+use crate::net::http::Scheme;
+use crate::owner::cut_links::CutLinks;
+use crate::owner::{self, Outputs};
+use crate::ports::client_port::port::ClientPort;
+use crate::ports::observer_port;
+use crate::store::damaged_recovery::recover_in_ensemble;
+use crate::store::dir::Dirs;
+use crate::store::lineage::{self, LineageWriter};
+use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
+use crate::store::snapshots::LastSnapshot;
+use crate::store::thread::{Settings, Storage};
+use crate::stream::Readers;
+use crate::support::entropy;
+use crate::tls::Tls;
+use listeners::{open_client_ports, open_peer_ports};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::oneshot;
+use tracing::{info, warn};
+use zebu_core::effect::{Effects, HaltReason};
+use zebu_core::input::Input;
+use zebu_core::lineage::Lineage;
+use zebu_core::server::{Recovered, Server};
+
+/// A server that has read its data and opened its ports, but serves nobody yet.
+pub struct Prepared {
+    owner: OwnerStart,
+    clients: Runtime,
+    peers: Runtime,
+    admin_scheme: Scheme,
+    metrics_ports: Vec<prometheus_http::Port>,
+    /// Locked until the server has stopped.
+    dirs: Dirs,
+    /// Logs the stop when it is dropped.
+    _audit: Option<ServerAudit>,
+}
+
+impl Prepared {
+    /// Recovers the data and opens the ports. This blocks, so it must not be called from an asynchronous task.
+    pub fn new(cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
+        announce(&cfg, findings);
+        let mut audit = cfg.audit.as_ref().map(ServerAudit::open).transpose().map_err(ServeError::Audit)?;
+        let descriptors = Descriptors::reserve();
+
+        let metrics = Arc::new(Metrics::new());
+        let (dirs, recovered) = read_data(&cfg, &metrics)?;
+        let lineage = lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?;
+        let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
+
+        let clients = runtime_of("zebu-clients", cfg.client_threads)?;
+        // Peers have separate threads, so that busy clients never delay an election or a handshake.
+        let peers = runtime_of("zebu-peers", 2)?;
+        // The interval is long enough that one yield runs every quorum connection.
+        let runtime = Builder::new_current_thread().event_interval(128).enable_all().build()?;
+
+        let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
+        let admin_scheme = Scheme::for_admin(&cfg)?;
+        let audit_log = audit.as_ref().map(|audit| audit.log.clone());
+        let context =
+            Arc::new(ServerContext { audit: audit_log, kerberos, ..ServerContext::new(cfg, metrics, last_snapshot) });
+
+        let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
+        let mut listeners = clients.block_on(open_client_ports(&context.cfg))?;
+        peers.block_on(observer_port::start(&context))?;
+        audit.iter_mut().for_each(ServerAudit::started);
+
+        let storage = start_storage(&context, &dirs)?;
+        let port = Arc::new(ClientPort::new(context.clone(), descriptors));
+        let on_members = Box::new(listeners.accept_clients(&context.cfg, port, tls, clients.handle()));
+        let ephemerals = context.audit.clone().map(EphemeralAudit::new);
+        let outputs = Outputs { context, audit: ephemerals, storage, quorum, election, on_members };
+
+        let owner = OwnerStart { runtime, outputs, recovered, lineage, cut_links: None };
+        Ok(Prepared { owner, clients, peers, admin_scheme, metrics_ports: listeners.metrics, dirs, _audit: audit })
+    }
+
+    /// The runtime on which [`Prepared::run_until`] waits.
+    pub fn runtime(&self) -> &Handle {
+        self.clients.handle()
+    }
+
+    pub(crate) fn context(&self) -> Arc<ServerContext> {
+        self.owner.outputs.context.clone()
+    }
+
+    /// Makes this a server of the demo: it waits briefly for the lab, and standard input says which links are cut.
+    pub fn join_demo(&mut self) -> io::Result<()> {
+        let mailbox = self.context().owner.clone();
+        self.owner.cut_links = Some(CutLinks::from_stdin(move || mailbox.push(Input::Tick))?);
+        Ok(())
+    }
+
+    /// Serves until `stop` completes or the server fails.
+    pub fn run_until(self, stop: impl Future<Output = ()>) -> Result<(), ServeError> {
+        let context = self.context();
+        self.start_tasks();
+
+        let (readers, subscriptions) = Readers::new();
+        for port in self.metrics_ports {
+            info!("serving metrics on {}", port.url()?);
+            self.clients.spawn(prometheus_http::serve(port, context.clone()));
+        }
+        if let Some(admin) = context.cfg.admin.clone() {
+            self.clients.spawn(admin::run(admin, self.admin_scheme, context.clone(), subscriptions));
+        }
+
+        let (lineage_writer, writing) = LineageWriter::new(self.dirs.snapshots.clone());
+        let lineage_written = self.clients.spawn(writing);
+        let (ended, end) = oneshot::channel();
+        let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
+            // If there is no receiver, the process is already ending.
+            let _ = ended.send(self.owner.run(readers, lineage_writer));
+        })?;
+        let halted = self.clients.block_on(wait_for_end(&context, stop, end));
+
+        // Panics of the task and the thread have already been logged.
+        let _ = self.clients.block_on(lineage_written);
+        self.clients.shutdown_timeout(Duration::from_millis(200));
+        self.peers.shutdown_timeout(Duration::from_millis(200));
+        let _ = owner.join();
+        halted.map_or(Ok(()), |reason| Err(ServeError::Halted(reason)))
+    }
+
+    fn start_tasks(&self) {
+        let context = self.context();
+        self.peers.spawn(context.disk.clone().watch());
+        self.peers.spawn(tasks::relieve_memory(context.clone()));
+        // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
+        self.peers.spawn(tasks::report_touched(context.clone()));
+
+        if let Some(interval) = context.cfg.purge_interval {
+            let (snapshots, logs) = (self.dirs.snapshots.clone(), self.dirs.logs.clone());
+            self.clients.spawn(tasks::purge_regularly(snapshots, logs, context.cfg.snap_retain, interval));
+        }
+    }
+}
+
+/// What the owner thread begins with.
+struct OwnerStart {
+    runtime: Runtime,
+    outputs: Outputs,
+    recovered: Recovered,
+    lineage: Lineage,
+    cut_links: Option<CutLinks>,
+}
+
+impl OwnerStart {
+    fn run(self, readers: Readers, lineage_writer: LineageWriter) -> Option<HaltReason> {
+        let OwnerStart { runtime, outputs, recovered, lineage, cut_links } = self;
+        let context = &outputs.context;
+        let (config, tree, now) = (context.cfg.core(), context.tree.clone(), context.clock.now());
+
+        let mut fx = Effects::new();
+        let server = Server::start_with_lineage(config, entropy::seed(), recovered, Some(lineage), tree, now, &mut fx);
+        let halted = owner::run(runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
+
+        outputs.storage.stop();
+        halted
+    }
+}
+
+fn announce(cfg: &ZooCfg, findings: &[Finding]) {
+    let mode = if cfg.standalone { "standalone".into() } else { format!("one of {} servers", cfg.servers.len()) };
+    let (version, file) = (env!("CARGO_PKG_VERSION"), cfg.file.display());
+    info!("starting zebu {version}: server {}, {mode}, configuration file {file}", cfg.id);
+
+    startup_summary::log(cfg, findings);
+    for remark in cfg.remarks.iter().chain(&warnings(&cfg.file, findings)) {
+        warn!("{file}: {remark}");
+    }
+}
+
+/// Locks the data directories and recovers their content.
+fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), ServeError> {
+    if !cfg.create_dirs {
+        Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
+    }
+    let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
+    if cfg.trust_empty {
+        trust_empty(&dirs)?;
+    }
+
+    let recovered = if cfg.standalone {
+        recover(&dirs, metrics, ServerMode::Standalone, cfg.check_digests)?
+    } else {
+        let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
+        recover_in_ensemble(&dirs, metrics, &initialize, cfg.autocreate, cfg.check_digests)?
+    };
+    Ok((dirs, recovered))
+}
+
+fn start_storage(context: &ServerContext, dirs: &Dirs) -> io::Result<Storage> {
+    let cfg = &context.cfg;
+    let settings = Settings {
+        snapshot_dir: dirs.snapshots.clone(),
+        log_dir: dirs.logs.clone(),
+        compression: cfg.compression,
+        pre_alloc: cfg.pre_alloc,
+        log_limit: cfg.log_limit,
+        force_sync: cfg.force_sync,
+        fsync_warning: cfg.fsync_warning,
+        metrics: context.metrics.clone(),
+        backlog: context.disk.clone(),
+        membership: cfg.reconfig.is_enabled().then(|| MembershipFiles::new(&cfg.file, cfg.id)),
+    };
+
+    let owner = context.owner.clone();
+    Storage::start(settings, Arc::new(move |input| owner.push(input)))
+}
+
+/// Waits until the owner thread ends, and returns its error. Asks it to end when `stop` completes.
+async fn wait_for_end(
+    context: &ServerContext,
+    stop: impl Future<Output = ()>,
+    mut end: oneshot::Receiver<Option<HaltReason>>,
+) -> Option<HaltReason> {
+    let ended = tokio::select! {
+        ended = &mut end => ended,
+        () = stop => {
+            context.owner.request(OwnerRequest::Shutdown);
+            let ended = end.await;
+            // Connections get a moment to send their last responses.
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            ended
+        }
+    };
+    ended
+        .unwrap_or_else(|_| Some(HaltReason::Invariant("internal error: thread zebu-owner panicked, see above".into())))
+}
+
+/// A runtime with `workers` threads of this name.
+fn runtime_of(name: &str, workers: usize) -> io::Result<Runtime> {
+    Builder::new_multi_thread().worker_threads(workers).thread_name(name).enable_all().build()
+}

@@ -1,0 +1,208 @@
+//! Checks and loads backups: snapshot files of Zebu or Apache's server that are used without a log.
+
+use super::compression::decompress;
+use super::inspect::kind_of_snapshot;
+use super::snapshots::{SnapshotFile, Unusable};
+use crate::support::files::{FileError, ReadAhead};
+use bytes::Bytes;
+use std::collections::HashSet;
+use std::fmt;
+use std::fs::File;
+use std::io::{self, BufReader, Read as _};
+use std::path::Path;
+use zebu_core::disk::names::Compression;
+use zebu_core::disk::snapshot::SnapshotPart;
+use zebu_core::id::{Epoch, Zxid};
+use zebu_core::tree::{SnapshotError, Tree, acl, digest, path};
+
+/// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
+/// again: applications use them as fencing tokens, and servers take equal zxids for equal data.
+const SKIPPED_EPOCHS: i64 = 1000;
+
+/// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
+const AGE_EPOCHS_MAX: i64 = 1 << 22;
+
+/// Whether the file is compressed and unpacks to more than `most` bytes. Nothing is kept in memory.
+///
+/// # Errors
+/// It can't be read or unpacked.
+pub fn unpacks_beyond(path: &Path, most: u64) -> Result<bool, Unusable> {
+    let (_, compression) = kind_of_snapshot(path)?;
+    if matches!(compression, Compression::None) {
+        return Ok(false);
+    }
+    let file = File::open(path).map_err(FileError::new("can't open", path))?;
+    let mut unpacked = decompress(BufReader::new(file), compression).take(most.saturating_add(1));
+    match io::copy(&mut unpacked, &mut io::sink()) {
+        Ok(size) => Ok(size > most),
+        Err(error) if error.raw_os_error().is_some() => Err(FileError::new("can't read", path)(error).into()),
+        Err(error) => Err(Unusable::Wrong(error.to_string())),
+    }
+}
+
+/// Whether a backup is the state at one zxid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Consistency {
+    /// Yes: the digest in the file matches its znodes.
+    Exact,
+    /// No: Apache's server wrote it while the tree changed.
+    Fuzzy,
+    /// The file has no digest.
+    Unknown,
+}
+
+/// A backup that was read completely and has valid checksums.
+#[derive(Debug)]
+pub struct Backup {
+    file: SnapshotFile,
+    /// The latest `mtime` of its znodes; 0 if none was ever written.
+    modified_ms: i64,
+    /// The highest zxid in it.
+    pub zxid: Zxid,
+    /// The digest of its znodes.
+    pub digest: i64,
+    /// The number of znodes.
+    pub znodes: u64,
+    /// The number of sessions.
+    pub sessions: usize,
+    /// Whether it is the state at one zxid.
+    pub consistency: Consistency,
+}
+
+impl Backup {
+    /// Checks a file without keeping its znodes in memory.
+    ///
+    /// # Errors
+    /// It can't be read, or can't be used without a log.
+    pub fn open(path: &Path) -> Result<Backup, Unusable> {
+        let (_, compression) = kind_of_snapshot(path)?;
+        let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
+        let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, 0_i64, 0, 0);
+        let mut modified_ms = 0_i64;
+        let mut acl_keys = HashSet::from([acl::OPEN]);
+        let mut parts = file.parts()?;
+        let end = loop {
+            match parts.next_part()? {
+                SnapshotPart::Lists { sessions: list, acls } => {
+                    sessions = list.len();
+                    acl_keys.extend(acls.iter().map(|(key, _)| *key));
+                }
+                SnapshotPart::Node(node) if !acl_keys.contains(&node.acl_key) => {
+                    return Err(Unusable::Wrong(format!(
+                        "the ACL of {:?} is missing because that ACL was set while the snapshot was being written",
+                        node.path
+                    )));
+                }
+                SnapshotPart::Node(node) => {
+                    let path = path::key(&node.path);
+                    if digest::is_counted(path) {
+                        let content = digest::of_content(path, node.data.as_deref());
+                        sum = sum.wrapping_add(digest::of_node(content, &node.stat).into());
+                    }
+                    zxid = zxid.max(node.stat.mzxid).max(node.stat.pzxid);
+                    modified_ms = modified_ms.max(node.stat.mtime);
+                    znodes += 1;
+                }
+                SnapshotPart::End(end) => break end,
+            }
+        };
+        drop(parts);
+        let zxid = [end.last_zxid, end.digest.map(|stored| stored.zxid)].into_iter().flatten().fold(zxid, Zxid::max);
+        if znodes == 0 {
+            return Err(SnapshotError::NoRoot.into());
+        }
+        if zxid.epoch().0 > Epoch::LAST.0 - 2 * SKIPPED_EPOCHS {
+            return Err(Unusable::Wrong(format!(
+                "the epoch of the snapshot's zxid {zxid} is too close to the largest possible epoch"
+            )));
+        }
+        let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
+            Some(stored) if stored.tree == sum => Consistency::Exact,
+            Some(_) => Consistency::Fuzzy,
+            None => Consistency::Unknown,
+        };
+        Ok(Backup { file, modified_ms, zxid, digest: sum, znodes, sessions, consistency })
+    }
+
+    /// The epoch after which a restored ensemble continues.
+    pub fn accepted_epoch(&self) -> Epoch {
+        Epoch(self.zxid.epoch().0 + SKIPPED_EPOCHS)
+    }
+
+    /// Like [`Self::accepted_epoch`], plus one for each minute of the backup's age. Empty data directories don't show
+    /// which epochs an earlier restore of this backup has used, so only the clock can keep them apart.
+    pub fn accepted_epoch_at(&self, now_ms: i64) -> Epoch {
+        let minutes = if self.modified_ms == 0 { 0 } else { now_ms.saturating_sub(self.modified_ms) / 60_000 };
+        Epoch((self.accepted_epoch().0 + minutes.clamp(0, AGE_EPOCHS_MAX)).min(Epoch::LAST.0 - SKIPPED_EPOCHS))
+    }
+
+    /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
+    /// a server would take them over and connect to that ensemble.
+    ///
+    /// # Errors
+    /// The file can't be read again, or its znodes don't form a tree.
+    pub fn load(&self, zxid: Zxid) -> Result<Tree, Unusable> {
+        let (mut tree, _) = self.file.tree(Some(zxid))?;
+        tree.install_config(Bytes::new(), 0, 0);
+        Ok(tree)
+    }
+}
+
+impl fmt::Display for Backup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let check = match self.consistency {
+            Consistency::Exact => "digest matches",
+            Consistency::Fuzzy => "snapshot taken during writes, so its last transactions may be incomplete",
+            Consistency::Unknown => "no digest to check the data against",
+        };
+        write!(f, "zxid 0x{:x} (znodes: {}, sessions: {}), {check}", self.zxid.0, self.znodes, self.sessions)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::disk::body::{NodeSink as _, StatPersisted};
+    use zebu_core::disk::snapshot::{SnapshotDigest, SnapshotWriter};
+
+    fn open(bytes: &[u8]) -> Result<Backup, Unusable> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, bytes).expect("written");
+        Backup::open(file.path())
+    }
+
+    #[test]
+    fn a_later_restore_gets_a_higher_epoch() {
+        let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
+        writer.node("", None, acl::OPEN, &StatPersisted { mtime: 600_000, ..StatPersisted::default() });
+        let backup = open(&writer.finish(None)).expect("valid");
+        let epochs = [0, 600_000, 900_000, i64::MAX].map(|now| backup.accepted_epoch_at(now).0);
+        assert_eq!(epochs, [1000, 1000, 1005, 1000 + AGE_EPOCHS_MAX]);
+    }
+
+    #[test]
+    fn the_digest_shows_whether_a_backup_is_exact() {
+        let tree = Tree::new();
+        for (stored, expected) in [
+            (Some(tree.digest()), Consistency::Exact),
+            (Some(tree.digest() + 1), Consistency::Fuzzy),
+            (Some(0), Consistency::Unknown),
+            (None, Consistency::Unknown),
+        ] {
+            let stored = stored.map(|tree| SnapshotDigest { zxid: Zxid(7), version: digest::VERSION, tree });
+            let backup = open(&SnapshotWriter::around(&tree.write_body(), stored)).expect("valid");
+            assert_eq!((backup.consistency, backup.digest, backup.znodes), (expected, tree.digest(), 4));
+        }
+    }
+
+    #[test]
+    fn a_backup_needs_its_acls_and_room_for_more_epochs() {
+        for (acl_key, mzxid, expected) in [(5, 1, "the ACL of"), (acl::OPEN, i64::MAX, "largest possible epoch")] {
+            let mut writer = SnapshotWriter::begin::<Vec<_>>([], []);
+            writer.node("", None, acl_key, &StatPersisted { mzxid: Zxid(mzxid), ..StatPersisted::default() });
+            let error = open(&writer.finish(None)).expect_err("refused").to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

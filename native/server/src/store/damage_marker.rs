@@ -1,0 +1,43 @@
+//! The file `zebu.damage`. It exists from the moment that damage is detected until all data is durable again. A start
+//! in between does not trust the other files in that folder.
+
+use crate::support::files::{self, FileError};
+use std::fs;
+use std::path::Path;
+
+/// The name of the file, which describes the damage.
+pub const MARKER: &str = "zebu.damage";
+
+/// The prefix of damaged files that are kept.
+pub const PREFIX: &str = "damaged.";
+
+/// Whether a folder is marked as damaged.
+pub fn is_marked(dir: &Path) -> bool {
+    dir.join(MARKER).exists()
+}
+
+/// Marks a folder, durably. A start that detects damage marks the folder of snapshots; truncating a log by hand marks
+/// the folder of the log.
+pub fn mark(dir: &Path, fact: &str) -> Result<(), FileError> {
+    files::write_whole(&dir.join(MARKER), format!("{fact}\n").as_bytes())
+}
+
+/// Removes the markers, once all data is durable again.
+pub fn unmark(snapshot_dir: &Path, log_dir: &Path) -> Result<(), FileError> {
+    for dir in [snapshot_dir, log_dir].into_iter().filter(|dir| is_marked(dir)) {
+        files::remove(&dir.join(MARKER))?;
+        files::sync_dir(dir)?;
+    }
+    Ok(())
+}
+
+/// Renames a damaged file, so that the damage can be examined later. Never replaces an earlier one.
+pub fn set_aside(path: &Path) -> Result<(), FileError> {
+    let name = path.file_name().unwrap_or_default().display();
+    let (mut other, mut number) = (path.with_file_name(format!("{PREFIX}{name}")), 1);
+    while other.exists() {
+        number += 1;
+        other.set_file_name(format!("{PREFIX}{name}.{number}"));
+    }
+    fs::rename(path, other).map_err(FileError::new("can't rename the damaged file", path))
+}

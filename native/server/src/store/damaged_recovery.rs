@@ -1,0 +1,117 @@
+//! Starts a member of an ensemble although its data is damaged or missing. A standalone server has to refuse. A member
+//! reports the damage and starts with limited rights until it has copied the leader's state (see
+//! [`zebu_core::zab::disk_integrity`]).
+
+use super::damage_marker::{self, is_marked};
+use super::dir::Dirs;
+use super::epochs;
+use super::install;
+use super::log::source::FileSource;
+use super::log_index::LogIndex;
+use super::recovery::{RecoveryError, ServerMode, recover};
+use crate::metrics::Metrics;
+use crate::support::files::{self, ReadAhead};
+use std::path::{Path, PathBuf};
+use tracing::{error, info, warn};
+use zebu_core::disk::survey::{Survey, survey_sources};
+use zebu_core::id::{Epoch, Zxid};
+use zebu_core::server::Recovered;
+use zebu_core::zab::disk_integrity::DiskIntegrity;
+
+/// Like [`recover`], for a server that can copy lost data from others. `initialize` are the files that mark an empty data
+/// directory as intentionally empty. With `autocreate` they are not needed.
+///
+/// # Errors
+/// A file can't be read, for example. Damage is not an error here.
+pub fn recover_in_ensemble(
+    dirs: &Dirs,
+    metrics: &Metrics,
+    initialize: &[PathBuf],
+    autocreate: bool,
+    check_digests: bool,
+) -> Result<Recovered, RecoveryError> {
+    let meant_empty = initialize.iter().any(|file| file.exists());
+    for file in initialize.iter().filter(|file| file.exists()) {
+        files::remove(file)?;
+        files::sync_dir(file.parent().unwrap_or(Path::new(".")))?;
+    }
+    let found = match recover(dirs, metrics, ServerMode::Ensemble, check_digests) {
+        Ok(found) if is_marked(&dirs.snapshots) || is_marked(&dirs.logs) => {
+            let last = found.entries.last().map_or(found.snapshot, |(zxid, _)| *zxid);
+            let marked = if is_marked(&dirs.snapshots) { &dirs.snapshots } else { &dirs.logs };
+            warn!(
+                "{}: this server's data was damaged or truncated earlier; all data will be copied from the leader. \
+                 To keep the local data instead, delete this marker file, but only if you have put all files back, \
+                 or if the server was standalone at that time and has the only copy of the data",
+                marked.join(damage_marker::MARKER).display()
+            );
+            let (accepted, current) = (found.accepted, found.current);
+            Recovered { accepted, current, integrity: DiskIntegrity::lost(last), ..Recovered::empty() }
+        }
+        Ok(found) => found,
+        Err(damage) if damage.is_damage() => {
+            error!("{}", damage.fact());
+            return salvage(dirs, &damage);
+        }
+        Err(other) => return Err(other),
+    };
+    let integrity = match found.integrity {
+        DiskIntegrity::Empty if meant_empty => {
+            info!("the data directory is empty and the file \"initialize\" exists: starting as a new server");
+            DiskIntegrity::Intact
+        }
+        DiskIntegrity::Empty if !autocreate => {
+            warn!(
+                "the data directory is empty and the file \"initialize\" does not exist, so this server will not vote \
+                 until it has synced with a leader"
+            );
+            DiskIntegrity::Lost { known: Zxid::ZERO }
+        }
+        integrity => integrity,
+    };
+    Ok(Recovered { integrity, ..found })
+}
+
+/// Finds out how far the damaged data went. Nothing else of it is used.
+fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryError> {
+    let snapshot = files::snapshots(&dirs.snapshots)?.last().map_or(Zxid::ZERO, |(zxid, ..)| *zxid);
+    let mut logs = Vec::new();
+    for (first, path) in files::logs(&dirs.logs)? {
+        logs.push((first, FileSource::open(&path, ReadAhead::On)?));
+    }
+    let mut epochs = epochs::both_if_valid(&dirs.snapshots);
+    let Survey { known, end } = survey_sources(snapshot, logs, epochs)?;
+    if epochs.is_some_and(|(accepted, _)| known.epoch() > accepted) {
+        epochs = None;
+    }
+    // Without its epochs the server doesn't know what it has promised, however far its history went.
+    // Nor does it know what a missing folder or a missing last file contained.
+    let has_its_end =
+        dirs.mismatch.is_none() && LogIndex::read(&dirs.snapshots, &dirs.logs)?.next_after(known).is_none();
+    let integrity = match end {
+        Some(last) if epochs.is_some() && has_its_end => DiskIntegrity::Damaged { last },
+        _ => DiskIntegrity::lost(known),
+    };
+    damage_marker::mark(&dirs.snapshots, &damage.fact())?;
+    if dirs.mismatch.is_some() {
+        // From now on the damage marker describes the loss, and the folders are used as they are.
+        dirs.write_markers()?;
+    }
+    if epochs.is_none() {
+        for name in [epochs::ACCEPTED, epochs::CURRENT, epochs::RECORD] {
+            let path = dirs.snapshots.join(name);
+            if path.exists() {
+                damage_marker::set_aside(&path)?;
+            }
+        }
+        files::sync_dir(&dirs.snapshots)?;
+    }
+    warn!(
+        "starting anyway; all data will be copied from the leader, and the damaged files will be kept with the prefix \
+         \"{}\". Current state: {integrity}",
+        damage_marker::PREFIX
+    );
+    let (accepted, current) = epochs.unwrap_or((Epoch(0), Epoch(0)));
+    install::forget_unfinished(&dirs.snapshots)?;
+    Ok(Recovered { accepted, current, integrity, ..Recovered::empty() })
+}

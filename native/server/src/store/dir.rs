@@ -1,0 +1,184 @@
+//! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
+
+use super::dir_marker::{self, MarkerError, MismatchedDirs};
+use crate::support::files::{self, FileError};
+use nix::errno::Errno;
+use nix::fcntl::{Flock, FlockArg};
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use zebu_core::id::ServerId;
+
+/// Why the data directories can't be used.
+#[derive(Debug, thiserror::Error)]
+pub enum DirError {
+    /// A folder can't be created, opened or written.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// It doesn't exist, and may not be created.
+    #[error(
+        "{dir}: the directory does not exist, and datadir.autocreate is false. Check that the path is correct and its \
+         disk is mounted, or create the directory",
+        dir = .0.display()
+    )]
+    Missing(PathBuf),
+    /// Another process has locked it.
+    #[error("{dir}: another server is running on this data directory; stop it, or give this server its own dataDir", dir = .0.display())]
+    Locked(PathBuf),
+    /// Logs are in the folder for snapshots, or the reverse.
+    #[error("{found}: {what}; check dataDir and dataLogDir", found = found.display())]
+    Misplaced { found: PathBuf, what: &'static str },
+    /// A folder belongs to another server, or it is unknown whose it is.
+    #[error(transparent)]
+    Marker(#[from] MarkerError),
+}
+
+/// The folders of one server. They stay locked as long as this value exists.
+#[derive(Debug)]
+pub struct Dirs {
+    /// The folder of snapshots and epoch files: `<dataDir>/version-2`.
+    pub snapshots: PathBuf,
+    /// The folder of the log: `<dataLogDir>/version-2`.
+    pub logs: PathBuf,
+    /// Set if the two folders do not belong together, or one has lost its files.
+    pub mismatch: Option<MismatchedDirs>,
+    id: ServerId,
+    locks: Vec<Flock<File>>,
+}
+
+/// How long a killed process may take to release its lock.
+const LOCK_RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Dirs {
+    /// Creates missing folders, locks them and marks them.
+    ///
+    /// # Errors
+    /// See [`DirError`].
+    pub fn open(data_dir: &Path, data_log_dir: &Path, id: ServerId) -> Result<Dirs, DirError> {
+        let snapshots = data_dir.join("version-2");
+        let logs = data_log_dir.join("version-2");
+        let mut locks = Vec::new();
+        let same = data_dir == data_log_dir || {
+            make(&snapshots)?;
+            make(&logs)?;
+            fs::canonicalize(&snapshots).ok() == fs::canonicalize(&logs).ok()
+        };
+        let folders = if same { vec![&snapshots] } else { vec![&snapshots, &logs] };
+        for dir in folders {
+            make(dir)?;
+            locks.push(lock(dir)?);
+        }
+        if !same {
+            if let Some((_, found)) = files::logs(&snapshots)?.pop() {
+                return Err(DirError::Misplaced { found, what: "found a log file in the snapshot directory" });
+            }
+            if let Some((.., found)) = files::snapshots(&logs)?.pop() {
+                return Err(DirError::Misplaced { found, what: "found a snapshot in the log directory" });
+            }
+        }
+        let mismatch =
+            if same { dir_marker::check_one(&snapshots, id)? } else { dir_marker::check_two(&snapshots, &logs, id)? };
+        Ok(Dirs { snapshots, logs, mismatch, id, locks })
+    }
+
+    /// Checks that both folders exist.
+    ///
+    /// # Errors
+    /// One is missing or can't be reached.
+    pub fn require(data_dir: &Path, data_log_dir: &Path) -> Result<(), DirError> {
+        for dir in [data_dir, data_log_dir].map(|dir| dir.join("version-2")) {
+            if !dir.try_exists().map_err(FileError::new("can't open", &dir))? {
+                return Err(DirError::Missing(dir));
+            }
+        }
+        Ok(())
+    }
+
+    /// Marks the folders as belonging together from now on.
+    ///
+    /// # Errors
+    /// They can't be marked.
+    pub fn write_markers(&self) -> Result<(), FileError> {
+        match self.locks.len() {
+            1 => dir_marker::write_one(&self.snapshots, self.id),
+            _ => dir_marker::write_two(&self.snapshots, &self.logs, self.id),
+        }
+    }
+}
+
+/// Locks a folder. Waits a moment if it is locked: the other process may be just ending.
+fn lock(dir: &Path) -> Result<Flock<File>, DirError> {
+    let mut file = File::open(dir).map_err(FileError::new("can't open", dir))?;
+    let begun = Instant::now();
+    loop {
+        file = match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
+            Ok(lock) => return Ok(lock),
+            Err((file, Errno::EWOULDBLOCK)) if begun.elapsed() < LOCK_RELEASE_TIMEOUT => file,
+            Err((_, Errno::EWOULDBLOCK)) => return Err(DirError::Locked(dir.into())),
+            Err((_, errno)) => return Err(FileError::new("can't lock", dir)(errno.into()).into()),
+        };
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+/// Creates a folder and its missing parents, durably.
+fn make(dir: &Path) -> Result<(), FileError> {
+    let missing = dir.ancestors().take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists()).count();
+    fs::create_dir_all(dir).map_err(FileError::new("can't create the directory", dir))?;
+    for made in dir.ancestors().take(missing.max(1)) {
+        files::sync_dir(made.parent().unwrap_or(Path::new(".")))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refusal(result: Result<Dirs, DirError>) -> String {
+        result.expect_err("refused").to_string()
+    }
+
+    #[test]
+    fn a_folder_is_locked_while_in_use_and_keeps_its_owner() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let (data, log) = (dir.path().join("data"), dir.path().join("log"));
+        let first = Dirs::open(&data, &log, ServerId(1)).expect("free");
+        assert!(refusal(Dirs::open(&data, &data, ServerId(1))).contains("another server is running"));
+        assert!(
+            refusal(Dirs::open(&dir.path().join("other"), &log, ServerId(1))).contains("another server is running")
+        );
+        drop(first);
+        let error = refusal(Dirs::open(&data, &log, ServerId(2)));
+        assert!(
+            error.contains("belongs to server 1, but this is server 2") && error.contains("zebu.server"),
+            "{error}"
+        );
+        drop(Dirs::open(&data, &log, ServerId(1)).expect("free again"));
+        fs::remove_file(data.join("version-2/zebu.server")).expect("removed");
+        assert!(refusal(Dirs::open(&data, &log, ServerId(2))).contains("log/version-2/zebu.server"));
+    }
+
+    #[test]
+    fn the_same_folder_under_two_names_is_locked_once() {
+        let dir = tempfile::tempdir().expect("a folder");
+        Dirs::open(&dir.path().join("data"), &dir.path().join("data/../data"), ServerId(1)).expect("no second lock");
+    }
+
+    #[test]
+    fn logs_and_snapshots_in_each_others_place_are_refused() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let (data, log) = (dir.path().join("data"), dir.path().join("log"));
+        drop(Dirs::open(&data, &log, ServerId(1)).expect("free"));
+        fs::write(data.join("version-2/log.1"), "").expect("written");
+        assert!(refusal(Dirs::open(&data, &log, ServerId(1))).contains("log.1: found a log file"));
+    }
+
+    #[test]
+    fn the_error_names_a_folder_that_cant_be_created() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let file = dir.path().join("file");
+        fs::write(&file, "").expect("written");
+        assert!(refusal(Dirs::open(&file, &file, ServerId(1))).contains("file/version-2"));
+    }
+}

@@ -1,0 +1,193 @@
+//! The file `zebu.server` in each data folder names the server that owns it. If snapshots and logs have separate folders,
+//! both files also hold the same random word, which shows that the folders belong together. This detects a log folder
+//! that is not mounted, or the wrong one: without the check the server would start with the last snapshot and lose the
+//! transactions after it.
+//!
+//! Apache's server ignores this file.
+
+use super::epochs;
+use crate::support::entropy;
+use crate::support::files::{self, FileError, WholeFile};
+use std::fmt;
+use std::fs;
+use std::path::{Path, PathBuf};
+use zebu_core::id::{Epoch, ServerId, Zxid};
+
+/// The file's name.
+pub const NAME: &str = "zebu.server";
+
+/// Its name until both folders of a first start have it.
+const BEGUN: &str = "zebu.server.tmp";
+
+/// The folders for snapshots and logs do not belong together, or one of them has lost its files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MismatchedDirs {
+    folder: PathBuf,
+    beside: PathBuf,
+    why: &'static str,
+}
+
+impl fmt::Display for MismatchedDirs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (folder, beside) = (self.folder.display(), self.beside.display());
+        write!(
+            f,
+            "{folder}: {}, so acknowledged transactions may be missing. Check that the directory is mounted and that \
+             dataDir and dataLogDir have not changed since {beside}/{NAME} was written",
+            self.why
+        )
+    }
+}
+
+/// Why a folder can't be used by this server.
+#[derive(Debug, thiserror::Error)]
+pub enum MarkerError {
+    /// A marker can't be read or written.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The marker names another server.
+    #[error(
+        "{mark}: this data directory belongs to server {owner}, but this is server {id}. Check dataDir, dataLogDir, \
+         myid and the server.N lines (without such lines, a server is standalone and has id 1). If server {id} should \
+         take over this data, remove the file {mark}",
+        mark = mark.display()
+    )]
+    OfAnotherServer { mark: PathBuf, owner: String, id: ServerId },
+    /// One of two folders has data but no marker.
+    #[error(
+        "{folder}: this directory has data but no file {NAME}, so it may belong to another server. Check that dataDir \
+         and dataLogDir are correct and mounted. If this directory is the right one, copy {mark} into it",
+        folder = folder.display(), mark = mark.display()
+    )]
+    Unmarked { folder: PathBuf, mark: PathBuf },
+}
+
+/// The content of a folder's marker file.
+#[derive(Debug, PartialEq, Eq)]
+struct Mark {
+    /// The word that both folders of a pair hold.
+    pair: Option<String>,
+}
+
+/// Reads the marker of a folder, which has to belong to server `id`.
+fn read(dir: &Path, id: ServerId) -> Result<Option<Mark>, MarkerError> {
+    let Some((owner, mark)) = read_with_owner(dir)? else { return Ok(None) };
+    if owner != id.to_string() {
+        return Err(MarkerError::OfAnotherServer { mark: dir.join(NAME), owner, id });
+    }
+    Ok(Some(mark))
+}
+
+fn read_with_owner(dir: &Path) -> Result<Option<(String, Mark)>, FileError> {
+    let path = dir.join(NAME);
+    let bytes = match fs::read(&path) {
+        Ok(bytes) => bytes,
+        Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(e) => return Err(FileError::new("can't read", &path)(e)),
+    };
+    let text = String::from_utf8_lossy(&bytes);
+    let mut lines = text.lines().map(str::trim);
+    let owner = lines.next().unwrap_or_default().chars().take(40).collect();
+    Ok(Some((owner, Mark { pair: lines.next().filter(|word| !word.is_empty()).map(String::from) })))
+}
+
+/// Whether the markers show that the logs for the folder `snapshots` are not in the folder `logs`.
+pub fn has_logs_elsewhere(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
+    let Some((_, own @ Mark { pair: Some(_) })) = read_with_owner(snapshots)? else { return Ok(false) };
+    match read_with_owner(logs)? {
+        Some((_, other)) if logs != snapshots => Ok(other != own),
+        // An operator may have copied the logs there.
+        _ => Ok(files::logs(logs)?.is_empty()),
+    }
+}
+
+/// Whether a folder of snapshots comes from a server that had data.
+fn has_history(dir: &Path) -> Result<bool, FileError> {
+    let newest = files::snapshots(dir)?.pop();
+    let current = epochs::read(dir, epochs::CURRENT);
+    Ok(newest.is_some_and(|(zxid, ..)| zxid > Zxid::ZERO) || !matches!(current, Ok(None | Some(Epoch(0)))))
+}
+
+fn has_files(dir: &Path) -> Result<bool, FileError> {
+    let epochs = [epochs::ACCEPTED, epochs::CURRENT].iter().any(|name| dir.join(name).exists());
+    Ok(epochs || !files::data_files(dir)?.is_empty())
+}
+
+/// Checks the marker of a server's only folder. Creates a missing one.
+pub fn check_one(dir: &Path, id: ServerId) -> Result<Option<MismatchedDirs>, MarkerError> {
+    match read(dir, id)? {
+        Some(Mark { pair: None }) => Ok(None),
+        // If the log has been moved here, this folder is enough.
+        Some(Mark { pair: Some(_) }) if files::logs(dir)?.is_empty() => {
+            let why = "this directory has no log files, and this server previously used a separate dataLogDir";
+            Ok(Some(MismatchedDirs { folder: dir.into(), beside: dir.into(), why }))
+        }
+        Some(Mark { pair: Some(_) }) | None => {
+            write_one(dir, id)?;
+            Ok(None)
+        }
+    }
+}
+
+/// Checks the markers of separate folders for snapshots and logs. Creates missing ones if the folders can belong
+/// together.
+pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<MismatchedDirs>, MarkerError> {
+    let mismatch = |folder: &Path, beside: &Path, why| {
+        Ok(Some(MismatchedDirs { folder: folder.into(), beside: beside.into(), why }))
+    };
+    let unmarked =
+        |folder: &Path, beside: &Path| Err(MarkerError::Unmarked { folder: folder.into(), mark: beside.join(NAME) });
+    match (read(snapshots, id)?, read(logs, id)?) {
+        (Some(Mark { pair: Some(one) }), Some(Mark { pair: Some(other) })) if one == other => return Ok(None),
+        (Some(Mark { pair: None }), Some(Mark { pair: None })) | (None, None) => {}
+        // So far the log was in the same folder. It has been moved, or there has never been a log.
+        (Some(Mark { pair: None }), _) => {
+            if files::logs(logs)?.is_empty() && has_history(snapshots)? {
+                return mismatch(logs, snapshots, "this directory has no log files although this server has data");
+            }
+        }
+        (Some(Mark { pair: Some(_) }), Some(_)) => {
+            return mismatch(
+                logs,
+                snapshots,
+                "this log directory does not belong to the same data set as the snapshot directory",
+            );
+        }
+        (Some(Mark { pair: Some(_) }), None) if files::logs(logs)?.is_empty() => {
+            return mismatch(
+                logs,
+                snapshots,
+                "this log directory is empty although this server has written logs before",
+            );
+        }
+        (Some(Mark { pair: Some(_) }), None) => return unmarked(logs, snapshots),
+        // A first start that was interrupted.
+        (None, Some(_)) if snapshots.join(BEGUN).exists() => {}
+        (None, Some(_)) if has_files(snapshots)? => return unmarked(snapshots, logs),
+        (None, Some(_)) => {
+            return mismatch(
+                snapshots,
+                logs,
+                "this snapshot directory is empty although this server has written snapshots before",
+            );
+        }
+    }
+    write_two(snapshots, logs, id)?;
+    Ok(None)
+}
+
+/// Marks a folder as the server's only one.
+pub fn write_one(dir: &Path, id: ServerId) -> Result<(), FileError> {
+    files::write_whole(&dir.join(NAME), format!("{id}\n").as_bytes())
+}
+
+/// Marks two folders as belonging together.
+pub fn write_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<(), FileError> {
+    let text = format!("{id}\n{:016x}\n", entropy::seed());
+    let mut begun = WholeFile::begin(&snapshots.join(NAME))?;
+    begun.write(text.as_bytes())?;
+    // If a crash comes between the two markers, this temporary file shows that nothing was lost.
+    files::sync_dir(snapshots)?;
+    files::write_whole(&logs.join(NAME), text.as_bytes())?;
+    begun.commit()
+}

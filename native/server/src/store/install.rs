@@ -1,0 +1,121 @@
+//! Replaces all data by a state that the leader sent, atomically.
+//!
+//! The state is written as `install.<zxid>` (compressed: `install.<zxid>.gz`). As soon as that file exists, only it
+//! counts. Then the older logs and snapshots are set aside ([`replaced_files`]), unless the state certainly contains
+//! them. Finally the file is renamed to a snapshot. If a crash interrupts this, the next start finishes it.
+
+use super::log_index::LogIndex;
+use super::snapshots::{self, SnapshotFile};
+use super::{containment, damage_marker, received, replaced_files};
+use crate::support::files::{self, FileError, ReadAhead};
+use std::path::{Path, PathBuf};
+use tracing::warn;
+use zebu_core::disk::names::{self, Compression};
+use zebu_core::id::Zxid;
+
+const PREFIX: &str = "install.";
+
+/// Replaces all data in the two folders.
+pub fn install(
+    snapshot_dir: &Path,
+    log_dir: &Path,
+    zxid: Zxid,
+    body: &[u8],
+    compression: Compression,
+) -> Result<(), FileError> {
+    let path = snapshot_dir.join(format!("{PREFIX}{:x}{}", zxid.0, compression.suffix()));
+    match received::file_of(body) {
+        Some((file, _)) => files::rename(file, &path)?,
+        None => snapshots::write_around(&path, body, compression)?,
+    }
+
+    let state = Begun { zxid, compression, path };
+    keep_old_files(snapshot_dir, log_dir, &state)?;
+    finish(snapshot_dir, log_dir, &state)
+}
+
+/// Replaces all data by an uncompressed, durable snapshot `file` in the folder of snapshots. Keeps the old files.
+pub fn install_file(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid, file: &Path) -> Result<(), FileError> {
+    replaced_files::keep_all(snapshot_dir, log_dir, zxid)?;
+    let path = snapshot_dir.join(format!("{PREFIX}{:x}", zxid.0));
+    files::rename(file, &path)?;
+    finish(snapshot_dir, log_dir, &Begun { zxid, compression: Compression::None, path })
+}
+
+/// A state that is not yet renamed to a snapshot.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Begun {
+    zxid: Zxid,
+    compression: Compression,
+    path: PathBuf,
+}
+
+fn is_damaged(snapshot_dir: &Path, log_dir: &Path) -> bool {
+    damage_marker::is_marked(snapshot_dir) || damage_marker::is_marked(log_dir)
+}
+
+/// Sets the old files aside, unless the state certainly contains them.
+fn keep_old_files(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
+    if !is_damaged(snapshot_dir, log_dir) {
+        let file = SnapshotFile::open(&state.path, state.compression, ReadAhead::On)?;
+        match containment::contains_all(&file, state.zxid, snapshot_dir, log_dir) {
+            Ok(true) => return Ok(()),
+            Ok(false) => {}
+            Err(error) => warn!("can't compare the old files with the state at {}: {error}; keeping them", state.zxid),
+        }
+    }
+    replaced_files::keep_all(snapshot_dir, log_dir, state.zxid)
+}
+
+fn finish(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
+    let remove = if is_damaged(snapshot_dir, log_dir) { damage_marker::set_aside } else { files::remove };
+    for dir in [log_dir, snapshot_dir] {
+        files::data_files(dir)?.iter().try_for_each(|(_, old)| remove(old))?;
+        files::sync_dir(dir)?;
+    }
+
+    let mut index = LogIndex::new(snapshot_dir);
+    index.insert(state.zxid);
+    index.write(log_dir)?;
+    files::rename(&state.path, &snapshot_dir.join(names::snapshot(state.zxid, state.compression)))
+}
+
+/// The states that an interrupted replacement left, in ascending order. Normally there is at most one; if there were two,
+/// the later one would count.
+fn begun(snapshot_dir: &Path) -> Result<Vec<Begun>, FileError> {
+    let mut begun = Vec::new();
+    for (name, path) in files::listing(snapshot_dir)? {
+        let parts = name.strip_prefix(PREFIX).and_then(names::zxid_and_compression);
+        begun.extend(parts.map(|(zxid, compression)| Begun { zxid, compression, path }));
+    }
+    begun.sort();
+    Ok(begun)
+}
+
+/// Removes incomplete files.
+pub fn forget_unfinished(snapshot_dir: &Path) -> Result<(), FileError> {
+    for (name, path) in files::listing(snapshot_dir)? {
+        if name.ends_with(".tmp") && (name.starts_with(PREFIX) || name.starts_with("snapshot.")) {
+            files::remove(&path)?;
+        }
+    }
+    Ok(())
+}
+
+/// The zxid of a state whose installation was interrupted.
+pub fn pending(snapshot_dir: &Path) -> Result<Option<Zxid>, FileError> {
+    Ok(begun(snapshot_dir)?.pop().map(|state| state.zxid))
+}
+
+/// Finishes an interrupted replacement, and removes incomplete files. Returns the zxid of the state that was installed.
+pub fn resume(snapshot_dir: &Path, log_dir: &Path) -> Result<Option<Zxid>, FileError> {
+    forget_unfinished(snapshot_dir)?;
+    let mut begun = begun(snapshot_dir)?;
+    let Some(state) = begun.pop() else { return Ok(None) };
+    for older in begun {
+        files::remove(&older.path)?;
+    }
+    keep_old_files(snapshot_dir, log_dir, &state)?;
+    finish(snapshot_dir, log_dir, &state)?;
+    Ok(Some(state.zxid))
+}

@@ -1,0 +1,206 @@
+//! Rebuilds the state at some point of the history from a data directory. Only reads files.
+
+use super::backup::Consistency;
+use super::inspect::{Folders, StartError, require_no_install};
+use super::log::source::scan;
+use super::log_index::LogIndex;
+use super::recovery::{LogReader, RecoveryError, Repair};
+use super::snapshots::{self, Unusable};
+use crate::support::files::{self, FileError, ReadAhead};
+use std::path::{Path, PathBuf};
+use zebu_core::id::Zxid;
+use zebu_core::tree::{DigestCheck, Tree, digest};
+use zebu_core::wire::snapshot_body::StatPersisted;
+use zebu_core::wire::txn::{Txn, TxnHeader};
+
+/// A point of the history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Until {
+    /// After the last transaction.
+    End,
+    /// After this transaction.
+    Zxid(Zxid),
+    /// Before the first transaction that is later than this, in milliseconds since 1970.
+    Time(i64),
+}
+
+/// Why the state can't be rebuilt.
+#[derive(Debug, thiserror::Error)]
+pub enum PastStateError {
+    /// A file can't be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The files are about to be replaced.
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// There is nothing to apply the log to.
+    #[error("{}: there is no valid snapshot; use the directory of another server", .0.display())]
+    NoSnapshot(PathBuf),
+    /// The older files were purged or replaced.
+    #[error(
+        "{}: no valid snapshot is old enough for this zxid or time. Choose a later one, or use the directory of another \
+         server or an older copy", .0.display()
+    )]
+    TooEarly(PathBuf),
+    /// The history doesn't have this transaction.
+    #[error("there is no transaction {:#x} in the log; the last one before it is {:#x}", .wanted.0, .last.0)]
+    NoSuchZxid { wanted: Zxid, last: Zxid },
+    /// Files are damaged or missing.
+    #[error(
+        "{fact}. Use the directory of another server. Or give up all later transactions, with `zebu backup FILE --from \
+         DIR --until-zxid {:#x}`", .last.0
+    )]
+    Damaged { fact: String, last: Zxid },
+    /// Every snapshot has parts of later transactions.
+    #[error(
+        "the data at {:#x} doesn't match its digest, or has parts of later transactions. Choose another zxid or time, \
+         or accept this data with `zebu backup --allow-fuzzy`", .0.0
+    )]
+    Fuzzy(Zxid),
+}
+
+/// The state at a point of the history.
+#[derive(Debug)]
+pub struct PastState {
+    /// The znodes and sessions.
+    pub tree: Tree,
+    /// Whether a digest in the files confirms the tree.
+    pub consistency: Consistency,
+    /// The last transaction in the tree, unless it came from the snapshot.
+    pub last: Option<Txn>,
+    /// The first transaction that is left out.
+    pub next: Option<Txn>,
+    /// What the operator should know about the files.
+    pub warnings: Vec<String>,
+}
+
+/// Rebuilds the state at `until`. With `allow_fuzzy`, it need not match its digest.
+pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<PastState, PastStateError> {
+    require_no_install(folders)?;
+    let upto = match until {
+        Until::End => None,
+        Until::Zxid(zxid) => Some(zxid),
+        Until::Time(time_ms) => first_later(&folders.logs, time_ms)?.map(|zxid| Zxid(zxid.0.saturating_sub(1))),
+    };
+    let rebuild = Rebuild { folders, until, upto: upto.unwrap_or(Zxid(i64::MAX)), allow_fuzzy };
+    let state = rebuild.try_snapshots()?;
+
+    let last = state.tree.applied();
+    match until {
+        // One less than the first zxid of an epoch is no transaction, but its meaning is clear.
+        Until::Zxid(wanted) if last != wanted && !state.is_directly_before(wanted.next()) => {
+            Err(PastStateError::NoSuchZxid { wanted, last })
+        }
+        Until::Time(time_ms) if state.last.is_none() && has_znode(&state.tree, |stat| stat.mtime > time_ms) => {
+            Err(PastStateError::TooEarly(folders.snapshots.clone()))
+        }
+        _ if state.consistency == Consistency::Fuzzy && !allow_fuzzy => Err(PastStateError::Fuzzy(last)),
+        Until::End | Until::Zxid(_) | Until::Time(_) => Ok(state),
+    }
+}
+
+impl PastState {
+    fn is_directly_before(&self, zxid: Option<Zxid>) -> bool {
+        self.next.as_ref().is_some_and(|next| Some(next.header.zxid) == zxid)
+    }
+}
+
+/// The first transaction in the logs that is later than `time_ms`.
+fn first_later(log_dir: &Path, time_ms: i64) -> Result<Option<Zxid>, FileError> {
+    for (_, log) in files::logs(log_dir)? {
+        let mut records = scan(&log, ReadAhead::On)?;
+        while let Some(record) = records.next_record()? {
+            if TxnHeader::peek(&record.entry).is_ok_and(|(header, _)| header.time_ms > time_ms) {
+                return Ok(Some(record.zxid));
+            }
+        }
+    }
+    Ok(None)
+}
+
+fn has_znode(tree: &Tree, is_wanted: impl Fn(StatPersisted) -> bool) -> bool {
+    tree.walk().any(|(path, node)| digest::is_counted(path) && is_wanted(node.stored_stat()))
+}
+
+struct Rebuild<'a> {
+    folders: &'a Folders,
+    until: Until,
+    /// No transaction above this zxid is included.
+    upto: Zxid,
+    allow_fuzzy: bool,
+}
+
+impl Rebuild<'_> {
+    /// Begins with the newest snapshot that is old enough. If that has parts of later transactions, an older one may
+    /// still give the exact state.
+    fn try_snapshots(&self) -> Result<PastState, PastStateError> {
+        let dir = &self.folders.snapshots;
+        let mut index = LogIndex::read(dir, &self.folders.logs)?;
+        let (mut warnings, mut found) = (Vec::new(), None);
+        for (zxid, compression, path) in files::snapshots(dir)?.into_iter().rev() {
+            // Even a snapshot that is not used shows how far the history went.
+            index.insert(zxid);
+            if zxid > self.upto {
+                continue;
+            }
+            match snapshots::load(zxid, compression, &path, ReadAhead::On) {
+                Ok((check, tree)) => match self.replay(check, tree, index.clone()) {
+                    Ok(state) if state.consistency == Consistency::Fuzzy => found = found.or(Some(state)),
+                    Ok(state) => {
+                        found = Some(state);
+                        break;
+                    }
+                    Err(PastStateError::Damaged { .. }) if found.is_some() => break,
+                    Err(error) => return Err(error),
+                },
+                Err(Unusable::Wrong(why)) => warnings.push(format!("{}: invalid and skipped: {why}", path.display())),
+                Err(Unusable::Unreadable(error)) => return Err(error.into()),
+            }
+        }
+
+        let mut state = found.ok_or_else(|| match self.until {
+            Until::End => PastStateError::NoSnapshot(dir.clone()),
+            Until::Zxid(_) | Until::Time(_) => PastStateError::TooEarly(dir.clone()),
+        })?;
+        state.warnings.append(&mut warnings);
+        Ok(state)
+    }
+
+    fn replay(&self, mut check: DigestCheck, mut tree: Tree, index: LogIndex) -> Result<PastState, PastStateError> {
+        let mut reader = LogReader::new(&self.folders.logs, Some(tree.applied()), index)?;
+        let (mut last, mut warnings) = (None, Vec::new());
+        let next = loop {
+            match reader.next_txn(Repair::No) {
+                Ok(Some((txn, _))) if txn.header.zxid <= self.upto => {
+                    check.apply(&mut tree, &txn);
+                    last = Some(txn);
+                }
+                Ok(next) => break next.map(|(txn, _)| txn),
+                Err(error) if tree.applied() == self.upto => {
+                    warnings.push(format!("after the last included transaction: {}", error.fact()));
+                    break None;
+                }
+                Err(RecoveryError::File(error)) => return Err(error.into()),
+                Err(error) => return Err(PastStateError::Damaged { fact: error.fact(), last: tree.applied() }),
+            }
+        };
+        warnings
+            .extend(reader.possible_damage().map(|damage| format!("transactions may be missing: {}", damage.fact())));
+
+        // A gap just before the point in time only shows in the digest of the next transaction.
+        let (applied, agrees) = (tree.applied(), check.agrees());
+        let mismatch = check.finish(&tree, next.iter().filter(|_| applied != self.upto));
+        let is_ahead = || last.is_some() && has_znode(&tree, |stat| stat.mzxid.max(stat.pzxid) > applied);
+        let consistency = match (reader.check_digests(mismatch), agrees) {
+            (Err(error), _) if !self.allow_fuzzy => {
+                let last = mismatch.map_or(applied, |mismatch| mismatch.after);
+                return Err(PastStateError::Damaged { fact: error.fact(), last });
+            }
+            (Err(_), _) | (Ok(()), Some(false)) => Consistency::Fuzzy,
+            (Ok(()), Some(true)) => Consistency::Exact,
+            (Ok(()), None) if is_ahead() => Consistency::Fuzzy,
+            (Ok(()), None) => Consistency::Unknown,
+        };
+        Ok(PastState { tree, consistency, last, next, warnings })
+    }
+}

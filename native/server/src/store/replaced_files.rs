@@ -1,0 +1,158 @@
+//! Sets aside the data that a truncation, a leader's state or a restore replaces. It may be the last copy of committed
+//! transactions: neither a zxid nor an epoch proves that the leader has the same history.
+//!
+//! The files are linked into a new folder `replaced-by.<zxid>` before any of them changes. The folder gets its name when
+//! it is complete, and is then a data directory that `zebu backup --from` can read. Only an operator removes it.
+
+use super::{dir_marker, epochs, log_index, snapshots};
+use crate::support::files::{self, FileError};
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+use tracing::warn;
+use zebu_core::id::Zxid;
+
+const PREFIX: &str = "replaced-by.";
+
+/// The name of a folder until it is complete. All files in it are still in their places too.
+const UNFINISHED: &str = "replaced.tmp";
+
+/// How many bytes are read at once to find the end of a log.
+const TRIM_STEP: usize = 16 << 10;
+
+/// How many of the newest logs are trimmed. The leader waits meanwhile, and the zeros of closed files are only holes.
+const TRIMMED_MAX: usize = 16;
+
+/// The files of one folder that are set aside.
+struct Part<'a> {
+    dir: &'a Path,
+    files: Vec<PathBuf>,
+}
+
+/// Sets all snapshots and logs aside, before the state at `zxid` replaces them.
+pub fn keep_all(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid) -> Result<(), FileError> {
+    let snapshots = files::snapshots(snapshot_dir)?.into_iter().map(|(.., path)| path).collect();
+    let logs = files::logs(log_dir)?.into_iter().map(|(_, path)| path).collect();
+
+    let why = format!("the state at {zxid} replaces this server's data, and may not contain all of it");
+    keep(Part { dir: snapshot_dir, files: snapshots }, Part { dir: log_dir, files: logs }, zxid, &why)
+}
+
+/// Sets the transactions after `to` aside, with the snapshot and the log that they continue.
+pub fn keep_tail(snapshot_dir: &Path, log_dir: &Path, to: Zxid) -> Result<(), FileError> {
+    let mut all = files::snapshots(snapshot_dir)?.into_iter();
+    let base = all.rfind(|(zxid, compression, path)| *zxid <= to && snapshots::seems_valid(path, *compression));
+    let from = base.as_ref().map_or(Zxid::ZERO, |(zxid, ..)| *zxid);
+    let snapshots = base.into_iter().map(|(.., path)| path).collect();
+    let logs = files::logs_after(log_dir, from)?.into_iter().map(|(_, path)| path).collect();
+
+    let why = format!(
+        "removing the transactions after {to}, which the leader doesn't have (normal after the failure of a leader)"
+    );
+    keep(Part { dir: snapshot_dir, files: snapshots }, Part { dir: log_dir, files: logs }, to, &why)
+}
+
+fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> Result<(), FileError> {
+    if snapshots.files.is_empty() && logs.files.is_empty() {
+        return Ok(());
+    }
+
+    let first_name = format!("{PREFIX}{:x}", zxid.0);
+    let (mut name, mut number) = (first_name.clone(), 1);
+    while snapshots.dir.join(&name).exists() || logs.dir.join(&name).exists() {
+        // A crash has interrupted the replacement after this step.
+        if snapshots.is_in(&name) && logs.is_in(&name) {
+            return Ok(());
+        }
+        number += 1;
+        name = format!("{first_name}.{number}");
+    }
+
+    for log in logs.files.iter().rev().take(TRIMMED_MAX) {
+        if let Err(error) = trim(log) {
+            warn!("{}: can't remove the unused end of the file: {error}; keeping all of it", log.display());
+        }
+    }
+
+    let mut source = snapshots.dir.join(&name).display().to_string();
+    if files::is_same(snapshots.dir, logs.dir) {
+        snapshots.files.append(&mut logs.files);
+    } else {
+        logs.link_into(&name)?;
+        source += &format!(" --log-dir {}", logs.dir.join(&name).display());
+    }
+    snapshots.link_into(&name)?;
+
+    warn!(
+        "{why}. The old data is kept in {name}. If znodes are missing, `zebu backup FILE --from {source}` recovers \
+         them; otherwise remove that directory"
+    );
+    Ok(())
+}
+
+impl Part<'_> {
+    fn is_in(&self, name: &str) -> bool {
+        let folder = self.dir.join(name);
+        folder.exists() && self.files.iter().all(|file| files::is_same(file, &place_in(&folder, file)))
+    }
+
+    fn link_into(&self, name: &str) -> Result<(), FileError> {
+        let folder = self.dir.join(UNFINISHED);
+        if folder.exists() {
+            fs::remove_dir_all(&folder).map_err(FileError::new("can't remove", &folder))?;
+        }
+        fs::create_dir(&folder).map_err(FileError::new("can't create the directory", &folder))?;
+
+        // With these, a backup can tell whether it has all logs.
+        let small = [epochs::ACCEPTED, epochs::CURRENT, dir_marker::NAME, log_index::NAME].map(|n| self.dir.join(n));
+        for file in self.files.iter().chain(&small) {
+            match link_or_copy(file, &place_in(&folder, file)) {
+                // Not every folder has the small files, and old ones may have been purged meanwhile.
+                Err(_) if file.try_exists().is_ok_and(|exists| !exists) => {}
+                result => result.map_err(FileError::new("can't set aside", file))?,
+            }
+        }
+
+        files::sync_dir(&folder)?;
+        files::rename(&folder, &self.dir.join(name))
+    }
+}
+
+fn place_in(folder: &Path, file: &Path) -> PathBuf {
+    folder.join(file.file_name().unwrap_or_default())
+}
+
+/// Not every file system has hard links.
+fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).and_then(|_| File::open(to)?.sync_all()))
+}
+
+/// Removes the preallocated zeros at the end of a log.
+fn trim(log: &Path) -> io::Result<()> {
+    static ZEROS: [u8; TRIM_STEP] = [0; TRIM_STEP];
+    let file = File::options().read(true).write(true).open(log)?;
+    let length = file.metadata()?.len();
+    let (mut end, mut block) = (length, vec![0; TRIM_STEP]);
+    while let Some(start) = end.checked_sub(TRIM_STEP as u64) {
+        file.read_exact_at(&mut block, start)?;
+        if block != ZEROS {
+            break;
+        }
+        end = start;
+    }
+    // Zeros may also be the end of the header, or of an incomplete record.
+    file.set_len(length.min(end + TRIM_STEP as u64))
+}
+
+/// Reminds the operator of the data that was set aside, since nothing else removes it.
+pub fn remind(snapshot_dir: &Path) -> Result<(), FileError> {
+    let count = files::listing(snapshot_dir)?.iter().filter(|(name, _)| name.starts_with(PREFIX)).count();
+    if count > 0 {
+        warn!(
+            "{}/{PREFIX}*: replaced data takes disk space (directories: {count}); remove it if no znodes are missing",
+            snapshot_dir.display()
+        );
+    }
+    Ok(())
+}

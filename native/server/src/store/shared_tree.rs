@@ -1,0 +1,172 @@
+//! The tree and its watches behind a lock that all connections share. Each connection's task reads the tree itself; only
+//! the owner thread changes it.
+
+use super::received;
+use super::snapshots::{SnapshotFile, Unusable};
+use crate::clients::client_conns::{ClientConns, ConnHandle};
+use crate::clients::events::RunBuilder;
+use crate::clients::message_queue::MessageQueue;
+use crate::metrics::Metrics;
+use crate::metrics::groups::ApplyMetrics;
+use crate::support::files::ReadAhead;
+use parking_lot::{RwLock, RwLockReadGuard};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Instant;
+use zebu_core::disk::names::Compression;
+use zebu_core::id::{ClientConnId, Zxid};
+use zebu_core::processor::ReadState;
+use zebu_core::processor::read::{Found, Requester, changes_watches};
+use zebu_core::server::ReadStore;
+use zebu_core::server::read_store::Fired;
+use zebu_core::tree::{Applied, Tree};
+use zebu_core::wire::client::{EventKind, Request, WatcherEvent};
+use zebu_core::wire::record::Id;
+use zebu_core::wire::txn::Txn;
+
+/// The shared tree. Clones refer to the same tree.
+#[derive(Clone, Debug)]
+pub struct SharedTree {
+    state: Arc<RwLock<ReadState>>,
+    links: Arc<ClientConns>,
+    metrics: Arc<Metrics>,
+}
+
+impl SharedTree {
+    /// Creates an empty tree whose watch events go to `links`.
+    pub fn new(links: Arc<ClientConns>, metrics: Arc<Metrics>) -> SharedTree {
+        SharedTree { state: Arc::default(), links, metrics }
+    }
+
+    /// Changes the tree in a way that fires no watches.
+    pub fn change<T>(&self, f: impl FnOnce(&mut Tree) -> T) -> T {
+        f(&mut self.state.write().tree)
+    }
+
+    /// Executes a read. Returns the tree's zxid, the events that the read itself triggers, and the result. The caller
+    /// encodes the response without holding the lock.
+    ///
+    /// Messages that wait in the client's outbox are moved to `messages`. They include the events of all changes that the
+    /// response shows, and have to be sent before it. Later events are not included: an event for a watch that this read
+    /// sets must be sent after the response.
+    pub fn find(
+        &self,
+        requester: Requester<'_>,
+        request: &Request,
+        outbox: &ConnHandle,
+        messages: &mut MessageQueue,
+    ) -> (Zxid, Vec<WatcherEvent>, Found) {
+        if let Request::GetAllChildrenNumber { path } = request {
+            return self.count(requester, path, outbox, messages);
+        }
+        // A read that needs the exclusive lock does not take the shared lock first.
+        if !changes_watches(request) {
+            let state = self.state.read();
+            if let Some(found) = state.find_shared(requester, request) {
+                outbox.drain_into(messages);
+                return (state.tree.applied(), Vec::new(), found);
+            }
+        }
+        let mut state = self.state.write();
+        let (events, found) = state.find(requester, request);
+        outbox.drain_into(messages);
+        (state.tree.applied(), events, found)
+    }
+
+    /// Counts the descendants of a znode. There may be millions, so the lock is released now and then to apply
+    /// transactions.
+    fn count(
+        &self,
+        requester: Requester<'_>,
+        path: &str,
+        outbox: &ConnHandle,
+        messages: &mut MessageQueue,
+    ) -> (Zxid, Vec<WatcherEvent>, Found) {
+        let mut state = self.state.read();
+        let mut count = state.count(requester, path);
+        let outcome = loop {
+            match count.as_mut().map(|count| count.step(&state.tree)) {
+                Ok(None) => RwLockReadGuard::bump(&mut state),
+                Ok(Some(response)) => break Ok(response),
+                Err(error) => break Err(*error),
+            }
+        };
+        outbox.drain_into(messages);
+        (state.tree.applied(), Vec::new(), Found::Outcome(outcome))
+    }
+
+    /// Removes a connection's watches on at most `most` paths. Returns the number of these paths.
+    pub fn remove_watches(&self, link: ClientConnId, most: usize) -> usize {
+        self.state.write().watches.remove_some(link, most)
+    }
+
+    /// Updates a connection's identities, which decide which watch events it may receive.
+    pub fn identified(&self, link: ClientConnId, auth: &[Id]) {
+        self.state.write().watches.set_auth(link, auth);
+    }
+
+    /// Reads the tree of a received file. Empties this tree first, so that the two are never in memory together.
+    fn load(&self, path: &Path, compression: Compression, zxid: Zxid) -> Result<Tree, Unusable> {
+        let file = SnapshotFile::open(path, compression, ReadAhead::On)?;
+        drop(self.change(|tree| {
+            let old = std::mem::take(tree);
+            tree.succeed(&old);
+            old
+        }));
+        Ok(file.tree(Some(zxid))?.0)
+    }
+
+    /// Sends one event, which is given once for each of its watchers. The caller has to queue the last run.
+    fn notify(&self, zxid: Zxid, fired: &[Fired], run: &mut RunBuilder) {
+        let Some((_, event)) = fired.first() else { return };
+        count_fired(event.kind, fired.len(), &mut self.metrics.applied.lock());
+
+        if !run.is_continued_by(fired) {
+            self.links.queue_events(zxid, run);
+        }
+        run.add(zxid, fired);
+    }
+}
+
+impl ReadStore for SharedTree {
+    fn load_received(&mut self, zxid: Zxid, body: &[u8]) -> Option<Result<Tree, Box<dyn std::error::Error>>> {
+        let (path, compression) = received::file_of(body)?;
+        Some(self.load(path, compression, zxid).map_err(Into::into))
+    }
+
+    fn read<T>(&self, f: impl FnOnce(&ReadState) -> T) -> T {
+        f(&self.state.read())
+    }
+
+    fn apply<T>(&mut self, f: impl FnOnce(&mut ReadState, &mut Vec<Fired>) -> T) -> (T, Vec<Fired>) {
+        let (mut fired, mut run) = (Vec::new(), RunBuilder::default());
+        let mut state = self.state.write();
+        let result = f(&mut state, &mut fired);
+
+        let zxid = state.tree.applied();
+        fired.chunk_by(|(_, one), (_, next)| one == next).for_each(|fired| self.notify(zxid, fired, &mut run));
+        self.links.queue_events(zxid, &mut run);
+        (result, Vec::new())
+    }
+
+    fn apply_txn(&mut self, txn: &Txn) -> (Applied, Vec<Fired>) {
+        let (begun, zxid, mut run) = (Instant::now(), txn.header.zxid, RunBuilder::default());
+        let mut state = self.state.write();
+        let applied = state.apply_notifying(txn, |fired| self.notify(zxid, fired, &mut run));
+        self.links.queue_events(zxid, &mut run);
+        drop(state);
+
+        self.metrics.applied.lock().commit_process_time.took(begun.elapsed());
+        (applied, Vec::new())
+    }
+}
+
+fn count_fired(kind: EventKind, watchers: usize, group: &mut ApplyMetrics) {
+    let summary = match kind {
+        EventKind::Created => &mut group.node_created_watch_count,
+        EventKind::Deleted => &mut group.node_deleted_watch_count,
+        EventKind::DataChanged => &mut group.node_changed_watch_count,
+        EventKind::ChildrenChanged => &mut group.node_children_watch_count,
+    };
+    summary.add(watchers as u64);
+}

@@ -1,0 +1,348 @@
+//! Reads and writes snapshot files, compressed or not.
+
+use super::compression::{Compressor, decompress};
+use super::log_file::LogFile;
+use super::pipeline;
+use super::write_buffer::WriteBuffer;
+use crate::metrics::report::Report;
+use crate::support::files::{self, AT_ONCE, FileError, ReadAhead};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read, Seek as _, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::UNIX_EPOCH;
+use tracing::warn;
+use zebu_core::disk::names::{self, Compression};
+use zebu_core::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, SnapshotWriter, looks_whole};
+use zebu_core::id::Zxid;
+use zebu_core::tree::preload::PRELOAD_COUNT;
+use zebu_core::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
+use zebu_core::wire::snapshot_body::SnapshotNode;
+
+/// How many bytes are written at a time. Larger writes would delay the log's syncs.
+const WRITE_SIZE: usize = 1 << 20;
+
+/// How many snapshots are tried, as in Apache's server.
+const CANDIDATES: usize = 100;
+
+/// The largest uncompressed size of a compressed snapshot.
+const UNPACKED_MAX: u64 = 8 << 30;
+
+/// There are snapshots, but none can be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SnapshotsError {
+    /// The snapshots can't be listed or read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// Every snapshot is invalid. The message describes the newest one.
+    #[error(
+        "{dir}: no snapshot can be used ({count} tried). The newest one, {newest}, is invalid: {why}",
+        dir = dir.display(), newest = newest.display()
+    )]
+    NoneValid { dir: PathBuf, count: usize, newest: PathBuf, why: String },
+}
+
+/// Loads the newest valid snapshot like [`load`]; `None` if there is no snapshot.
+pub fn newest(dir: &Path, read_ahead: ReadAhead) -> Result<Option<(DigestCheck, Tree)>, SnapshotsError> {
+    let mut first_fault = None;
+    let mut count = 0;
+    for (zxid, compression, path) in files::snapshots(dir)?.into_iter().rev() {
+        if count == CANDIDATES {
+            break;
+        }
+        match load(zxid, compression, &path, read_ahead) {
+            Ok(loaded) => return Ok(Some(loaded)),
+            // It may be valid, so it must not be skipped.
+            Err(Unusable::Unreadable(error)) => return Err(error.into()),
+            Err(Unusable::Wrong(why)) => {
+                warn!("{}: skipping this invalid snapshot: {why}", path.display());
+                count += 1;
+                first_fault.get_or_insert((path, why));
+            }
+        }
+    }
+    match first_fault {
+        None => Ok(None),
+        Some((newest, why)) => Err(SnapshotsError::NoneValid { dir: dir.into(), count, newest, why }),
+    }
+}
+
+/// The newest snapshot and when it was written, for operators.
+#[derive(Debug)]
+pub struct LastSnapshot {
+    newest: Mutex<(Zxid, i64)>,
+    /// Whether the next one is due or is being written.
+    is_pending: AtomicBool,
+}
+
+impl LastSnapshot {
+    /// Finds the newest snapshot up to `state`, with which the server starts; `state` itself if there is no file.
+    pub fn found(dir: &Path, state: Zxid) -> LastSnapshot {
+        let newest = files::snapshots(dir).unwrap_or_default().into_iter().rfind(|(zxid, ..)| *zxid <= state);
+        let zxid = newest.as_ref().map_or(state, |(zxid, ..)| *zxid);
+        let modified = newest.and_then(|(.., path)| fs::metadata(path).and_then(|file| file.modified()).ok());
+        let since_1970 = modified.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        let seconds = since_1970.and_then(|time| i64::try_from(time.as_secs()).ok());
+        LastSnapshot { newest: Mutex::new((zxid, seconds.unwrap_or(0))), is_pending: AtomicBool::new(false) }
+    }
+
+    /// Records that a snapshot was written now.
+    pub fn written(&self, zxid: Zxid) {
+        *self.newest.lock() = (zxid, crate::support::clock::wall_millis() / 1000);
+    }
+
+    /// Its zxid, and when it was written, in seconds since 1970.
+    pub fn get(&self) -> (Zxid, i64) {
+        *self.newest.lock()
+    }
+
+    /// Records whether the next one is due or is being written.
+    pub fn set_pending(&self, is_pending: bool) {
+        self.is_pending.store(is_pending, Relaxed);
+    }
+
+    /// Adds the metrics.
+    pub fn write_to(&self, out: &mut Report) {
+        out.gauge("snapshot_pending", usize::from(self.is_pending.load(Relaxed)));
+        if let (_, written @ 1..) = self.get() {
+            out.gauge("last_snapshot_age_seconds", (crate::support::clock::wall_millis() / 1000 - written).max(0));
+        }
+    }
+}
+
+/// Why a snapshot can't be used.
+#[derive(Debug, thiserror::Error)]
+pub enum Unusable {
+    /// The file can't be read.
+    #[error(transparent)]
+    Unreadable(#[from] FileError),
+    /// Its content is invalid.
+    #[error("{0}")]
+    Wrong(String),
+}
+
+impl From<SnapshotError> for Unusable {
+    fn from(error: SnapshotError) -> Unusable {
+        Unusable::Wrong(error.to_string())
+    }
+}
+
+/// An open snapshot file. It can be read several times, even after it was removed.
+#[derive(Debug)]
+pub struct SnapshotFile {
+    file: File,
+    path: PathBuf,
+    compression: Compression,
+}
+
+impl SnapshotFile {
+    /// Opens a snapshot.
+    ///
+    /// # Errors
+    /// The file can't be opened.
+    pub fn open(path: &Path, compression: Compression, read_ahead: ReadAhead) -> Result<SnapshotFile, FileError> {
+        let file = files::open(path, read_ahead).map_err(FileError::new("can't read", path))?.into_inner();
+        Ok(SnapshotFile { file, path: path.into(), compression })
+    }
+
+    /// Its parts, from the first one.
+    ///
+    /// # Errors
+    /// The file can't be read.
+    pub fn parts(&self) -> Result<Parts<'_>, FileError> {
+        let mut file = &self.file;
+        file.rewind().map_err(FileError::new("can't read", &self.path))?;
+        let file = BufReader::with_capacity(AT_ONCE, file);
+        let input: Box<dyn Read + Send + '_> = match self.compression {
+            Compression::None => Box::new(file),
+            Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(UNPACKED_MAX)),
+        };
+        Ok(Parts { input, reader: SnapshotReader::new(), piece: vec![0; AT_ONCE], path: &self.path })
+    }
+
+    /// The tree in the snapshot, and what follows it in the file. `zxid` comes from the file's name, if known.
+    ///
+    /// # Errors
+    /// The snapshot is invalid or can't be read.
+    pub fn tree(&self, zxid: Option<Zxid>) -> Result<(Tree, SnapshotEnd), Unusable> {
+        let mut parts = self.parts()?;
+        let SnapshotPart::Lists { sessions, acls } = parts.next_part()? else {
+            return Err(SnapshotError::NoRoot.into());
+        };
+        let (mut loader, mut added, mut end) = (TreeLoader::new(&sessions, &acls), Ok(()), None);
+        let next_group = || {
+            let (mut group, mut bytes) = (Vec::with_capacity(PRELOAD_COUNT), 0);
+            while end.is_none() && group.len() < PRELOAD_COUNT && bytes < AT_ONCE {
+                match parts.next_part()? {
+                    SnapshotPart::Node(node) => {
+                        bytes += memory_of(&node);
+                        group.push(node);
+                    }
+                    SnapshotPart::End(found) => end = Some(found),
+                    SnapshotPart::Lists { .. } => return Err(Unusable::Wrong("it has two lists of sessions".into())),
+                }
+            }
+            Ok((!group.is_empty()).then_some((group, bytes)))
+        };
+        let add_group = |(group, _): (Vec<_>, usize)| {
+            if added.is_ok() {
+                added = loader.add_all(&group);
+            }
+        };
+        let read = pipeline::run(next_group, |(_, bytes)| *bytes, add_group);
+        added?;
+        read?;
+        let end = end.ok_or(SnapshotError::NoRoot)?;
+        Ok((loader.finish(zxid.or(end.last_zxid).unwrap_or(Zxid::ZERO))?, end))
+    }
+}
+
+fn memory_of(node: &SnapshotNode) -> usize {
+    size_of::<SnapshotNode>() + node.path.len() + node.data.as_ref().map_or(0, Bytes::len)
+}
+
+/// Iterates over the parts of a snapshot file.
+pub struct Parts<'a> {
+    input: Box<dyn Read + Send + 'a>,
+    reader: SnapshotReader,
+    piece: Vec<u8>,
+    path: &'a Path,
+}
+
+impl Parts<'_> {
+    /// The next part; the last one is [`SnapshotPart::End`].
+    ///
+    /// # Errors
+    /// The snapshot is invalid or can't be read.
+    pub fn next_part(&mut self) -> Result<SnapshotPart, Unusable> {
+        loop {
+            if let Some(part) = self.reader.next_part().map_err(|e| Unusable::Wrong(e.to_string()))? {
+                return Ok(part);
+            }
+            match self.input.read(&mut self.piece) {
+                Ok(0) => self.reader.end_of_file(),
+                Ok(count) => self.reader.feed(self.piece.get(..count).unwrap_or_default()),
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) if error.raw_os_error().is_some() => {
+                    return Err(FileError::new("can't read", self.path)(error).into());
+                }
+                // The compressed data is invalid.
+                Err(error) => return Err(Unusable::Wrong(error.to_string())),
+            }
+        }
+    }
+}
+
+/// Loads a snapshot. Returns the check for the log after it, and its tree.
+pub(super) fn load(
+    zxid: Zxid,
+    compression: Compression,
+    path: &Path,
+    read_ahead: ReadAhead,
+) -> Result<(DigestCheck, Tree), Unusable> {
+    let (tree, SnapshotEnd { digest, .. }) = SnapshotFile::open(path, compression, read_ahead)?.tree(Some(zxid))?;
+    // Apache's server writes snapshots while the tree changes, so their digest may belong to another zxid.
+    if digest.is_some_and(|d| d.zxid == zxid && d.tree != 0 && d.tree != tree.digest()) {
+        warn!("{}: the snapshot may be damaged (digest mismatch); loading it anyway", path.display());
+    }
+    Ok((DigestCheck::new(&tree, digest), tree))
+}
+
+/// Writes `snapshot.<applied>` atomically and durably.
+pub fn write(dir: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
+    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression)
+}
+
+/// Like [`write`], with any name.
+pub fn write_as(path: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
+    create(path, compression, |out| write_tree(tree, out)).map(drop)
+}
+
+/// Writes the snapshot file of a tree that nobody changes.
+pub fn write_tree(tree: &Tree, out: &mut dyn Write) -> io::Result<()> {
+    let mut result = Ok(());
+    tree.write_file(|piece| {
+        if result.is_ok() {
+            result = out.write_all(&piece);
+        }
+    });
+    result
+}
+
+/// Writes a snapshot file with a body that the leader sent, atomically and durably.
+pub fn write_around(path: &Path, body: &[u8], compression: Compression) -> Result<(), FileError> {
+    let (before, after) = SnapshotWriter::frame(body, None);
+    create(path, compression, |out| [&before, body, &after].iter().try_for_each(|part| out.write_all(part))).map(drop)
+}
+
+/// Writes a file that gets its name only when it is complete and durable. Returns its size.
+pub(super) fn create(
+    path: &Path,
+    compression: Compression,
+    fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Result<u64, FileError> {
+    let beside = files::beside(path);
+    // An earlier try may have left one.
+    files::remove(&beside)?;
+    let file = WriteBuffer::new(WRITE_SIZE).and_then(|buffer| LogFile::create(&beside, true, buffer));
+    let file = file.map_err(FileError::new("can't create", &beside))?;
+
+    let written = Compressor::new(GrowingFile(file), compression).and_then(|mut out| {
+        fill(&mut out)?;
+        let GrowingFile(file) = out.finish()?;
+        let size = file.len();
+        file.end().map(|()| size)
+    });
+    match written {
+        Ok(_) => files::rename(&beside, path)?,
+        // The log may need the space.
+        Err(_) => files::remove(&beside)?,
+    }
+    written.map_err(FileError::new("can't write", &beside))
+}
+
+/// A file that is being written.
+struct GrowingFile(LogFile);
+
+impl Write for GrowingFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.append(bytes)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Whether a snapshot file seems complete, judging by its end. Purging uses this. A compressed file has to be
+/// decompressed for it.
+pub fn seems_valid(path: &Path, compression: Compression) -> bool {
+    tail(path, compression).is_ok_and(|tail| looks_whole(&tail))
+}
+
+/// The last bytes of the uncompressed content.
+fn tail(path: &Path, compression: Compression) -> io::Result<Vec<u8>> {
+    const LENGTH: usize = 5;
+    let mut file = fs::File::open(path)?;
+    let mut tail = Vec::new();
+    if compression == Compression::None {
+        file.seek(SeekFrom::End(-(LENGTH as i64)))?;
+        file.read_to_end(&mut tail)?;
+        return Ok(tail);
+    }
+    let mut reader = decompress(BufReader::new(file), compression).take(UNPACKED_MAX);
+    let mut part = vec![0; 64 << 10];
+    loop {
+        let count = match reader.read(&mut part) {
+            Ok(0) => return Ok(tail),
+            Ok(count) => count,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            Err(error) => return Err(error),
+        };
+        tail.extend(part.iter().take(count).skip(count.saturating_sub(LENGTH)));
+        tail.drain(..tail.len().saturating_sub(LENGTH));
+    }
+}

@@ -1,0 +1,108 @@
+//! Data that a truncation or a leader's state replaces.
+
+use super::*;
+use crate::store::damage_marker;
+use crate::store::past_state::{Until, rebuild};
+use crate::store::request::restored_zxid;
+
+/// The last transaction that a backup finds in each folder that was set aside, in the order of their names.
+fn kept(disk: &Disk) -> Vec<Zxid> {
+    let mut folders = files::listing(&disk.dir()).expect("listed");
+    folders.retain(|(name, _)| name.starts_with("replaced"));
+    folders.sort();
+    let state = |path: &Path| rebuild(&Folders::find(path, None).expect("data"), Until::End, false).expect("whole");
+    folders.iter().map(|(_, path)| state(path).tree.applied()).collect()
+}
+
+/// A state at `zxid` with these transactions, written `delay_ms` later than those of the other tests.
+fn state(zxid: Zxid, zxids: impl IntoIterator<Item = Zxid>, delay_ms: i64) -> Record {
+    let mut tree = Tree::new();
+    for zxid in zxids {
+        let mut txn = Txn::decode(txn(zxid, 20)).expect("valid");
+        txn.header.time_ms += delay_ms;
+        tree.apply(&txn);
+    }
+    Record::Install { zxid, body: tree.write_body() }
+}
+
+#[test]
+fn what_a_truncation_removes_survives_later_events() {
+    let (disk, _) = three_epochs();
+    disk.run([Record::Truncate { to: at(3, 3) }]);
+    assert_eq!(kept(&disk), [], "nothing was removed");
+
+    for to in [at(3, 2), at(2, 3), at(1, 2), Zxid::ZERO] {
+        disk.run([Record::Truncate { to }]);
+        assert_eq!(disk.last(), Ok(to));
+    }
+    disk.run(records([1]).into_iter().chain([Record::Truncate { to: Zxid::ZERO }, state(z(9), [z(9)], 0)]));
+    assert_eq!(kept(&disk), [at(1, 2), at(1, 1), at(2, 3), at(3, 2), at(3, 3)]);
+}
+
+#[test]
+fn old_files_are_only_removed_if_the_state_certainly_contains_them() {
+    for (case, state, is_kept) in [
+        ("the same", state(z(3), (1..=3).map(z), 0), false),
+        ("later", state(z(5), (1..=5).map(z), 0), false),
+        ("a later epoch", state(at(2, 1), [z(1), z(2), z(3), at(2, 1)], 0), false),
+        ("older", state(z(2), (1..=2).map(z), 0), true),
+        ("a later epoch without the end", state(at(2, 1), [z(1), z(2), at(2, 1)], 0), true),
+        ("another history", state(z(5), (1..=5).map(z), 1), true),
+        ("empty", state(z(5), [], 0), true),
+        ("a restore", state(restored_zxid(Epoch(1)), (1..=2).map(z), 0), true),
+    ] {
+        for only_snapshot in [false, true] {
+            let (disk, ..) = three();
+            if only_snapshot {
+                disk.compact(z(3)).expect("made");
+                fs::remove_file(disk.log(z(1))).expect("purged");
+            }
+            disk.run([Record::AcceptedEpoch(Epoch(2)), state.clone()]);
+            assert_eq!(kept(&disk), Vec::from_iter(is_kept.then_some(z(3))), "{case}");
+            assert!(disk.recover().expect(case).entries.is_empty());
+        }
+    }
+}
+
+#[test]
+fn an_interrupted_replacement_keeps_the_old_data_once() {
+    // The crash came while the files were linked, after that, or while they were removed.
+    for (folder, left) in [("replaced.tmp", 2), ("replaced-by.100000002", 2), ("replaced-by.100000002", 1)] {
+        let (disk, ..) = three();
+        disk.run([state(z(2), (1..=2).map(z), 0)]);
+        let dir = disk.dir();
+        fs::rename(dir.join("snapshot.100000002"), dir.join("install.100000002")).expect("renamed");
+        fs::rename(dir.join("replaced-by.100000002"), dir.join(folder)).expect("renamed");
+        for name in &["snapshot.0", "log.100000001"][..left] {
+            fs::hard_link(dir.join(folder).join(name), dir.join(name)).expect("linked");
+        }
+        assert_eq!((disk.last(), kept(&disk)), (Ok(z(2)), vec![z(3)]), "{folder}, {left}");
+    }
+}
+
+#[test]
+fn later_damage_does_not_replace_the_files_of_earlier_damage() {
+    let (disk, ..) = three();
+    for _ in 0..3 {
+        damage_marker::mark(&disk.dir(), "damaged").expect("marked");
+        disk.run([state(z(4), (1..=4).map(z), 0), Record::DiskIntact]);
+    }
+    assert_eq!(kept(&disk), [z(3), z(4), z(4)]);
+    assert!(disk.dir().join("damaged.snapshot.100000004.2").exists());
+}
+
+#[test]
+fn a_separate_log_folder_is_set_aside_without_its_preallocated_space() {
+    let disk = Disk::new();
+    let dirs = Dirs::open(disk.folder.path(), &disk.folder.path().join("log"), ServerId(1)).expect("free");
+    recover(&dirs, &Metrics::new(), ServerMode::Standalone, true).expect("fresh");
+    let settings = Settings { log_dir: dirs.logs.clone(), pre_alloc: 64 << 20, ..disk.settings() };
+    let storage = Storage::start(settings, Arc::new(drop)).expect("a thread");
+    let records = epoch_of(1, &mut Tree::new()).into_iter().chain([Record::Truncate { to: z(1) }]);
+    storage.store((1..).map(Lsn).zip(records).collect());
+    storage.stop();
+
+    let [snapshots, logs] = [&dirs.snapshots, &dirs.logs].map(|dir| dir.join("replaced-by.100000001"));
+    assert!(fs::metadata(logs.join("log.100000001")).expect("kept").len() < 64 << 10);
+    assert_eq!(rebuild(&Folders { snapshots, logs }, Until::End, false).expect("whole").tree.applied(), z(3));
+}

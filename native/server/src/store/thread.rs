@@ -1,0 +1,355 @@
+//! The storage thread executes the core's storage effects in order. One sync covers what is queued, up to a
+//! [limit](super::batch_limit).
+
+use super::backlog::{DiskBacklog, txn_bytes, weight};
+use super::batch_limit::BatchLimit;
+use super::log::LogWriter;
+use super::snapshot_thread::{SnapshotJob, SnapshotThread};
+use super::{damage_marker, epochs, install, log_index};
+use crate::config_file::MembershipFiles;
+use crate::metrics::Metrics;
+use crate::support::files::FileError;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+use tracing::{error, info};
+use zebu_core::disk::names::Compression;
+use zebu_core::effect::Record;
+use zebu_core::id::{Epoch, Lsn, Zxid};
+use zebu_core::input::Input;
+use zebu_core::tree::preload::prefetch;
+
+/// After this long without a write, the log file is sealed.
+const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);
+
+/// The settings of the storage thread.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// `<dataDir>/version-2`.
+    pub snapshot_dir: PathBuf,
+    /// `<dataLogDir>/version-2`.
+    pub log_dir: PathBuf,
+    /// How snapshots are compressed.
+    pub compression: Compression,
+    /// `preAllocSize` in bytes; 0 to disable preallocation.
+    pub pre_alloc: u64,
+    /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
+    pub log_limit: u64,
+    /// Whether writes are synced (`forceSync`).
+    pub force_sync: bool,
+    /// Slower syncs are logged.
+    pub fsync_warning: Duration,
+    /// The server's metrics.
+    pub metrics: Arc<Metrics>,
+    /// The files with the list of members, if reconfiguration is enabled.
+    pub membership: Option<MembershipFiles>,
+    /// Counts the records that are not synced yet.
+    pub backlog: Arc<DiskBacklog>,
+}
+
+/// Receives the results of the storage thread.
+pub type Deliver = dyn Fn(Input) + Send + Sync;
+
+/// Storage effects of the core, in order.
+pub type Records = Vec<(Lsn, Record)>;
+
+/// A task for the storage thread.
+enum Work {
+    /// Effects, and when they were queued.
+    Records(Records, Instant),
+    Snapshot(Box<SnapshotJob>),
+    Restore {
+        file: PathBuf,
+        zxid: Zxid,
+        accepted: Epoch,
+        finished: Sender<()>,
+    },
+    Stop,
+}
+
+/// A handle to the storage thread.
+pub struct Storage {
+    work: Sender<Work>,
+    /// The number of tasks that the thread has not begun.
+    waiting: Arc<AtomicU64>,
+    backlog: Arc<DiskBacklog>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Storage {
+    /// Starts the thread.
+    pub fn start(settings: Settings, deliver: Arc<Deliver>) -> std::io::Result<Storage> {
+        let (work, queue) = channel();
+        let waiting = Arc::new(AtomicU64::new(0));
+        let backlog = settings.backlog.clone();
+        let executor = Executor::new(settings, deliver.clone(), waiting.clone());
+        let thread = std::thread::Builder::new().name("zebu-storage".into()).spawn(move || {
+            let _guard = PanicGuard(deliver);
+            executor.run(&queue);
+        })?;
+        Ok(Storage { work, waiting, backlog, thread: Some(thread) })
+    }
+
+    fn queue(&self, work: Work) {
+        self.waiting.fetch_add(1, Relaxed);
+        // If the thread has failed, it has reported that.
+        let _ = self.work.send(work);
+    }
+
+    /// Queues effects.
+    pub fn store(&self, records: Records) {
+        if !records.is_empty() {
+            let now = Instant::now();
+            self.backlog.add(records.iter().map(|(_, record)| weight(record)).sum(), now);
+            self.queue(Work::Records(records, now));
+        }
+    }
+
+    /// Has a snapshot written, as soon as the effects before it are durable.
+    pub fn snapshot(&self, job: SnapshotJob) {
+        self.queue(Work::Snapshot(Box::new(job)));
+    }
+
+    /// Replaces all data by the snapshot `file` after the queued tasks, and waits until that is durable. Nothing is
+    /// reported about earlier tasks afterwards. False if the thread has failed, which it reports itself.
+    pub fn restore(&self, file: PathBuf, zxid: Zxid, accepted: Epoch) -> bool {
+        let (finished, result) = channel();
+        self.queue(Work::Restore { file, zxid, accepted, finished });
+        result.recv().is_ok()
+    }
+
+    /// Finishes the queued tasks and ends the thread.
+    pub fn stop(mut self) {
+        self.queue(Work::Stop);
+        if let Some(thread) = self.thread.take() {
+            // A panic there has already been logged.
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Reports a storage failure if the thread panics, so that the server stops.
+struct PanicGuard(Arc<Deliver>);
+
+impl Drop for PanicGuard {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            (self.0)(Input::StorageFailed { what: "the storage thread panicked, see above".into() });
+        }
+    }
+}
+
+/// The state of the storage thread.
+struct Executor {
+    log: LogWriter,
+    settings: Settings,
+    snapshot: Option<SnapshotThread>,
+    deliver: Arc<Deliver>,
+    waiting: Arc<AtomicU64>,
+    limit: BatchLimit,
+}
+
+impl Executor {
+    fn new(settings: Settings, deliver: Arc<Deliver>, waiting: Arc<AtomicU64>) -> Executor {
+        let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
+        let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
+        let limit = BatchLimit::new(settings.backlog.sync_time());
+        Executor { log, settings, snapshot: None, deliver, waiting, limit }
+    }
+
+    /// Executes tasks until the thread is stopped, or until the first failure.
+    fn run(mut self, queue: &Receiver<Work>) {
+        if let Err(failure) = self.serve(queue) {
+            self.log.abandon();
+            (self.deliver)(Input::StorageFailed { what: format!("{failure} ({})", failure.advice()) });
+        }
+    }
+
+    fn serve(&mut self, queue: &Receiver<Work>) -> Result<(), FileError> {
+        loop {
+            match queue.recv_timeout(IDLE_BEFORE_SEAL) {
+                Ok(first) => {
+                    if !self.execute_tasks(std::iter::once(first).chain(queue.try_iter()))? {
+                        return Ok(());
+                    }
+                }
+                Err(RecvTimeoutError::Timeout) if self.log.wants_seal() => self.log.seal()?,
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+            }
+        }
+    }
+
+    /// Executes the tasks in as few batches as possible. Returns `Ok(false)` if the thread should end.
+    fn execute_tasks(&mut self, tasks: impl Iterator<Item = Work>) -> Result<bool, FileError> {
+        let mut batch = Batch::begin();
+        for work in tasks {
+            let waiting = self.waiting.fetch_sub(1, Relaxed);
+            match work {
+                Work::Records(records, queued) => {
+                    batch.tasks.push((waiting, queued, Instant::now()));
+                    self.execute_records(records, &mut batch)?;
+                }
+                Work::Snapshot(job) => self.start_snapshot(*job)?,
+                Work::Restore { file, zxid, accepted, finished } => {
+                    self.restore(&file, zxid, accepted)?;
+                    batch.last = None;
+                    // If nobody waits, the server is ending.
+                    let _ = finished.send(());
+                }
+                Work::Stop => {
+                    self.sync(&batch)?;
+                    self.log.roll()?;
+                    return Ok(false);
+                }
+            }
+        }
+
+        self.sync(&batch)?;
+        Ok(true)
+    }
+
+    /// Adds records to the batch, and begins another one whenever it is full.
+    fn execute_records(&mut self, records: Records, batch: &mut Batch) -> Result<(), FileError> {
+        let mut records = records.into_iter();
+        while let Some((lsn, record)) = records.next() {
+            if let Some((_, Record::Txn { txn, .. })) = records.as_slice().get(1) {
+                prefetch(txn);
+            }
+            batch.add(lsn, &record);
+            self.execute(record)?;
+
+            if self.limit.is_reached(batch.bytes, batch.begun) {
+                self.sync(batch)?;
+                *batch = Batch::begin();
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends a batch with one sync and one report.
+    fn sync(&mut self, batch: &Batch) -> Result<(), FileError> {
+        let flushing = Instant::now();
+        let synced = self.log.sync()?;
+        let ended = Instant::now();
+        if let Some(upto) = batch.last {
+            (self.deliver)(Input::Synced { upto });
+        }
+        self.settings.backlog.remove(batch.weight, ended);
+
+        if batch.bytes > 0 {
+            self.limit.adapt(batch.bytes, ended - batch.begun);
+        }
+        batch.record(flushing, synced, &self.settings);
+        Ok(())
+    }
+
+    fn execute(&mut self, record: Record) -> Result<(), FileError> {
+        match record {
+            Record::Txn { zxid, txn } => self.log.append(zxid, &txn),
+            Record::Truncate { to } => self.log.truncate(to, &self.settings.snapshot_dir),
+            Record::AcceptedEpoch(epoch) => self.write_epoch(epochs::ACCEPTED, epoch),
+            Record::CurrentEpoch(epoch) => self.write_epoch(epochs::CURRENT, epoch),
+            Record::DiskIntact => {
+                self.log.sync()?;
+                damage_marker::unmark(&self.settings.snapshot_dir, &self.settings.log_dir)
+            }
+            Record::Membership(members) => {
+                // The list of members is also in the data. These files are only needed for a start without data, so the
+                // server continues if they can't be written.
+                if let Some(Err(failure)) = self.settings.membership.as_ref().map(|files| files.write(&members)) {
+                    error!(
+                        "{failure}. The new list of members is saved in the data directory, but not in the \
+                         configuration files: if the server started with an empty data directory, it would use the old \
+                         list. Make the configuration directory writable; the next reconfiguration writes the files \
+                         again"
+                    );
+                }
+                Ok(())
+            }
+            Record::Install { zxid, body } => {
+                info!("replacing all data with the leader's state at {zxid}");
+                self.snapshot = None;
+                self.log.roll()?;
+                let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
+                install::install(snapshot_dir, log_dir, zxid, &body, *compression)
+            }
+        }
+    }
+
+    fn restore(&mut self, file: &Path, zxid: Zxid, accepted: Epoch) -> Result<(), FileError> {
+        self.snapshot = None;
+        // First, so that no crash leaves znodes whose zxids are above those of the next epoch.
+        self.write_epoch(epochs::ACCEPTED, accepted)?;
+        self.log.roll()?;
+        install::install_file(&self.settings.snapshot_dir, &self.settings.log_dir, zxid, file)
+    }
+
+    /// Writes an epoch file. The log before it is synced first.
+    fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
+        let _ = self.log.sync()?;
+        epochs::write(&self.settings.snapshot_dir, name, epoch)?;
+        log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir);
+        Ok(())
+    }
+
+    /// A start takes a snapshot for a part of the history, so the log up to it is synced first.
+    fn start_snapshot(&mut self, job: SnapshotJob) -> Result<(), FileError> {
+        self.log.roll()?;
+        self.snapshot = Some(SnapshotThread::start(job, &self.settings, self.deliver.clone()));
+        Ok(())
+    }
+}
+
+/// The records that share one sync.
+#[derive(Debug)]
+struct Batch {
+    begun: Instant,
+    /// The record to report as synced.
+    last: Option<Lsn>,
+    records: u64,
+    /// The size of the transactions.
+    bytes: usize,
+    /// Its part of the backlog.
+    weight: usize,
+    /// For each task that began in it: how many were queued when it was taken, when it was queued, and when taken.
+    tasks: Vec<(u64, Instant, Instant)>,
+}
+
+impl Batch {
+    fn begin() -> Batch {
+        Batch { begun: Instant::now(), last: None, records: 0, bytes: 0, weight: 0, tasks: Vec::new() }
+    }
+
+    fn add(&mut self, lsn: Lsn, record: &Record) {
+        self.last = Some(lsn);
+        self.records += 1;
+        self.bytes += txn_bytes(record);
+        self.weight += weight(record);
+    }
+
+    /// Updates the metrics. This is done after the sync, when no client waits.
+    fn record(&self, flushing: Instant, synced: Option<Duration>, settings: &Settings) {
+        if self.records == 0 && synced.is_none() {
+            return;
+        }
+        let now = Instant::now();
+        let mut group = settings.metrics.disk.lock();
+        group.sync_processor_request_queued += self.records;
+        group.sync_processor_batch_size.add(self.records);
+        group.sync_processor_queue_flush_time_ms.took(now - flushing);
+        if let Some(took) = synced {
+            group.fsynctime.took(took);
+            group.slow_syncs += u64::from(took > settings.fsync_warning);
+        }
+        for &(waiting, queued, taken) in &self.tasks {
+            group.sync_process_time.took(now - taken);
+            group.sync_processor_queue_size.add(waiting);
+            group.sync_processor_queue_time_ms.took(taken - queued);
+            group.sync_processor_queue_and_flush_time_ms.took(now - queued);
+        }
+    }
+}

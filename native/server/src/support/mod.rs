@@ -1,0 +1,7 @@
+//! Small tools that the other modules share.
+
+pub mod clock;
+pub mod entropy;
+pub mod files;
+pub(crate) mod mailbox;
+pub(crate) mod memory_limit;

@@ -1,0 +1,230 @@
+//! `zebu demo`: runs three servers as child processes and the web lab until Ctrl-C.
+
+mod children;
+mod clients;
+mod controls;
+mod plan;
+mod watch;
+
+use std::io::Write;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use nix::unistd::Pid;
+use tokio::net::TcpListener;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::mpsc;
+
+use crate::lab::collector::Collector;
+use crate::lab::files::LabFiles;
+use crate::lab::routes::{self, Live, Order};
+use crate::lab::source::Source;
+use crate::output::say_error;
+use children::Children;
+use controls::Controls;
+pub use plan::explain_port;
+use plan::{FirstPorts, Plan, PortRange};
+use watch::{Change, Leader};
+use zebu_server::stream::Filter;
+
+/// How long the servers may take to stop after SIGTERM before they are killed.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
+
+/// The data directory and the ports of the demo.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// Directory for the servers' data and logs. The next start uses the same data.
+    #[arg(long, value_name = "DIR", default_value = "demo-data")]
+    data: PathBuf,
+    /// Address on which to serve the lab, the web interface of the demo.
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
+    http: SocketAddr,
+    /// Range of 3 to 9 client ports. One server is started for each port.
+    #[arg(long, value_name = "FIRST-LAST", default_value = "2181-2183")]
+    client_ports: PortRange,
+    /// Quorum port of server 1; each further server uses the next port. Followers connect to the leader's quorum port.
+    #[arg(long, value_name = "PORT", default_value_t = 2888)]
+    quorum_port: u16,
+    /// Election port of server 1; each further server uses the next port.
+    #[arg(long, value_name = "PORT", default_value_t = 3888)]
+    election_port: u16,
+    /// AdminServer port of server 1; each further server uses the next port. A server whose port is already in use runs
+    /// without its AdminServer.
+    #[arg(long, value_name = "PORT", default_value_t = 8081)]
+    admin_port: u16,
+    /// Serve the web lab from this directory instead of the built-in copy.
+    #[arg(long, value_name = "DIR")]
+    lab: Option<PathBuf>,
+}
+
+/// Runs the demo. An error before the servers run is one line on standard error and a failing exit code.
+pub fn run(args: Args) -> ExitCode {
+    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => return fail(&format!("can't start the async runtime: {error}")),
+    };
+    runtime.block_on(async {
+        match start(args).await {
+            Ok(demo) => demo.watch().await,
+            Err(reason) => fail(&reason),
+        }
+    })
+}
+
+fn fail(reason: &str) -> ExitCode {
+    say_error!("zebu demo: {reason}");
+    ExitCode::FAILURE
+}
+
+/// Prints a line. Ignores errors: the servers must be stopped even if the terminal was closed.
+fn print(line: &str) {
+    let _ = writeln!(std::io::stdout(), "{line}");
+}
+
+/// A demo whose servers are running.
+struct Demo {
+    plan: Plan,
+    children: Children,
+    controls: Controls,
+    orders: mpsc::Receiver<Order>,
+    interrupt: Signal,
+    terminate: Signal,
+    hangup: Signal,
+    /// Whether the user has been told what to do next.
+    is_introduced: bool,
+}
+
+/// Checks everything that can be checked, then starts the lab and the servers.
+async fn start(args: Args) -> Result<Demo, String> {
+    let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
+    let files = LabFiles::choose(args.lab)?;
+    let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
+    plan.check_ports()?;
+    plan.write()?;
+    let listener =
+        TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
+    let handler = |kind| signal(kind).map_err(|error| format!("can't install a signal handler: {error}"));
+    let (interrupt, terminate) = (handler(SignalKind::interrupt())?, handler(SignalKind::terminate())?);
+    let hangup = handler(SignalKind::hangup())?;
+
+    let collector = collect_events(&plan);
+    let (sender, orders) = mpsc::channel(16);
+    let live = Live::Servers { capture: collector.capture(), orders: Some(sender) };
+    tokio::spawn(async move {
+        if let Err(error) = routes::serve(listener, files, live).await {
+            say_error!("the web server of the lab failed: {error}");
+        }
+    });
+    let children = Children::spawn(&plan)?;
+
+    print(&format!("lab      http://{}/", plan.http));
+    print(&format!("live     http://{}/#/live (watch, kill and restart the servers of this demo)", plan.http));
+    print(&format!("servers  {}", plan.connect_string()));
+    print(&format!("admin    {}", plan.admin_pages()));
+    print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
+    print("Press Ctrl-C to stop the servers. The data is kept.");
+    let controls = Controls::new(&plan, collector);
+    Ok(Demo { plan, children, controls, orders, interrupt, terminate, hangup, is_introduced: false })
+}
+
+/// Starts to read the event streams of the servers, before they run.
+fn collect_events(plan: &Plan) -> Collector {
+    let collector = Collector::start();
+    for server in &plan.servers {
+        match server.free_admin_address() {
+            Ok(address) => {
+                let (command_url, authorization) = ("/commands".into(), "ip".into());
+                let source = Source {
+                    address,
+                    command_url,
+                    authorization,
+                    tls: None,
+                    filter: Filter::default(),
+                    is_in_demo: true,
+                };
+                tokio::spawn(source.follow(collector.clone()));
+            }
+            Err(why) => {
+                collector.set_warning(
+                    &format!("Server {} can't be shown because its AdminServer port is unavailable", server.id),
+                    Some(&why),
+                );
+            }
+        }
+    }
+    collector
+}
+
+/// What to try while the demo runs.
+fn next_steps(program: &str, servers: &str, leader: Pid) -> String {
+    format!(
+        "\nTry this in another terminal:\n  \
+         {program} status {servers}\n  \
+         {program} cli -s {servers} create /hello world\n  \
+         kill -9 {leader}    # kills the leader; the other servers elect a new one\n"
+    )
+}
+
+impl Demo {
+    /// Reports what happens to the servers until a signal arrives or all of them have ended.
+    async fn watch(mut self) -> ExitCode {
+        let mut leader = watch::LeaderWatch::new(&self.plan);
+        loop {
+            tokio::select! {
+                _ = self.interrupt.recv() => return self.stop().await,
+                _ = self.terminate.recv() => return self.stop().await,
+                // The terminal was closed.
+                _ = self.hangup.recv() => return self.stop().await,
+                change = leader.next_change() => self.report(change),
+                Some((command, reply)) = self.orders.recv() => {
+                    let result = self.controls.execute(command, &self.plan, &mut self.children).await;
+                    // The page may have been closed.
+                    let _ = reply.send(result.map_err(|error| error.to_string()));
+                }
+                ended = self.children.next_end() => {
+                    print(&ended.line);
+                    if ended.ends_demo {
+                        return fail("all servers have exited; see the lines above for the reasons");
+                    }
+                }
+            }
+        }
+    }
+
+    fn report(&mut self, change: Change) {
+        let Leader { id, epoch } = match change {
+            Change::Leads(leader) => leader,
+            Change::NoLeader(time) => {
+                return print(&format!("still no leader after {} s; see each server's zebu.log", time.as_secs()));
+            }
+        };
+        // A server that was restarted by hand is not a child of the demo.
+        let pid = self.children.pid(id);
+        print(&format!(
+            "server {id}{} leads, epoch {epoch}",
+            pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default()
+        ));
+        if let Some(pid) = pid.filter(|_| !self.is_introduced) {
+            self.is_introduced = true;
+            print(&next_steps(&children::program(), &self.plan.connect_string(), pid));
+        }
+    }
+
+    async fn stop(mut self) -> ExitCode {
+        print("stopping the servers…");
+        let killed = tokio::select! {
+            killed = self.children.stop(SHUTDOWN_GRACE) => killed,
+            _ = self.interrupt.recv() => {
+                self.children.kill().await;
+                return fail("the servers were killed after a second Ctrl-C; acknowledged writes are on disk");
+            }
+        };
+        for server in &killed {
+            say_error!("server {server} did not stop within {} s and was killed", SHUTDOWN_GRACE.as_secs());
+        }
+        print(&format!("all servers have stopped; the data is in {}", self.plan.data.display()));
+        if killed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    }
+}

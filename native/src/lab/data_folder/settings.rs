@@ -1,0 +1,181 @@
+//! Finds the directories and settings of a server. Only the keys that a simulation needs are read, so a `zoo.cfg` may
+//! have settings that `zebu serve` refuses, or name key stores that this user can't read.
+
+use super::error::DataFolderError;
+use crate::output::say_error;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use zebu_core::config::Ensemble;
+use zebu_core::id::ServerId;
+use zebu_server::config_file::properties::{self, Entry};
+use zebu_server::store::inspect::Folders;
+use zebu_server::support::files::{self, FileError};
+
+/// `tickTime`, `initLimit` and `syncLimit`.
+#[derive(Clone, Copy)]
+pub(super) struct Timing {
+    pub tick_ms: u32,
+    pub init_limit: u32,
+    pub sync_limit: u32,
+}
+
+impl Timing {
+    /// The values of most configurations.
+    pub const USUAL: Timing = Timing { tick_ms: 2000, init_limit: 10, sync_limit: 5 };
+}
+
+/// The `tickTime` of a `zoo.cfg` that has none.
+const DEFAULT_TICK_MS: u32 = 3000;
+
+/// What is known about a server without reading its data.
+pub(super) struct Settings {
+    pub folders: Folders,
+    pub id: Option<ServerId>,
+    pub members: Option<Ensemble>,
+    pub timing: Option<Timing>,
+}
+
+impl Settings {
+    /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
+    pub fn find(path: &Path) -> Result<Settings, DataFolderError> {
+        let (folders, config) = match Folders::find(path, None) {
+            Ok(folders) => with_nearby_config(folders)?,
+            Err(no_data) => {
+                let file = [path.into(), path.join("zoo.cfg")].into_iter().find(|file| file.is_file());
+                let mut config = ConfigFile::read(file.ok_or(no_data)?)?;
+                let copy = config.copy_of("dataDir").filter(|_| path.is_dir());
+                config.is_copy = copy.is_some();
+                let folders = match copy {
+                    Some(data) => config.copied_folders(&data)?,
+                    None => config.folders()?,
+                };
+                (folders, Some(config))
+            }
+        };
+        Ok(Settings {
+            id: my_id(folders.snapshots.with_file_name("myid"))?,
+            members: config.as_ref().map(ConfigFile::members).transpose()?.flatten(),
+            timing: config.as_ref().map(ConfigFile::timing).transpose()?,
+            folders,
+        })
+    }
+}
+
+/// Looks for the `zoo.cfg` of a data directory in the usual places.
+fn with_nearby_config(folders: Folders) -> Result<(Folders, Option<ConfigFile>), DataFolderError> {
+    let real = fs::canonicalize(&folders.snapshots).map_err(FileError::new("can't open", &folders.snapshots))?;
+    for (name, is_inside) in [("zoo.cfg", true), ("../zoo.cfg", false), ("../conf/zoo.cfg", false)] {
+        let file = real.with_file_name(name);
+        if !file.is_file() {
+            continue;
+        }
+        match ConfigFile::read(file) {
+            Ok(config) => {
+                let named = config.path("dataDir").map(|dir| dir.join("version-2"));
+                if named.is_some_and(|dir| fs::canonicalize(dir).is_ok_and(|dir| dir == real)) {
+                    return Ok((config.folders()?, Some(config)));
+                }
+                // In a copy of a directory, the file still names the original.
+                if is_inside {
+                    let logs = match config.copy_of("dataLogDir") {
+                        Some(dir) => Folders::find(&dir, None)?.logs,
+                        None => folders.logs,
+                    };
+                    let folders = Folders { snapshots: folders.snapshots, logs };
+                    return Ok((folders, Some(ConfigFile { is_copy: true, ..config })));
+                }
+            }
+            Err(error) => say_error!("{error}; continuing without this file"),
+        }
+    }
+    Ok((folders, None))
+}
+
+fn my_id(file: PathBuf) -> Result<Option<ServerId>, DataFolderError> {
+    match fs::read_to_string(&file).map(|text| text.trim().parse()) {
+        Ok(Ok(id)) => Ok(Some(ServerId(id))),
+        Ok(Err(_)) => Err(DataFolderError::Setting { file, key: "the server id", expected: "a number" }),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(FileError::new("can't read", &file)(error).into()),
+    }
+}
+
+/// A `zoo.cfg` or a dynamic configuration file.
+struct ConfigFile {
+    file: PathBuf,
+    entries: Vec<Entry>,
+    /// It was copied with the data, so its paths name the original.
+    is_copy: bool,
+}
+
+impl ConfigFile {
+    fn read(file: PathBuf) -> Result<ConfigFile, DataFolderError> {
+        let bytes = fs::read(&file).map_err(FileError::new("can't read", &file))?;
+        Ok(ConfigFile { entries: properties::parse(&file, &bytes)?, file, is_copy: false })
+    }
+
+    fn value(&self, key: &str) -> Option<&str> {
+        self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.as_str())
+    }
+
+    fn invalid(&self, key: &'static str, expected: &'static str) -> DataFolderError {
+        DataFolderError::Setting { file: self.file.clone(), key, expected }
+    }
+
+    /// The server's working directory is unknown, so a relative path is first tried beside the file.
+    fn path(&self, key: &str) -> Option<PathBuf> {
+        let path = self.value(key).filter(|path| !path.is_empty())?;
+        Some(Some(self.file.with_file_name(path)).filter(|beside| beside.exists()).unwrap_or_else(|| path.into()))
+    }
+
+    fn folders(&self) -> Result<Folders, DataFolderError> {
+        let data = self.path("dataDir").ok_or_else(|| self.invalid("dataDir", "set to the data directory"))?;
+        Ok(Folders::find(&data, self.path("dataLogDir").as_deref())?)
+    }
+
+    /// A copy, beside this file, of the directory that `key` names by an absolute path. The longest matching end of
+    /// the path is used, because `dataDir` and `dataLogDir` may have the same last component.
+    fn copy_of(&self, key: &str) -> Option<PathBuf> {
+        let named = self.value(key).map(Path::new).filter(|path| path.is_absolute())?;
+        let ends = (1..named.iter().count()).map(|skipped| named.iter().skip(skipped).collect::<PathBuf>());
+        let found = ends.map(|end| self.file.with_file_name(end)).find(|dir| Folders::find(dir, None).is_ok())?;
+        (fs::canonicalize(&found).ok() != fs::canonicalize(named).ok()).then_some(found)
+    }
+
+    /// The folders of a copied `dataDir`. The original `dataLogDir` is used only if no log was copied.
+    fn copied_folders(&self, data: &Path) -> Result<Folders, DataFolderError> {
+        let has_logs = !files::logs(&Folders::find(data, None)?.logs)?.is_empty();
+        let logs = self.copy_of("dataLogDir").or_else(|| self.path("dataLogDir").filter(|_| !has_logs));
+        Ok(Folders::find(data, logs.as_deref())?)
+    }
+
+    fn timing(&self) -> Result<Timing, DataFolderError> {
+        let number = |key, default| match self.value(key).map(str::parse) {
+            None => Ok(default),
+            Some(Ok(0) | Err(_)) => Err(self.invalid(key, "a positive number")),
+            Some(Ok(number)) => Ok(number),
+        };
+        Ok(Timing {
+            tick_ms: number("tickTime", DEFAULT_TICK_MS)?,
+            init_limit: number("initLimit", Timing::USUAL.init_limit)?,
+            sync_limit: number("syncLimit", Timing::USUAL.sync_limit)?,
+        })
+    }
+
+    fn members(&self) -> Result<Option<Ensemble>, DataFolderError> {
+        let Some(named) = self.path("dynamicConfigFile") else { return self.own_members() };
+        // Both files may have been copied from another machine.
+        let beside = named.file_name().map(|name| self.file.with_file_name(name));
+        ConfigFile::read(beside.filter(|file| file.exists() && (self.is_copy || !named.exists())).unwrap_or(named))?
+            .own_members()
+    }
+
+    fn own_members(&self) -> Result<Option<Ensemble>, DataFolderError> {
+        let is_member = |entry: &&Entry| ["server.", "group.", "weight."].iter().any(|key| entry.key.starts_with(key));
+        let lines: Vec<String> =
+            self.entries.iter().filter(is_member).map(|e| format!("{}={}", e.key, e.value)).collect();
+        let members = (!lines.is_empty()).then(|| Ensemble::parse(&lines.join("\n")));
+        members.transpose().map_err(|error| DataFolderError::Members { file: self.file.clone(), error })
+    }
+}
