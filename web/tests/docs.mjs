@@ -1,4 +1,4 @@
-// The pictures in docs/, and the animation in the README: node web/tests/docs.mjs [folder] [name ...]
+// The pictures in docs/images/, and the animation in the README: node web/tests/docs.mjs [folder] [name ...]
 //
 // What is on them is a real run; nothing is arranged. WebP keeps the whole folder small. The picture `live` starts
 // real servers, so it needs the program `zebu`, as the browser tests do.
