@@ -1,4 +1,4 @@
-//! The client with a minimal server, to test the sockets.
+//! The client with a minimal server and with real ones, to test the sockets.
 
 use super::*;
 use bytes::{Bytes, BytesMut};
@@ -141,4 +141,22 @@ async fn the_status_says_why_a_server_cant_be_used() {
         connect_errors.len() == 1 && connect_errors[0].contains(&address) && connect_errors[0].contains("refused"),
         "{connect_errors:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_session_and_its_ephemeral_znode_survive_a_rolling_restart() {
+    let mut ensemble = zebu_server::Ensemble::start(3).unwrap();
+    let (client, _events) = start(Options { timeout: Duration::from_secs(40), ..options(&ensemble.connect_string()) });
+    let request = |text| client.request(zebu_core::client::command_line::parse(text).unwrap());
+    request("create -e /mine x").await.unwrap();
+
+    for id in 1..=3 {
+        ensemble.restart(id).unwrap();
+    }
+
+    let mut response = request("get /mine").await;
+    while response == Err(RequestError::Lost) {
+        response = request("get /mine").await;
+    }
+    assert!(matches!(&response, Ok((_, Response::Data(Some(data), _))) if data == "x"), "{response:?}");
 }

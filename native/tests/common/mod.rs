@@ -5,11 +5,10 @@
 use bytes::{Bytes, BytesMut};
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use zebu_core::id::{SessionId, Zxid};
@@ -19,25 +18,18 @@ use zebu_core::wire::client::{
 use zebu_core::wire::frame::split_frame;
 use zebu_core::wire::op::OpCode;
 use zebu_core::wire::record::Acl;
+use zebu_server::FreePort;
 
 /// The timeout of all tests. It is long, since the machine may be busy.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A free port below the range of outgoing connections. No other test gets it while this process runs.
 pub fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    static LOCKS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
-    loop {
-        let step = NEXT.fetch_add(1, Relaxed);
-        let port = 20_000 + (std::process::id() as u16).wrapping_mul(61).wrapping_add(step) % 12_000;
-        // Tests run in several processes, and a port looks free while its server is down. The UDP port with the same
-        // number serves as a lock.
-        let Ok(lock) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) else { continue };
-        if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
-            LOCKS.lock().expect("not poisoned").push(lock);
-            return port;
-        }
-    }
+    static TAKEN: Mutex<Vec<FreePort>> = Mutex::new(Vec::new());
+    let port = FreePort::find().expect("a free port");
+    let number = port.address().port();
+    TAKEN.lock().expect("not poisoned").push(port);
+    number
 }
 
 /// Polls until `f` returns a value. Fails after the timeout with `what` in the message.

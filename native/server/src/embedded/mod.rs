@@ -1,0 +1,15 @@
+//! The library's interface: servers that run on threads of the calling program.
+
+mod builder;
+mod ensemble;
+mod error;
+mod free_port;
+mod server;
+#[cfg(test)]
+mod tests;
+
+pub use builder::EnsembleBuilder;
+pub use ensemble::Ensemble;
+pub use error::Error;
+pub use free_port::FreePort;
+pub use server::Server;
