@@ -79,7 +79,7 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     // Several ports may use the same file.
     errors.dedup();
     errors.extend(cfg.kerberos.as_ref().and_then(|cfg| Acceptor::load_or_restart(cfg).err()).map(|e| e.to_string()));
-    if !cfg.create_dirs {
+    if !cfg.storage.create_dirs {
         errors.extend(Dirs::require(&cfg.data_dir, &cfg.data_log_dir).err().map(|e| e.to_string()));
     }
     errors

@@ -2,6 +2,7 @@
 
 use super::java::JavaSettings;
 use super::*;
+use std::time::Duration;
 
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";
 
@@ -60,7 +61,7 @@ fn scripts_give_the_value_that_a_shell_would() {
         "[ -f /no/such/file ] && . /no/such/file\n. \"$ZOOCFGDIR/more.sh\"",
     ] {
         let cfg = with_script("", &script.replace('%', "-Dzookeeper.snapCount=")).expect(script);
-        assert_eq!(cfg.snap_count, 7, "{script}");
+        assert_eq!(cfg.storage.snap_count, 7, "{script}");
     }
 }
 
@@ -102,7 +103,7 @@ fn precedence_is_that_of_apaches_server() {
     let flags = "JVMFLAGS='-Dzookeeper.snapCount=8 -Djute.maxbuffer=8000 -Dzookeeper.commitLogCount=8 \
                  -Dzookeeper.dataLogDir=/other -DskipACL=yes -Dzookeeper.readonlymode.enabled=true'";
     let cfg = with_script("snapCount=7\njute.maxbuffer=7000\nzookeeper.commitLogCount=7", flags).expect("valid");
-    assert_eq!((cfg.snap_count, cfg.max_buffer, cfg.commit_log_count), (7, 8000, 8));
+    assert_eq!((cfg.storage.snap_count, cfg.max_buffer, cfg.storage.commit_log_count), (7, 8000, 8));
     assert!(cfg.data_log_dir == cfg.data_dir && !cfg.access.skip_acl && !cfg.service.read_only);
 }
 
@@ -119,9 +120,9 @@ fn each_variable_counts_where_its_start_script_would_use_it() {
         (&[("zoo.cfg", ALONE), ("environment", "ZOOMAIN=x\nJAVA_OPTS=$A")], "A", true),
     ] {
         let cfg = review_of(files, &[(variable, flag)]).and_then(|review| review.result).expect("valid");
-        assert_eq!(cfg.snap_count == 7, applies, "{files:?} {variable}");
+        assert_eq!(cfg.storage.snap_count == 7, applies, "{files:?} {variable}");
     }
-    assert!(!with_script("", "ZOO_DATADIR_AUTOCREATE_DISABLE=1").expect("valid").create_dirs);
+    assert!(!with_script("", "ZOO_DATADIR_AUTOCREATE_DISABLE=1").expect("valid").storage.create_dirs);
 }
 
 #[test]
@@ -211,7 +212,7 @@ fn a_misspelt_key_is_named_with_the_right_one() {
         assert!(error.contains(right) && error.contains(&format!("line {line} has {wrong}")), "{error}");
     }
     let cfg = read("ticktime=7\nsnapCuont=7").expect("valid");
-    assert_eq!((cfg.tick_ms, cfg.snap_count), (7, 100_000));
+    assert_eq!((cfg.timeouts.tick_ms, cfg.storage.snap_count), (7, 100_000));
     assert!(cfg.remarks[0].contains("key as tickTime") && cfg.remarks[1].contains("did you mean snapCount?"));
 }
 
@@ -220,8 +221,11 @@ fn values_that_apaches_server_corrects_are_corrected_with_a_warning() {
     let lines = "autopurge.snapRetainCount=1\nmaxClientCnxns=-1\nsnapCount=0\nelectionPortBindRetry=-1\n\
                  forceSync=false\nleaderServes=false";
     let cfg = read(lines).expect("valid");
-    assert_eq!((cfg.snap_retain, cfg.max_client_cnxns, cfg.snap_count, cfg.bind_retries), (3, 0, 2, Some(3)));
-    assert_eq!((cfg.force_sync, cfg.leader_serves, cfg.remarks.len()), (true, true, 6));
+    assert_eq!(
+        (cfg.storage.snap_retain, cfg.max_client_cnxns, cfg.storage.snap_count, cfg.bind_retries),
+        (3, 0, 2, Some(3))
+    );
+    assert_eq!((cfg.storage.force_sync, cfg.leader_serves, cfg.remarks.len()), (true, true, 6));
 }
 
 #[test]
@@ -229,7 +233,7 @@ fn the_purge_interval_has_units() {
     for (value, seconds) in [("-1", 0), ("0m", 0), ("2", 7200), ("3000MS", 3), ("5s", 5), ("10m", 600), ("1d", 86_400)]
     {
         let cfg = read(&format!("autopurge.purgeInterval={value}")).expect(value);
-        assert_eq!(cfg.purge_interval, (seconds > 0).then(|| Duration::from_secs(seconds)), "{value}");
+        assert_eq!(cfg.storage.purge_interval, (seconds > 0).then(|| Duration::from_secs(seconds)), "{value}");
     }
 }
 
@@ -255,7 +259,7 @@ fn a_key_in_the_wrong_case_opens_no_port_and_deletes_nothing() {
     let text = "dataDir=/tmp/zebu-config-test\nsecureClientPort=2281\nssl.clientAuth=none\n\
                 ssl.keyStore.location=/k.pem\nclientport=2181\nautopurge.purgeinterval=1";
     let cfg = ZooCfg::from_bytes(Path::new("zoo.cfg"), text.as_bytes()).expect("valid");
-    assert_eq!((cfg.client_port, cfg.purge_interval), (None, None));
+    assert_eq!((cfg.client_port, cfg.storage.purge_interval), (None, None));
     assert_eq!(cfg.remarks.iter().filter(|remark| remark.contains("is ignored")).count(), 2);
     let alone = ZooCfg::from_bytes(Path::new("zoo.cfg"), ALONE.replace("clientPort", "clientport").as_bytes());
     assert!(alone.expect_err("no port").to_string().contains("line 2 has clientport"));

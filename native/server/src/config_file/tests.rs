@@ -1,6 +1,11 @@
 //! Tests for all keys with right and wrong values.
 
+use super::parse::ONLY;
 use super::*;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use zebu_core::disk::names::Compression;
+use zebu_core::id::ServerId;
 
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";
 
@@ -24,21 +29,24 @@ fn three(extra: &str) -> (tempfile::TempDir, String) {
 fn defaults_are_apaches() {
     let cfg = read(ALONE).expect("valid");
     assert!(cfg.standalone && cfg.remarks.is_empty(), "{:?}", cfg.remarks);
-    assert_eq!((cfg.id, cfg.tick_ms, cfg.min_session_ms, cfg.max_session_ms), (ServerId(1), 3000, 6000, 60_000));
-    assert_eq!((cfg.max_client_cnxns, cfg.pre_alloc, cfg.snap_count), (60, 64 << 20, 100_000));
-    assert_eq!((cfg.snap_size_limit, cfg.compression), (4_194_304 << 10, Compression::None));
-    assert_eq!(cfg.log_limit, 256 << 20);
-    assert_eq!((cfg.commit_log_count, cfg.max_buffer, cfg.limits.outstanding), (500, 1_048_575, 1000));
-    assert_eq!((cfg.client_host, cfg.client_port, cfg.purge_interval), (None, Some(2181), None));
+    assert_eq!(
+        (cfg.id, cfg.timeouts.tick_ms, cfg.timeouts.min_session_ms, cfg.timeouts.max_session_ms),
+        (ServerId(1), 3000, 6000, 60_000)
+    );
+    assert_eq!((cfg.max_client_cnxns, cfg.storage.pre_alloc, cfg.storage.snap_count), (60, 64 << 20, 100_000));
+    assert_eq!((cfg.storage.snap_size_limit, cfg.storage.compression), (4_194_304 << 10, Compression::None));
+    assert_eq!(cfg.storage.log_limit, 256 << 20);
+    assert_eq!((cfg.storage.commit_log_count, cfg.max_buffer, cfg.limits.outstanding), (500, 1_048_575, 1000));
+    assert_eq!((cfg.client_host, cfg.client_port, cfg.storage.purge_interval), (None, Some(2181), None));
     assert_eq!(cfg.whitelist, BTreeSet::from(["srvr"]));
-    assert!(cfg.force_sync);
+    assert!(cfg.storage.force_sync);
     assert_eq!(cfg.data_log_dir, cfg.data_dir);
 }
 
 #[test]
 fn the_log_size_limit_is_read() {
     for (line, limit) in [("", 256 << 20), ("txnLogSizeLimitInKb=100\n", 100 << 10), ("txnLogSizeLimitInKb=-1\n", 0)] {
-        assert_eq!(read(&format!("{ALONE}{line}")).expect(line).log_limit, limit);
+        assert_eq!(read(&format!("{ALONE}{line}")).expect(line).storage.log_limit, limit);
     }
 }
 
@@ -61,7 +69,7 @@ fn busy_poll_is_off_unless_it_is_set() {
 #[test]
 fn the_snapshot_size_factor_is_read() {
     for (line, factor) in [("", 0.33), ("snapshotSizeFactor=0.5\n", 0.5), ("snapshotSizeFactor=-1\n", -1.0)] {
-        assert_eq!(read(&format!("{ALONE}{line}")).expect(line).snapshot_size_factor, factor);
+        assert_eq!(read(&format!("{ALONE}{line}")).expect(line).storage.snapshot_size_factor, factor);
     }
 }
 
@@ -74,7 +82,10 @@ fn snapshot_size_limit_and_compression_are_read() {
         ("snapSizeLimitInKb=-1\nzookeeper.snapshot.compression.method=snappy\n", 0, Compression::Snappy),
     ] {
         let cfg = read(&format!("{ALONE}{lines}")).expect(lines);
-        assert_eq!((cfg.snap_size_limit, cfg.core().snap_size_limit, cfg.compression), (limit, limit, compression));
+        assert_eq!(
+            (cfg.storage.snap_size_limit, cfg.core().snap_size_limit, cfg.storage.compression),
+            (limit, limit, compression)
+        );
     }
 }
 
@@ -274,7 +285,7 @@ fn unknown_keys_and_risky_values_cause_warnings() {
 #[test]
 fn the_last_duplicate_key_wins_and_apaches_values_are_accepted() {
     let cfg = read(&format!("{ALONE}tickTime=1\ntickTime=2\n4lw.commands.whitelist=ruok, cons,mntr\n")).expect("valid");
-    assert_eq!((cfg.tick_ms, cfg.whitelist), (2, BTreeSet::from(["ruok", "cons", "mntr", "srvr"])));
+    assert_eq!((cfg.timeouts.tick_ms, cfg.whitelist), (2, BTreeSet::from(["ruok", "cons", "mntr", "srvr"])));
     let cfg = read(&format!("{ALONE}4lw.commands.whitelist=ruok, orst ,,telnet close\n")).expect("valid");
     assert_eq!(cfg.whitelist, BTreeSet::from(["ruok", "srvr"]));
     for named in ["line 3: 4lw.commands.whitelist: unknown word \"orst\"", "\"telnet close\""] {

@@ -10,17 +10,18 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     info!("snapshots in {}, transaction log in {}", directory(&cfg.data_dir), directory(&cfg.data_log_dir));
     info!(
         "tickTime {} ms, initLimit {}, syncLimit {}, session timeouts {} to {} ms, maxClientCnxns {}, jute.maxbuffer {}",
-        cfg.tick_ms,
-        cfg.init_limit,
-        cfg.sync_limit,
-        cfg.min_session_ms,
-        cfg.max_session_ms,
+        cfg.timeouts.tick_ms,
+        cfg.timeouts.init_limit,
+        cfg.timeouts.sync_limit,
+        cfg.timeouts.min_session_ms,
+        cfg.timeouts.max_session_ms,
         cfg.max_client_cnxns,
         cfg.max_buffer
     );
     let purge = cfg
+        .storage
         .purge_interval
-        .map_or("off".into(), |every| format!("every {every:?} (keeps {} snapshots)", cfg.snap_retain));
+        .map_or("off".into(), |every| format!("every {every:?} (keeps {} snapshots)", cfg.storage.snap_retain));
     let audit = match &cfg.audit {
         None => "off".into(),
         Some(AuditTarget::StandardError) => "written to standard error".into(),
@@ -28,7 +29,10 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     };
     let on = |is_on: bool| if is_on { "on" } else { "off" };
     let (acls, sasl) = (on(!cfg.access.skip_acl), on(cfg.access.sasl_users.is_some() || cfg.kerberos.is_some()));
-    info!("snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}", cfg.snap_count);
+    info!(
+        "snapCount {}, autopurge {purge}, ACLs {acls}, SASL for clients {sasl}, audit log {audit}",
+        cfg.storage.snap_count
+    );
     let client_kib = if cfg.limits.memory == usize::MAX { 0 } else { cfg.limits.memory >> 10 };
     let (threads, usable_mib) = (cfg.client_threads, usable_memory() >> 20);
     info!("clientThreads {threads}, clientMemoryLimitInKb {client_kib}, usable memory {usable_mib} MiB");

@@ -63,7 +63,7 @@ impl PeerSecurity {
             incoming,
             is_unified: settings.unified,
             sasl: settings.sasl.clone(),
-            login_wait: cfg.handshake_timeout / 2,
+            login_wait: cfg.timeouts.handshake_timeout / 2,
         })
     }
 

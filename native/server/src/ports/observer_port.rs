@@ -62,7 +62,7 @@ async fn forward(mut observer: TcpStream, remote: SocketAddr, context: &ServerCo
         return Ok(());
     };
     let address = (line.host.as_str(), line.quorum_port);
-    let mut leader = timeout(context.cfg.connect_timeout, TcpStream::connect(address)).await??;
+    let mut leader = timeout(context.cfg.timeouts.connect_timeout, TcpStream::connect(address)).await??;
     info!("{KEY}: forwarding the observer at {remote} to the leader, server {id}");
     let core = context.cfg.core();
     for stream in [&observer, &leader] {

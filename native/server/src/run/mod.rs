@@ -145,9 +145,9 @@ impl Prepared {
         // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
         self.peers.spawn(tasks::report_touched(context.clone()));
 
-        if let Some(interval) = context.cfg.purge_interval {
+        if let Some(interval) = context.cfg.storage.purge_interval {
             let (snapshots, logs) = (self.dirs.snapshots.clone(), self.dirs.logs.clone());
-            self.clients.spawn(tasks::purge_regularly(snapshots, logs, context.cfg.snap_retain, interval));
+            self.clients.spawn(tasks::purge_regularly(snapshots, logs, context.cfg.storage.snap_retain, interval));
         }
     }
 }
@@ -189,19 +189,19 @@ fn announce(cfg: &ZooCfg, findings: &[Finding]) {
 
 /// Locks the data directories and recovers their content.
 fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), ServeError> {
-    if !cfg.create_dirs {
+    if !cfg.storage.create_dirs {
         Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
-    if cfg.trust_empty {
+    if cfg.storage.trust_empty {
         trust_empty(&dirs)?;
     }
 
     let recovered = if cfg.standalone {
-        recover(&dirs, metrics, ServerMode::Standalone, cfg.check_digests)?
+        recover(&dirs, metrics, ServerMode::Standalone, cfg.storage.check_digests)?
     } else {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
-        recover_in_ensemble(&dirs, metrics, &initialize, cfg.autocreate, cfg.check_digests)?
+        recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.check_digests)?
     };
     Ok((dirs, recovered))
 }
@@ -211,11 +211,11 @@ fn start_storage(context: &ServerContext, dirs: &Dirs) -> io::Result<Storage> {
     let settings = Settings {
         snapshot_dir: dirs.snapshots.clone(),
         log_dir: dirs.logs.clone(),
-        compression: cfg.compression,
-        pre_alloc: cfg.pre_alloc,
-        log_limit: cfg.log_limit,
-        force_sync: cfg.force_sync,
-        fsync_warning: cfg.fsync_warning,
+        compression: cfg.storage.compression,
+        pre_alloc: cfg.storage.pre_alloc,
+        log_limit: cfg.storage.log_limit,
+        force_sync: cfg.storage.force_sync,
+        fsync_warning: cfg.storage.fsync_warning,
         metrics: context.metrics.clone(),
         backlog: context.disk.clone(),
         membership: cfg.reconfig.is_enabled().then(|| MembershipFiles::new(&cfg.file, cfg.id)),

@@ -11,7 +11,7 @@ use zebu_core::input::Input;
 
 /// Tells the owner thread twice per tick which sessions were active.
 pub async fn report_touched(context: Arc<ServerContext>) {
-    let every = Duration::from_millis(context.cfg.tick_ms.unsigned_abs() / 2);
+    let every = Duration::from_millis(context.cfg.timeouts.tick_ms.unsigned_abs() / 2);
     let mut interval = tokio::time::interval(every.max(Duration::from_millis(1)));
     loop {
         interval.tick().await;

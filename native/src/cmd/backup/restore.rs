@@ -88,8 +88,8 @@ fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
-    snapshots::write(&dirs.snapshots, &tree, cfg.compression)?;
-    Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.compression)), ..source })
+    snapshots::write(&dirs.snapshots, &tree, cfg.storage.compression)?;
+    Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
 }
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.

@@ -65,10 +65,10 @@ impl ServerContext {
             data_size,
             log_dir: cfg.data_log_dir.join("version-2"),
             log_size,
-            tick_ms: cfg.tick_ms,
+            tick_ms: cfg.timeouts.tick_ms,
             max_client_cnxns: cfg.max_client_cnxns,
-            min_session_ms: cfg.min_session_ms,
-            max_session_ms: cfg.max_session_ms,
+            min_session_ms: cfg.timeouts.min_session_ms,
+            max_session_ms: cfg.timeouts.max_session_ms,
             backlog: cfg.client_backlog.unwrap_or(-1),
             server_id: if cfg.standalone { 0 } else { cfg.id.0 },
             quorum: cfg.own_line().filter(|_| !cfg.standalone).map(|own| self.quorum_configuration(own)),
@@ -79,8 +79,8 @@ impl ServerContext {
         let reconfigured = crate::config_file::lines(&self.members.lock()).remove(&self.cfg.id);
         let own = reconfigured.as_ref().unwrap_or(own);
         QuorumConfiguration {
-            init_limit: self.cfg.init_limit,
-            sync_limit: self.cfg.sync_limit,
+            init_limit: self.cfg.timeouts.init_limit,
+            sync_limit: self.cfg.timeouts.sync_limit,
             election_port: own.election_port,
             quorum_port: own.quorum_port,
             peer_type: u8::from(own.kind == MemberKind::Observer),

@@ -43,7 +43,7 @@ impl ServerContext {
     /// server, it has no interest bits, and the word counts as a received packet.
     pub fn connections(&self, asking: Option<ClientConnId>) -> Vec<Connection> {
         let started = crate::support::clock::wall_millis().saturating_sub_unsigned(self.metrics.millis(Instant::now()));
-        let sessionless = i64::try_from(self.cfg.sessionless_timeout.as_millis()).unwrap_or(i64::MAX);
+        let sessionless = i64::try_from(self.cfg.timeouts.sessionless_timeout.as_millis()).unwrap_or(i64::MAX);
         let all = self.conns.all();
         let connections = all.iter().map(|conn| {
             let asks = asking == Some(conn.id);

@@ -114,8 +114,8 @@ impl Election {
         let rules = Rules {
             me: cfg.id,
             initial: Arc::new(Mutex::new(initial_message(cfg.id, own))),
-            connect_timeout: cfg.connect_timeout,
-            handshake_timeout: cfg.handshake_timeout,
+            connect_timeout: cfg.timeouts.connect_timeout,
+            handshake_timeout: cfg.timeouts.handshake_timeout,
             security,
         };
         let peers = Arc::new(Peers {

@@ -212,7 +212,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             next: AtomicU64::new(0),
             limits: Limits { field, snapshot: usable_memory() },
             // A replay needs the body itself.
-            large_snapshots: cfg.recording.is_none().then(|| (cfg.data_dir.join("version-2"), cfg.compression)),
+            large_snapshots: cfg.recording.is_none().then(|| (cfg.data_dir.join("version-2"), cfg.storage.compression)),
             client_memory: cfg.limits.memory,
             silence: core.init_time().max(core.sync_time()),
             security,
@@ -224,10 +224,16 @@ impl<Q: Send + 'static> Quorum<Q> {
         let files = HistoryFiles {
             snapshots: cfg.data_dir.join("version-2"),
             logs: cfg.data_log_dir.join("version-2"),
-            size_factor: cfg.snapshot_size_factor,
+            size_factor: cfg.storage.snapshot_size_factor,
         };
-        let quorum =
-            Quorum { shared, listener, runtime, peers: Mutex::default(), connect_timeout: cfg.connect_timeout, files };
+        let quorum = Quorum {
+            shared,
+            listener,
+            runtime,
+            peers: Mutex::default(),
+            connect_timeout: cfg.timeouts.connect_timeout,
+            files,
+        };
         quorum.members(&cfg.servers);
         Ok(quorum)
     }

@@ -137,7 +137,7 @@ impl Admitted {
             ListenerMode::Tls(tls) => Some(tls),
             ListenerMode::PlainOrTls(tls) => {
                 let mut first = [0];
-                match timeout(self.port.context.cfg.sessionless_timeout, stream.peek(&mut first)).await {
+                match timeout(self.port.context.cfg.timeouts.sessionless_timeout, stream.peek(&mut first)).await {
                     Ok(Ok(1)) => Some(tls).filter(|_| is_handshake(first[0])),
                     _ => {
                         debug!("client {remote}: disconnected without sending anything");
@@ -173,7 +173,7 @@ impl Admitted {
             );
             return;
         };
-        let accepted = timeout(self.port.context.cfg.sessionless_timeout, tls.accept(stream)).await;
+        let accepted = timeout(self.port.context.cfg.timeouts.sessionless_timeout, tls.accept(stream)).await;
         drop(handshake);
         match accepted {
             Ok(Ok((stream, subject))) => {

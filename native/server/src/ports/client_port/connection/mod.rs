@@ -357,7 +357,7 @@ impl Connection {
     fn silence_limit(&self) -> Duration {
         match self.link.session_timeout_ms() {
             Some(ms) => Duration::from_millis(u64::try_from(ms).unwrap_or(0)),
-            None => self.context.cfg.sessionless_timeout,
+            None => self.context.cfg.timeouts.sessionless_timeout,
         }
     }
 

@@ -32,7 +32,7 @@ fn context(change: impl Fn(&mut ClientLimits)) -> Arc<ServerContext> {
     let file = folder.path().join("zoo.cfg");
     std::fs::write(&file, format!("dataDir={}\nclientPort=1\n", folder.path().display())).expect("written");
     let mut cfg = ZooCfg::load(&file).expect("valid");
-    cfg.sessionless_timeout = Duration::from_secs(60);
+    cfg.timeouts.sessionless_timeout = Duration::from_secs(60);
     cfg.limits.memory = usize::MAX;
     change(&mut cfg.limits);
     let last_snapshot = LastSnapshot::found(folder.path(), Zxid::ZERO);

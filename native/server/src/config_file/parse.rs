@@ -1,0 +1,207 @@
+//! Turns the entries of a file into settings.
+
+use super::error::ConfigError;
+use super::identity::Identity;
+use super::keys::{Keys, one_host};
+use super::members::{self, IdSource};
+use super::membership::InitialMembers;
+use super::properties::{self, Entry};
+use super::usage::Usage;
+use super::zoo_cfg::ZooCfg;
+use super::{
+    https, kerberos, limits, literals, observation, operation, quorum_security, recording, security, service, storage,
+    timeouts, tls,
+};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use zebu_core::config::MemberKind;
+
+/// Settings of Apache's server that Zebu supports only partly: the key, the supported values, and the reason. All other
+/// values are refused, since ignoring them would be misleading.
+pub const ONLY: &[(&str, &[&str], &str)] = &[
+    ("ssl.authProvider", &["x509"], "Zebu can't load Java classes, so x509 is the only provider"),
+    (
+        "ssl.quorum.context.supplier.class",
+        &[],
+        "Zebu can't load Java classes and uses ssl.quorum.keyStore.location instead",
+    ),
+    ("ssl.context.supplier.class", &[], "Zebu can't load Java classes and uses ssl.keyStore.location instead"),
+    (
+        "X509AuthenticationProvider.clientCertIdType",
+        &["SUBJECT"],
+        "clients are identified by the subject of their certificate, so x509 ACLs must name the subject",
+    ),
+    ("multiAddress.enabled", &["false"], "Zebu supports only one address in each server.N line"),
+    ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to tolerate one server failure"),
+    ("request_throttle_drop_stale", &["true"], "Zebu always drops requests from closed connections"),
+];
+
+/// Reads all settings, and returns the first error.
+pub fn parse(file: &Path, entries: &[Entry], usage: &Usage, id_source: IdSource) -> Result<ZooCfg, ConfigError> {
+    let (keys, mut remarks) = (&mut Keys::new(file, entries).recorded_in(usage), Vec::new());
+    literals::check(file, keys)?;
+    refuse_unsupported(file, keys)?;
+
+    let (data_dir, data_log_dir) = directories(keys)?;
+    let Identity { id, standalone, members, reconfig } =
+        Identity::read(file, keys, &data_dir, id_source, &mut remarks)?;
+    let InitialMembers { servers, ensemble, proposed } = members;
+
+    let secure_address = members::secure_entries(keys, servers.get(&id))?;
+    keys.imply(&secure_address);
+    let client_port_address = keys.host("clientPortAddress")?.flatten();
+    let (client_host, client_port) = client_address(keys, servers.get(&id).and_then(|s| s.client.clone()))?;
+
+    let timeouts = timeouts::read(keys, standalone)?;
+    keys.word("electionAlg", &["3"])?;
+    let voters = servers.values().filter(|s| s.kind == MemberKind::Participant).count();
+    let max_buffer = keys.number("jute.maxbuffer", 1024..=1 << 30)?.unwrap_or(0xf_ffff) as usize;
+    let secure = tls::secure(file, keys)?;
+    if client_port.is_none() && secure.as_ref().is_none_or(|secure| secure.port.is_none()) {
+        remarks.push(without_client_port(keys, standalone)?);
+    }
+
+    let mut cfg = ZooCfg {
+        id,
+        standalone,
+        servers,
+        ensemble,
+        proposed,
+        reconfig,
+        file: file.into(),
+        data_dir,
+        data_log_dir,
+        client_host,
+        client_port_address,
+        client_port,
+        client_backlog: client_backlog(keys)?,
+        max_client_cnxns: keys.count("maxClientCnxns", 0, 0)?.unwrap_or(60) as usize,
+        quorum_listen_on_all_ips: keys.flag("quorumListenOnAllIPs", false)?,
+        leader_serves: operation::unless_no(keys, "leaderServes")?,
+        observer_master_port: operation::observer_master_port(keys)?,
+        audit: operation::audit(keys)?,
+        timeouts,
+        storage: storage::read(keys)?,
+        max_buffer,
+        whitelist: observation::whitelist(keys, &mut remarks)?,
+        admin: observation::admin(keys)?,
+        prometheus: observation::prometheus(keys)?,
+        recording: recording::settings(file, keys)?,
+        shown: observation::shown(entries),
+        properties: observation::as_properties(entries),
+        busy_poll: keys.flag("busyPoll", false)?,
+        client_threads: operation::client_threads(keys)?,
+        limits: limits::limits(keys, voters)?,
+        bind_retries: Some(keys.count("electionPortBindRetry", 0, 3)?.unwrap_or(3)).filter(|n| *n > 0),
+        service: service::rules(keys, id, max_buffer)?,
+        access: Arc::new(security::access(file, keys, secure.is_some(), &mut remarks)?),
+        kerberos: kerberos::read(file, keys)?,
+        secure,
+        quorum_security: quorum_security::read(file, keys, &mut remarks)?,
+        admin_https: https::admin(file, keys, &mut remarks)?,
+        metrics_https: https::metrics(file, keys)?,
+        remarks,
+    };
+
+    check_observer_port(&cfg, keys)?;
+    add_remarks(&mut cfg, keys, voters);
+    Ok(cfg)
+}
+
+fn directories(keys: &mut Keys<'_>) -> Result<(PathBuf, PathBuf), ConfigError> {
+    let data_dir = keys
+        .path("dataDir")?
+        .ok_or_else(|| keys.missing("dataDir", "set it to the directory that holds the data and the myid file"))?;
+    let data_log_dir = keys.path("dataLogDir")?.unwrap_or_else(|| data_dir.clone());
+    Ok((data_dir, data_log_dir))
+}
+
+fn client_backlog(keys: &mut Keys<'_>) -> Result<Option<i32>, ConfigError> {
+    Ok(keys.number("clientPortListenBacklog", -1..=i64::from(i32::MAX))?.filter(|n| *n > 0).map(|n| n as i32))
+}
+
+/// A member of an ensemble can vote without a client port, so it only gets a warning.
+fn without_client_port(keys: &mut Keys<'_>, standalone: bool) -> Result<String, ConfigError> {
+    if standalone {
+        return Err(keys
+            .missing("clientPort", "set it to the port for clients, for example 2181 (or secureClientPort for TLS)"));
+    }
+    Ok("there is no clientPort or secureClientPort, so this server accepts no clients".to_string())
+}
+
+/// Warns about settings that are valid but risky.
+fn add_remarks(cfg: &mut ZooCfg, keys: &mut Keys<'_>, voters: usize) {
+    let remarks = &mut cfg.remarks;
+    remarks.extend(service::size_remark(keys, cfg.max_buffer).filter(|_| !cfg.standalone));
+    if !cfg.storage.force_sync {
+        remarks.push("forceSync=no: a power failure can lose acknowledged writes".to_string());
+    }
+    if voters == 2 {
+        remarks.push("the ensemble has only two voting servers and stops if either one fails; add a third".to_string());
+    }
+    if !cfg.leader_serves && !cfg.standalone && cfg.servers.len() == 1 {
+        remarks.push(
+            "no client can connect, because leaderServes=no is set and the only server is the leader".to_string(),
+        );
+    }
+
+    // Java properties have no line.
+    *remarks = remarks.iter().map(|remark| remark.trim_start_matches("line 0: ").to_string()).collect();
+}
+
+fn refuse_unsupported(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
+    let unsupported = |e: &properties::Entry, what: String| {
+        let (key, value) = (e.key.clone(), e.shown_value().into());
+        Err(ConfigError::Unsupported { file: file.into(), line: e.line, key, value, what })
+    };
+    for &(key, allowed, why) in ONLY {
+        if let Some(entry) = keys.find(key).filter(|e| !allowed.iter().any(|a| e.value.eq_ignore_ascii_case(a))) {
+            let what_to_do = match allowed {
+                [""] | [] => "remove this setting".to_string(),
+                _ => format!("use {key}={}", allowed.join(" or ")),
+            };
+            return unsupported(entry, format!("{why}; {what_to_do}"));
+        }
+    }
+    Ok(())
+}
+
+/// A voter forwards `observerMasterPort`, so neither side sees the address that the other's certificate names.
+fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
+    let security = &cfg.quorum_security;
+    let verifies_hosts = security.connects_with_tls && security.tls.as_ref().is_some_and(|tls| tls.hosts.servers);
+    let forwards = cfg.observer_master_port.is_some() && !cfg.standalone && cfg.ensemble.is_voter(cfg.id);
+    let Some(entry) = keys.find("observerMasterPort").filter(|_| forwards && verifies_hosts) else { return Ok(()) };
+    let what = "Zebu forwards connections on this port to the leader, so host name verification for sslQuorum would \
+                fail. Remove this setting on all servers, starting with the observers";
+    Err(tls::unsupported(&cfg.file, entry, what.into()))
+}
+
+/// The client address: from `clientPort` and `clientPortAddress`, or from after the `;` of the server's own line.
+fn client_address(
+    keys: &mut Keys<'_>,
+    in_line: Option<(Option<String>, u16)>,
+) -> Result<(Option<String>, Option<u16>), ConfigError> {
+    let port = keys.number("clientPort", 1..=i64::from(u16::MAX))?.map(|p| p as u16);
+    let given = keys.host("clientPortAddress")?;
+    let has_host = given.is_some();
+    let host = given.flatten();
+    let one = |host: Option<String>| host.as_deref().and_then(one_host);
+    match (port, in_line) {
+        (None, None) if has_host => Err(keys.missing("clientPort", "it is required when clientPortAddress is set")),
+        (port, None) => Ok((host, port)),
+        (None, Some((line_host, port))) => Ok((one(line_host).or(host), Some(port))),
+        (Some(port), Some((line_host, line_port))) if port == line_port => Ok((one(line_host).or(host), Some(port))),
+        (Some(_), Some((_, line_port))) => {
+            let entry = keys.find("clientPort").cloned();
+            let entry = entry.unwrap_or(properties::Entry { line: 0, key: "clientPort".into(), value: String::new() });
+            Err(keys.wrong(
+                &entry,
+                format_args!(
+                    "{line_port}, the client port in this server's server.N line. If that port is unexpected, \
+                     check the id in the myid file"
+                ),
+            ))
+        }
+    }
+}

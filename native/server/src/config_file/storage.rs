@@ -1,0 +1,80 @@
+//! The settings for logs and snapshots.
+
+use super::error::ConfigError;
+use super::keys::{Keys, MILLIS, millis};
+use super::operation;
+use std::time::Duration;
+use zebu_core::disk::names::Compression;
+
+/// How a server writes, checks and deletes its files.
+#[derive(Clone, Debug)]
+pub struct StorageCfg {
+    /// `preAllocSize` in bytes; 0 turns it off.
+    pub pre_alloc: u64,
+    /// `db.autocreate`: a server with empty data directories may vote without a file `initialize`.
+    pub autocreate: bool,
+    /// `snapshot.trust.empty`: a log without a snapshot is applied to an empty tree.
+    pub trust_empty: bool,
+    /// `digest.enabled`.
+    pub check_digests: bool,
+    /// `datadir.autocreate`: missing data directories are created.
+    pub create_dirs: bool,
+    /// `snapCount`.
+    pub snap_count: u32,
+    /// `txnLogSizeLimitInKb`, in bytes; 0 for no limit. Unlike Apache's server, Zebu has a limit by default.
+    pub log_limit: u64,
+    /// `snapSizeLimitInKb`, in bytes; 0 for no limit.
+    pub snap_size_limit: u64,
+    /// `snapshot.compression.method`.
+    pub compression: Compression,
+    /// `commitLogCount`.
+    pub commit_log_count: usize,
+    /// `snapshotSizeFactor`: a learner gets log files instead of a snapshot if they are at most this many times as large as
+    /// the snapshot. Never if negative.
+    pub snapshot_size_factor: f64,
+    /// `forceSync`.
+    pub force_sync: bool,
+    /// `fsync.warningthresholdms`.
+    pub fsync_warning: Duration,
+    /// `autopurge.snapRetainCount`.
+    pub snap_retain: usize,
+    /// `autopurge.purgeInterval`; `None` for never.
+    pub purge_interval: Option<Duration>,
+}
+
+pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
+    Ok(StorageCfg {
+        pre_alloc: keys.number("preAllocSize", 0..=4 << 20)?.unwrap_or(65536) as u64 * 1024,
+        autocreate: keys.flag("db.autocreate", true)?,
+        trust_empty: keys.flag("snapshot.trust.empty", false)?,
+        check_digests: keys.flag("digest.enabled", true)?,
+        create_dirs: keys.flag("datadir.autocreate", true)?,
+        snap_count: keys.count("snapCount", 2, 2)?.unwrap_or(100_000),
+        log_limit: match keys.number("txnLogSizeLimitInKb", i64::from(i32::MIN)..=1 << 40)? {
+            None => 256 << 20,
+            Some(limit) => u64::try_from(limit).unwrap_or(0) << 10,
+        },
+        snap_size_limit: match keys.number("snapSizeLimitInKb", i64::from(i32::MIN)..=1 << 40)? {
+            Some(kib) => u64::try_from(kib).unwrap_or(0) << 10,
+            None => 4 << 30,
+        },
+        compression: compression(keys)?,
+        commit_log_count: keys.number("commitLogCount", 1..=10_000_000)?.unwrap_or(500) as usize,
+        snapshot_size_factor: keys.decimal("snapshotSizeFactor")?.unwrap_or(0.33),
+        force_sync: operation::unless_no(keys, "forceSync")?,
+        fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
+        snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
+        purge_interval: operation::purge_interval(keys)?,
+    })
+}
+
+/// Reads `snapshot.compression.method`. The values are case-sensitive, as in Apache's server.
+fn compression(keys: &mut Keys<'_>) -> Result<Compression, ConfigError> {
+    let Some(entry) = keys.find("snapshot.compression.method") else { return Ok(Compression::None) };
+    match entry.value.as_str() {
+        "" => Ok(Compression::None),
+        "gz" => Ok(Compression::Gzip),
+        "snappy" => Ok(Compression::Snappy),
+        _ => Err(keys.wrong(entry, "gz or snappy, or empty for uncompressed snapshots")),
+    }
+}
