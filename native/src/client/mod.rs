@@ -8,6 +8,7 @@
 
 mod dial;
 mod handle;
+pub mod http;
 mod run;
 mod status;
 #[cfg(test)]

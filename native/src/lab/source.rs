@@ -1,11 +1,11 @@
 //! Reads the event stream of one server, and converts its times to this machine's clock.
 
 use super::collector::{Collector, DELAY};
-use crate::client::{self, Stream};
+use crate::client::{self, http};
 use crate::output::say_error;
-use std::io;
+use axum::body::{Body, Bytes, to_bytes};
+use axum::http::{Request, StatusCode, Version, header};
 use std::time::Duration;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{sleep, timeout};
 use zebu_core::client::{ConnectError, HostPort};
 use zebu_core::id::ServerId;
@@ -22,8 +22,8 @@ const SILENCE: Duration = Duration::from_secs(3);
 /// After this time without a step, a new connection is tried. The server's machine may have been restarted.
 const DEAD: Duration = Duration::from_secs(30);
 
-/// The longest HTTP header or error message, bytes.
-const MAX_HEAD: u64 = 8192;
+/// The longest error message, bytes.
+const MAX_ERROR: usize = 8192;
 
 /// Why there is no stream.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,9 @@ enum SourceError {
     #[error("no response; the server may be paused or unreachable")]
     Silent,
     #[error("the connection was lost: {0}")]
-    Io(#[from] io::Error),
+    Io(#[from] axum::Error),
+    #[error("can't create the HTTP request: {0}; check --command-url")]
+    Request(#[from] axum::http::Error),
     #[error("the server closed the event stream")]
     Closed,
     #[error(
@@ -121,19 +123,7 @@ impl Source {
             || self.address.host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
         let (mut decoder, mut offset) = (Decoder::default(), ClockOffset { is_local, least: None });
         loop {
-            if timeout(SILENCE, stream.fill_buf()).await.is_err()
-                && let Some(server) = known.running
-            {
-                known.is_silent = true;
-                collector.report(server, vec![Item::Silent(true)]);
-            }
-            let bytes = timeout(DEAD, stream.fill_buf()).await.map_err(|_| SourceError::Silent)??;
-            let count = bytes.len();
-            if count == 0 {
-                return Err(SourceError::Closed);
-            }
-            decoder.push(bytes);
-            stream.consume(count);
+            decoder.push(&receive(&mut stream, collector, known).await?);
             let now = collector.now();
             while let Some((record, _)) = decoder.next_record()? {
                 let Record::Step(mut step) = record else { continue };
@@ -162,39 +152,53 @@ impl Source {
         }
     }
 
-    /// Sends the request and reads the header of the response. With HTTP/1.0, the rest is the stream itself.
-    async fn open(&self) -> Result<BufReader<Box<dyn Stream>>, SourceError> {
+    /// Requests the event stream.
+    async fn open(&self) -> Result<Body, SourceError> {
         let Source { address, command_url, authorization, filter, .. } = self;
+        // With HTTP/1.0 the server needn't divide the stream into chunks.
+        let request = Request::get(format!("{}/events?{}", command_url.trim_end_matches('/'), filter.to_query()))
+            .version(Version::HTTP_10)
+            .header(header::HOST, address.to_string())
+            .header(header::AUTHORIZATION, authorization)
+            .body(Body::empty())?;
+
         let stream = client::dial(address.clone(), self.tls.clone()).await.map_err(SourceError::Connect)?;
-        let mut stream = BufReader::with_capacity(64 << 10, stream);
-        let (url, query) = (command_url.trim_end_matches('/'), filter.to_query());
-        let request =
-            format!("GET {url}/events?{query} HTTP/1.0\r\nHost: {address}\r\nAuthorization: {authorization}\r\n\r\n");
-        stream.write_all(request.as_bytes()).await?;
-        stream.flush().await?;
-        let (mut limited, mut head) = ((&mut stream).take(MAX_HEAD), Vec::new());
-        while !head.ends_with(b"\r\n\r\n") {
-            if !limited.read_until(b'\n', &mut head).await.is_ok_and(|count| count > 0) || !head.starts_with(b"HTTP/1.")
-            {
-                return Err(if self.is_in_demo { SourceError::Closed } else { SourceError::NotHttp });
-            }
-        }
-        let head = String::from_utf8_lossy(&head).to_ascii_lowercase();
-        match head.split(' ').nth(1).unwrap_or_default() {
-            "200" if head.contains("application/octet-stream") => Ok(stream),
+        let Ok(response) = http::send(stream, request).await else {
+            return Err(if self.is_in_demo { SourceError::Closed } else { SourceError::NotHttp });
+        };
+
+        let content_type = response.headers().get(header::CONTENT_TYPE);
+        let is_stream = content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/octet-stream"));
+        match response.status() {
+            StatusCode::OK if is_stream => Ok(response.into_body()),
             // Apache 3.8 answers unknown commands with 200.
-            "200" | "404" => Err(SourceError::NotFound),
-            "401" | "403" => Err(SourceError::Denied),
+            StatusCode::OK | StatusCode::NOT_FOUND => Err(SourceError::NotFound),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(SourceError::Denied),
             status => {
-                let mut body = Vec::new();
-                limited.read_to_end(&mut body).await?;
-                let json: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
-                Err(SourceError::Refused(
-                    json["error"].as_str().map_or_else(|| format!("HTTP status {status}"), String::from),
-                ))
+                let reason = error_in(response.into_body()).await;
+                Err(SourceError::Refused(reason.unwrap_or_else(|| format!("HTTP status {}", status.as_u16()))))
             }
         }
     }
+}
+
+/// The message in the body of an error response, if it has one.
+async fn error_in(body: Body) -> Option<String> {
+    let json: serde_json::Value = serde_json::from_slice(&to_bytes(body, MAX_ERROR).await.ok()?).ok()?;
+    json["error"].as_str().map(String::from)
+}
+
+/// Waits for more of the stream. Reports the server as silent if that takes long.
+async fn receive(stream: &mut Body, collector: &Collector, known: &mut Known) -> Result<Bytes, SourceError> {
+    if let Ok(bytes) = timeout(SILENCE, http::next_bytes(stream)).await {
+        return bytes?.ok_or(SourceError::Closed);
+    }
+
+    if let Some(server) = known.running {
+        known.is_silent = true;
+        collector.report(server, vec![Item::Silent(true)]);
+    }
+    timeout(DEAD, http::next_bytes(stream)).await.map_err(|_| SourceError::Silent)??.ok_or(SourceError::Closed)
 }
 
 /// The difference between this machine's clock and a server's, judged by the step that arrived fastest.

@@ -1,15 +1,12 @@
 //! Downloads a snapshot from the AdminServer of Zebu, or of Apache ZooKeeper 3.9 and later.
 
+use crate::client::http::{next_bytes, send};
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, Uri, header};
-use futures_core::Stream as _;
 use std::fmt;
-use std::future::poll_fn;
 use std::io::{self, Write};
-use std::pin::Pin;
 use std::str::FromStr;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 use tokio::time::timeout;
@@ -88,9 +85,6 @@ pub enum DownloadError {
     Incomplete { received: u64, expected: u64 },
     #[error("can't write the backup file: {0}")]
     Write(io::Error),
-    #[cfg(not(feature = "http-client"))]
-    #[error("this program was built without the Cargo feature http-client; use a build with the default features")]
-    Disabled,
 }
 
 /// A client for AdminServers.
@@ -118,9 +112,9 @@ impl AdminClient {
             self.json(response).await?;
             return Err(DownloadError::Refused("the response has no valid snapshot_size header".into()));
         };
-        let (mut pieces, mut received) = (response.into_body().into_data_stream(), 0);
+        let (mut body, mut received) = (response.into_body(), 0);
         // A broken connection shows in the size.
-        while let Some(Ok(piece)) = timeout(self.patience, poll_fn(|cx| Pin::new(&mut pieces).poll_next(cx))).await? {
+        while let Ok(Some(piece)) = timeout(self.patience, next_bytes(&mut body)).await? {
             received += piece.len() as u64;
             if received > expected {
                 break;
@@ -158,31 +152,14 @@ impl AdminClient {
         let stream =
             timeout(CONNECT_TIMEOUT, TcpStream::connect((host, url.port))).await?.map_err(DownloadError::Connect)?;
         let exchange = async {
-            match &self.tls {
+            let response = match &self.tls {
                 Some(tls) => send(tls.connect(host, stream).await.map_err(DownloadError::Handshake)?, request).await,
                 None => send(stream, request).await,
-            }
+            };
+            response.map_err(DownloadError::Http)
         };
         timeout(self.patience, exchange).await?
     }
-}
-
-#[cfg(feature = "http-client")]
-async fn send(
-    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    request: Request<Body>,
-) -> Result<Response<Body>, DownloadError> {
-    let failed = |error| DownloadError::Http(axum::Error::new(error));
-    let stream = hyper_util::rt::TokioIo::new(stream);
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.map_err(failed)?;
-    // The response reports the errors of the connection.
-    tokio::spawn(connection);
-    Ok(sender.send_request(request).await.map_err(failed)?.map(Body::new))
-}
-
-#[cfg(not(feature = "http-client"))]
-async fn send(_: impl AsyncRead + AsyncWrite, _: Request<Body>) -> Result<Response<Body>, DownloadError> {
-    Err(DownloadError::Disabled)
 }
 
 #[cfg(test)]
