@@ -1,18 +1,19 @@
-//! Provides the lab that is embedded in the program, and the build time.
+//! Provides the lab that is embedded in the program.
 //!
 //! `cargo xtask lab` builds the lab into `dist/`. If that has not happened, for example with `cargo install`, a release
 //! build builds the lab itself. Other builds do without it, so that they stay quick. The server then shows in the browser
 //! how to build the lab.
 
-#[path = "../xtask/src/fingerprint.rs"]
-mod fingerprint;
-
 use std::env;
 use std::error::Error;
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
+
+/// The folders and files that the lab is built from.
+const SOURCE: [&str; 4] = ["Cargo.lock", "core", "static", "web"];
 
 fn main() -> ExitCode {
     match provide() {
@@ -31,15 +32,6 @@ fn provide() -> Result<(), Box<dyn Error>> {
     let folder = lab.to_str().ok_or_else(|| format!("the path {} is not UTF-8", lab.display()))?;
     fs::write(out.join("dist.rs"), format!("#[derive(RustEmbed)]\n#[folder = {folder:?}]\nstruct Dist;\n"))?;
     println!("cargo::rerun-if-env-changed=ZEBU_LAB");
-
-    // For reproducible builds.
-    let given = env::var("SOURCE_DATE_EPOCH").ok().and_then(|seconds| seconds.parse::<u64>().ok());
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-    println!("cargo::rustc-env=ZEBU_BUILT={}", given.unwrap_or(now));
-    println!("cargo::rerun-if-env-changed=SOURCE_DATE_EPOCH");
-    for path in ["../core/src", "src", "Cargo.toml", "build.rs"] {
-        println!("cargo::rerun-if-changed={path}");
-    }
     Ok(())
 }
 
@@ -55,19 +47,21 @@ fn lab(root: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
         }
         other => return Err(format!("ZEBU_LAB is {other:?}. The only value is `none`: build without the lab").into()),
     }
+
     let dist = root.join("dist");
     // Cargo would run this script every time if the folder didn't exist. The source may be read-only.
     if fs::create_dir_all(&dist).is_ok() {
         println!("cargo::rerun-if-changed=../dist");
     }
     if is_release {
-        ["../Cargo.lock", "../static", "../web/src"].iter().for_each(|path| println!("cargo::rerun-if-changed={path}"));
+        SOURCE.iter().for_each(|path| println!("cargo::rerun-if-changed=../{path}"));
     }
-    if let Ok(page) = fs::read_to_string(dist.join("index.html")) {
-        if is_release && !page.contains(&fingerprint::comment(root)?) {
+
+    if dist.join("index.html").is_file() {
+        if is_release && is_outdated(root)? {
             println!("cargo::warning=the lab in dist/ is older than its source; `cargo xtask lab` builds it again");
         }
-        return Ok(dist.canonicalize()?);
+        return Ok(dist);
     }
     if is_release {
         build(root, out, &built)?;
@@ -75,6 +69,30 @@ fn lab(root: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
         fs::create_dir_all(&built)?;
     }
     Ok(built)
+}
+
+/// Whether the source is known to have changed since `cargo xtask lab`.
+fn is_outdated(root: &Path) -> io::Result<bool> {
+    // Each build writes this file, but only those files in `dist/` that have changed.
+    let single_file = root.join("zebu-lab.html");
+    if !single_file.is_file() {
+        return Ok(false);
+    }
+
+    let built = last_change(&single_file)?;
+    SOURCE.iter().try_fold(false, |found, path| Ok(found || last_change(&root.join(path))? > built))
+}
+
+/// When a file, or anything in a folder, was last changed.
+fn last_change(path: &Path) -> io::Result<SystemTime> {
+    let metadata = path.symlink_metadata()?;
+    let mut latest = metadata.modified()?;
+    if metadata.is_dir() {
+        for entry in fs::read_dir(path)? {
+            latest = latest.max(last_change(&entry?.path())?);
+        }
+    }
+    Ok(latest)
 }
 
 /// Builds the lab. Everything is written to `out`, because the source may be shared with other builds.
@@ -89,8 +107,7 @@ fn build(root: &Path, out: &Path, lab: &Path) -> Result<(), Box<dyn Error>> {
     }
     let built = cargo.output()?;
     if built.status.success() {
-        // It is hundreds of megabytes and not needed again.
-        return Ok(fs::remove_dir_all(&target)?);
+        return Ok(());
     }
     let output = String::from_utf8_lossy(&built.stderr).into_owned();
     eprintln!("{output}");

@@ -23,14 +23,9 @@ fn main() {
     let [en, zh] = ["en", "zh"].map(|lang| texts(&files.join("texts").join(lang)));
     let only = en.keys().find(|key| !zh.contains_key(*key)).or(zh.keys().find(|key| !en.contains_key(*key)));
     assert_eq!(only, None, "static/texts: a text in one language only");
-    // One of the two programs has no live mode, and does without its texts.
-    let live = json(&files.join("texts/en/live.json"));
-    for (prefix, is_live) in [("", false), ("live-", true)] {
-        let keys = || en.keys().filter(|key| live.get(key).is_some() == is_live);
-        write(&format!("{prefix}keys.txt"), lines(keys().map(String::as_str)));
-        for (lang, texts) in [("en", &en), ("zh", &zh)] {
-            write(&format!("{prefix}{lang}.txt"), lines(keys().filter_map(|key| texts.get(key)?.as_str())));
-        }
+    write("keys.txt", lines(en.keys().map(String::as_str)));
+    for (lang, texts) in [("en", &en), ("zh", &zh)] {
+        write(&format!("{lang}.txt"), lines(en.keys().filter_map(|key| texts.get(key)?.as_str())));
     }
 }
 

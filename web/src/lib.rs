@@ -1,5 +1,5 @@
-//! The lab: Zebu's consensus core, animated. Only `browser`, `components` and `app` need a browser; everything else is
-//! plain data and is tested natively.
+//! The lab: Zebu's consensus core, animated. `app`, `browser`, `components`, `root` and the pages of `handout` and
+//! `protocol_comparison` need a browser. Everything else is plain data and is tested natively.
 
 pub mod app;
 pub mod browser;

@@ -1,6 +1,5 @@
-//! The complete lab.
+//! The program of the lab.
 
 fn main() {
-    zebu_web::live::include();
     zebu_web::root::start();
 }

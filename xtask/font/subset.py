@@ -69,7 +69,8 @@ def main() -> None:
     parser.add_argument("--list", type=Path, metavar="FILE", help="write the font's characters to this file")
     options = parser.parse_args()
 
-    wanted, common, font = set(options.characters), set(), None
+    wanted, font = set(options.characters), None
+    common: set[str] = set()
     for number, characters in parts(options.package):
         if len(common) < options.common:
             common |= {character for character in characters if is_simplified_chinese(character)}
@@ -82,6 +83,8 @@ def main() -> None:
     covered = {chr(code) for code in font.getBestCmap()} if font else set()
     if missing := wanted - covered:
         sys.exit(f"Noto Sans SC doesn't have these characters: {''.join(sorted(missing))}")
+    if font is None:
+        sys.exit("give at least one character")
     # The names of the original are those of its thinnest weight.
     for number, name in {1: "Noto Sans SC", 2: "Regular", 4: "Noto Sans SC", 6: "NotoSansSC-Regular"}.items():
         font["name"].setName(name, number, 3, 1, 0x409)

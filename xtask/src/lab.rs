@@ -2,34 +2,31 @@
 //!
 //! The wasm file is processed by wasm-bindgen's library, so that no tool has to be installed and the version is always
 //! the one in `Cargo.lock`. The names of the program and the style sheet contain a hash of their content, so browsers
-//! can cache them forever. For web servers that don't compress, each file also exists as `.gz` and `.br`.
+//! can cache them forever. For web servers that don't compress, each file also exists as `.gz`.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
-use crate::compressor::{Compressor, Method};
 use crate::page::{Asset, Files, Page, base_name};
 use crate::progress::ProgressLine;
 use crate::single_file::{self, Code};
 use crate::workspace::{quick_cargo, read_text, root, target, walk};
-use crate::{fingerprint, import_names, run, setup};
+use crate::{run, setup};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
-
-/// The complete lab, and the smaller program that a first visit loads.
-const COMPLETE: &str = "zebu-web";
-const WITHOUT_LIVE: &str = "without-live";
-
-/// The name of the complete program in the built lab.
-const LIVE: &str = "live-app";
+const CODE_FILE: &str = "app_bg.wasm";
+const PROGRAM: &str = "zebu-web";
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
@@ -60,27 +57,26 @@ pub struct FileSize {
     pub name: String,
     pub plain: usize,
     pub gzip: usize,
-    pub brotli: usize,
 }
 
 impl Lab {
     /// The number of bytes that a browser needs, with gzip, to show the first picture. It doesn't wait for fonts or for
-    /// the other lessons (`.txt`), and it doesn't need the live mode.
+    /// the other lessons (`.txt`).
     pub fn gzip_bytes(&self) -> usize {
-        let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/") && !name.starts_with(LIVE);
+        let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/");
         self.sizes.iter().filter(|size| is_needed(&size.name)).map(|size| size.gzip).sum()
     }
 }
 
 impl fmt::Display for Lab {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:<44} {:>9} {:>9} {:>9}", "bytes", "plain", "gzip", "brotli")?;
+        writeln!(f, "{:<44} {:>9} {:>9}", "bytes", "plain", "gzip")?;
         for size in &self.sizes {
-            writeln!(f, "{:<44} {:>9} {:>9} {:>9}", size.name, size.plain, size.gzip, size.brotli)?;
+            writeln!(f, "{:<44} {:>9} {:>9}", size.name, size.plain, size.gzip)?;
         }
         let total = |part: fn(&FileSize) -> usize| self.sizes.iter().map(part).sum::<usize>();
-        let (plain, gzip, brotli) = (total(|s| s.plain), total(|s| s.gzip), total(|s| s.brotli));
-        writeln!(f, "{:<44} {plain:>9} {gzip:>9} {brotli:>9}", "total")?;
+        let (plain, gzip) = (total(|s| s.plain), total(|s| s.gzip));
+        writeln!(f, "{:<44} {plain:>9} {gzip:>9}", "total")?;
         writeln!(f, "{:<44} {:>9}", SINGLE_FILE, self.single_file_bytes)?;
         writeln!(f, "The lab is in {}. Any web server can serve this folder.", self.dir.display())?;
         write!(f, "{} contains the whole lab and opens with a double-click.", self.single_file.display())
@@ -115,7 +111,7 @@ pub fn build_for_development() -> Result<QuickLab> {
 /// As [`build`].
 pub fn build_quickly(progress: &ProgressLine) -> Result<QuickLab> {
     let page = read_text(&root().join("static/index.html"))?;
-    let wasm = compile("dev", COMPLETE, progress)?;
+    let wasm = compile("dev", progress)?;
     let parts = Parts::read(&wasm, &page)?;
     let dir = target().join("demo-lab");
     publish(&dir, &parts.folder()?)?;
@@ -134,16 +130,11 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = read_text(&root().join("static/index.html"))?;
-    let wasm = compile(PROFILE, COMPLETE, progress)?;
-    let mut parts = Parts::read(&wasm, &page)?;
-    let (mut code, mut script) = bind(&compile(PROFILE, WITHOUT_LIVE, progress)?)?;
-    import_names::replace_hashes(&mut parts.code, &mut parts.script)?;
-    import_names::replace_hashes(&mut code, &mut script)?;
-    let compressor = Compressor::build(progress)?;
+    let wasm = compile(PROFILE, progress)?;
+    let parts = Parts::read(&wasm, &page)?;
+
     progress.show("compressing");
-    parts.code = compressor.run(Method::Reorder, &parts.code)?;
-    parts.without_live = Some((compressor.run(Method::Reorder, &code)?, script));
-    let (files, sizes) = compress(parts.folder()?, dir, |method, bytes| compressor.run(method, bytes))?;
+    let (files, sizes) = compress(parts.folder()?)?;
     let code = files.get(&format!("{}.gz", parts.code_name())).context("the lab has no compressed program")?;
     let single_file = dir.parent().unwrap_or(dir).join(SINGLE_FILE);
     let html = parts.single_file(&Code::Gzip(code))?;
@@ -153,20 +144,16 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
 }
 
 /// Compiles the program and returns the path of the file.
-fn compile(profile: &str, program: &str, progress: &ProgressLine) -> Result<PathBuf> {
+fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     setup::rust_target(TARGET, progress)?;
     let mut build = quick_cargo();
-    build.args(["rustc", "--package", "zebu-web", "--bin", program, "--profile", profile, "--target", TARGET]);
-    if profile == PROFILE {
-        // Otherwise link-time optimisation merges all functions with one caller into a few huge ones, which compress worse.
-        build.args(["--", "-Cllvm-args=-inline-max-stacksize=0"]);
-    }
+    build.args(["build", "--package", PROGRAM, "--profile", profile, "--target", TARGET]);
     build.env("ZEBU_LESSONS", "separate");
     run::require_success(run::with_progress_bar(&mut build), progress, COMMAND_TIMEOUT)?;
     progress.show("combining program and page");
     // The folder of the profile `dev` has another name.
     let folder = if profile == "dev" { "debug" } else { profile };
-    Ok(target().join(TARGET).join(folder).join(program).with_extension("wasm"))
+    Ok(target().join(TARGET).join(folder).join(PROGRAM).with_extension("wasm"))
 }
 
 /// Everything that the page consists of.
@@ -175,8 +162,6 @@ struct Parts<'a> {
     /// The program, and the script of wasm-bindgen that loads it.
     code: Vec<u8>,
     script: String,
-    /// The same for the smaller program. A quick build has none.
-    without_live: Option<(Vec<u8>, String)>,
     /// The text of all style sheets. As one file they compress better and need one request.
     styles: String,
     /// The scenarios, which the page loads after the program. Each line has a name and the scenario as JSON.
@@ -194,10 +179,7 @@ impl<'a> Parts<'a> {
         for asset in page.assets() {
             match asset {
                 Asset::Program => {}
-                Asset::Style(href) => {
-                    let text = minify_css(&read_text(&source.join(href))?);
-                    styles.push_str(&without_indentation(&text));
-                }
+                Asset::Style(href) => styles.push_str(&read_text(&source.join(href))?),
                 Asset::Icon(href) | Asset::File(href) => {
                     others.insert(base_name(href).to_owned(), read(&source.join(href))?);
                 }
@@ -209,44 +191,35 @@ impl<'a> Parts<'a> {
                 }
             }
         }
-        Ok(Self { page, code, script, without_live: None, styles, scenarios: scenarios()?, others })
+        Ok(Self { page, code, script, styles, scenarios: scenarios()?, others })
     }
 
     fn code_name(&self) -> String {
-        hashed(&format!("{LIVE}_bg.wasm"), &self.code)
+        hashed(CODE_FILE, &self.code)
     }
 
     /// The files of the folder that a web server serves.
     fn folder(&self) -> Result<Files> {
         let mut files = self.others.clone();
-        let style_name = hashed("lab.css", self.styles.as_bytes());
-        let style = format!("<link rel=\"stylesheet\" href=\"./{style_name}\">");
-        files.insert(style_name, self.styles.clone().into_bytes());
-        let (live_code, live_script) = (self.code_name(), hashed(&format!("{LIVE}.js"), self.script.as_bytes()));
-        let (mut code_name, mut script_name) = (live_code.clone(), live_script.clone());
-        if let Some((code, script)) = &self.without_live {
-            (code_name, script_name) = (hashed("app_bg.wasm", code), hashed("app.js", script.as_bytes()));
-            files.insert(code_name.clone(), code.clone());
-            files.insert(script_name.clone(), script.clone().into_bytes());
-        }
-        let scenarios_name = hashed("scenarios.txt", self.scenarios.as_bytes());
-        let loader = format!(
-            "<link rel=\"prefetch\" href=\"./{scenarios_name}\">\n    \
-             <script type=\"module\">const [script, code] = location.hash === '#/live' \
-             ? ['./{live_script}', './{live_code}'] : ['./{script_name}', './{code_name}']; \
-             window.zebuFiles = [script, code]; \
-             const program = fetch(code); \
-             await (await import(script)).default({{ module_or_path: program }}); \
-             const answer = await fetch('./{scenarios_name}'); \
-             if (!answer.ok) throw new Error(`The scenarios can't be loaded: ${{answer.status}}`); \
-             window.zebuScenarios = await answer.text(); \
-             dispatchEvent(new Event('zebu-scenarios'));</script>"
+        let mut add = |name, bytes: &[u8]| {
+            let name = hashed(name, bytes);
+            files.insert(name.clone(), bytes.to_vec());
+            format!("./{name}")
+        };
+        let styles = add("lab.css", self.styles.as_bytes());
+        let script = add("app.js", self.script.as_bytes());
+        let code = add(CODE_FILE, &self.code);
+        let scenarios = add("scenarios.txt", self.scenarios.as_bytes());
+
+        let loader = read_text(&root().join("static/loader.js"))?;
+        let addresses = serde_json::json!({ "script": script, "code": code, "scenarios": scenarios });
+        let page = self.page.render(
+            &format!("<link rel=\"stylesheet\" href=\"{styles}\">"),
+            &format!(
+                "<link rel=\"prefetch\" href=\"{scenarios}\">\n\
+                 <script type=\"module\">\n{loader}await load({addresses});\n</script>"
+            ),
         );
-        files.insert(scenarios_name, self.scenarios.clone().into_bytes());
-        files.insert(live_code, self.code.clone());
-        files.insert(live_script, self.script.clone().into_bytes());
-        let source = fingerprint::comment(root()).context("can't read the source of the lab")?;
-        let page = format!("{}{source}\n", self.page.render(&style, &loader));
         files.insert("index.html".to_owned(), page.into_bytes());
         Ok(files)
     }
@@ -279,34 +252,7 @@ fn bind(wasm: &Path) -> Result<(Vec<u8>, String)> {
         .web(true)
         .and_then(|bindgen| bindgen.generate(&out))
         .context("wasm-bindgen can't process the compiled lab")?;
-    // This is safe because the generated script has no string that spans lines.
-    Ok((read(&out.join("app_bg.wasm"))?, without_indentation(&read_text(&out.join("app.js"))?)))
-}
-
-/// Removes comments and unneeded spaces. The project's style sheets have no strings that this would change.
-fn minify_css(css: &str) -> String {
-    let mut rest = css;
-    let mut kept = String::with_capacity(css.len());
-    while let Some((before, comment)) = rest.split_once("/*") {
-        kept.push_str(before);
-        rest = comment.split_once("*/").map_or("", |(_, after)| after);
-    }
-    kept.push_str(rest);
-    let mut minified = String::with_capacity(kept.len());
-    for part in kept.split_inclusive(['{', '}', ';']) {
-        minified.push_str(part.trim_start());
-        if part.ends_with(['{', '}']) {
-            let brace = minified.pop();
-            minified.truncate(minified.trim_end().len());
-            minified.extend(brace);
-        }
-    }
-    minified.replace(": ", ":")
-}
-
-/// Removes the indentation of each line, and empty lines.
-fn without_indentation(text: &str) -> String {
-    text.lines().map(str::trim_start).filter(|line| !line.is_empty()).fold(String::new(), |all, line| all + line + "\n")
+    Ok((read(&out.join(CODE_FILE))?, read_text(&out.join("app.js"))?))
 }
 
 /// Adds a hash of the content to a file name: `app.js` becomes `app.0123456789abcdef.js`.
@@ -329,25 +275,18 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::write(path, bytes).with_context(|| format!("can't write {}", path.display()))
 }
 
-/// Adds the compressed version of each file. Compression is slow, so unchanged files are taken from `dist/`.
-fn compress(
-    plain: Files,
-    dist: &Path,
-    run: impl Fn(Method, &[u8]) -> Result<Vec<u8>>,
-) -> Result<(Files, Vec<FileSize>)> {
+/// Adds the compressed version of each file.
+fn compress(plain: Files) -> Result<(Files, Vec<FileSize>)> {
     let mut files = BTreeMap::new();
     let mut sizes = Vec::new();
     for (name, bytes) in plain {
-        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len(), brotli: bytes.len() };
+        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len() };
         if !COMPRESSED.iter().any(|extension| name.rsplit('.').next() == Some(extension)) {
-            let unchanged = fs::read(dist.join(&name)).is_ok_and(|old| old == bytes);
-            let existing =
-                |extension| if unchanged { fs::read(dist.join(format!("{name}.{extension}"))).ok() } else { None };
-            let gzip = existing("gz").map_or_else(|| run(Method::Gzip, &bytes), Ok)?;
-            let brotli = existing("br").map_or_else(|| run(Method::Brotli, &bytes), Ok)?;
-            (size.gzip, size.brotli) = (gzip.len(), brotli.len());
+            let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+            encoder.write_all(&bytes)?;
+            let gzip = encoder.finish()?;
+            size.gzip = gzip.len();
             files.insert(format!("{name}.gz"), gzip);
-            files.insert(format!("{name}.br"), brotli);
         }
         files.insert(name, bytes);
         sizes.push(size);
@@ -366,11 +305,13 @@ fn publish(dir: &Path, files: &Files) -> Result<()> {
             write(&path, bytes)?;
         }
     }
-    let unreadable = || format!("can't read the folder {}", dir.display());
-    for entry in fs::read_dir(dir).with_context(unreadable)? {
-        let path = entry.with_context(unreadable)?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if is_hashed(&name) && !files.contains_key(&*name) {
+
+    for name in walk(dir)? {
+        let is_replaced = !name.contains('/') && is_hashed(&name) && !files.contains_key(&name);
+        // A web server would prefer the Brotli file of an earlier build to the new file.
+        let is_old_copy = name.strip_suffix(".br").is_some_and(|plain| files.contains_key(plain));
+        if is_replaced || is_old_copy {
+            let path = dir.join(name);
             fs::remove_file(&path).with_context(|| format!("can't remove the old file {}", path.display()))?;
         }
     }
@@ -387,19 +328,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_unneeded_spaces_are_removed() {
-        for (css, kept) in [
-            ("a { b: c; }", "a{b:c;}"),
-            ("/* one */a/* two\n three */ { }", "a{}"),
-            ("a { } /* without an end", "a{}"),
-            ("a b { c: d e;\n  f: g }\nh {}", "a b{c:d e;f:g}h{}"),
-        ] {
-            assert_eq!(minify_css(css), kept);
-        }
-        assert_eq!(without_indentation("a {\n    b;\n\n  c \n}"), "a {\nb;\nc \n}\n");
-    }
-
-    #[test]
     fn a_hashed_name_depends_on_the_content() {
         // The SHA-256 hash of an empty file begins with e3b0c44298fc1c14.
         assert_eq!(hashed("app.js", b""), "app.e3b0c44298fc1c14.js");
@@ -412,7 +340,7 @@ mod tests {
         let files = |names: &[&str]| names.iter().map(|name| (name.to_string(), name.as_bytes().to_vec())).collect();
         write(&dir.join("notes.txt"), b"").unwrap();
         let (old, new) = (hashed("app.js", b"1"), hashed("app.js", b"2"));
-        publish(&dir, &files(&["index.html", &old, &format!("{old}.gz")])).unwrap();
+        publish(&dir, &files(&["index.html", "index.html.br", &old, &format!("{old}.gz")])).unwrap();
         publish(&dir, &files(&["index.html", &new])).unwrap();
         let names = walk(&dir).unwrap();
         fs::remove_dir_all(&dir).unwrap();
@@ -423,8 +351,9 @@ mod tests {
     fn only_uncompressed_files_are_compressed() {
         let text = vec![b'a'; 10_000];
         let plain = BTreeMap::from([("a.txt".to_owned(), text.clone()), ("a.woff2".to_owned(), text)]);
-        let (files, sizes) = compress(plain, Path::new("nowhere"), |_, _| Ok(vec![0; 9])).unwrap();
-        assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.br", "a.txt.gz", "a.woff2"]);
-        assert_eq!((sizes[0].gzip, sizes[0].brotli, sizes[1].gzip), (9, 9, 10_000));
+        let (files, sizes) = compress(plain).unwrap();
+        assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.gz", "a.woff2"]);
+        assert!(sizes[0].gzip < 100);
+        assert_eq!(sizes[1].gzip, 10_000);
     }
 }

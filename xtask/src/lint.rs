@@ -17,6 +17,12 @@ use crate::{run, setup};
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
+/// Selects the crates of the core.
+const CORE: [&str; 4] = ["-pzebu-core", "-pzebu-protocol", "-pzebu-client", "-pzebu-sim"];
+
+/// The `links` values of the dependencies that contain C code. That of ring changes with its version.
+const C_LIBRARIES: [&str; 2] = ["mimalloc", "ring_core_0_17_14_"];
+
 /// Checks the formatting of Rust code.
 ///
 /// # Errors
@@ -49,6 +55,24 @@ pub fn scripts(progress: &ProgressLine) -> Result<Outcome> {
     let mut biome = Command::new(tools.join("node_modules/.bin/biome"));
     biome.current_dir(root()).args(["lint", "--error-on-warnings", "--no-errors-on-unmatched"]);
     outcome.add(Outcome::check(run::capture(&mut biome, progress, COMMAND_TIMEOUT)?));
+    Ok(outcome)
+}
+
+/// Checks the types of Python and JavaScript files, except for tests and the files that are exempt from lints.
+///
+/// # Errors
+/// A type checker can't be installed or started.
+pub fn types(progress: &ProgressLine) -> Result<Outcome> {
+    let mut mypy = Command::new(setup::linter("mypy", progress)?);
+    mypy.current_dir(root()).args(["--config-file", ".ci/mypy.ini", "--cache-dir"]);
+    mypy.arg(workspace::target().join("test-tools/mypy-cache"));
+
+    let tools = setup::node_with("node-linters", ".ci/package.json", progress)?;
+    let mut tsc = Command::new(tools.join("node_modules/.bin/tsc"));
+    tsc.current_dir(root()).args(["--project", ".ci/tsconfig.json"]);
+
+    let mut outcome = Outcome::check(run::capture(&mut mypy, progress, COMMAND_TIMEOUT)?);
+    outcome.add(Outcome::check(run::capture(&mut tsc, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }
 
@@ -114,7 +138,7 @@ pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
     let target = "wasm32-unknown-unknown";
     setup::rust_target(target, progress)?;
     let mut command = cargo();
-    command.args(["clippy", "-p", "zebu-core", "-p", "zebu-web", "--target", target, "--", "-D", "warnings"]);
+    command.arg("clippy").args(CORE).args(["-p", "zebu-web", "--target", target, "--", "-D", "warnings"]);
     Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
@@ -127,10 +151,37 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
     for target in ["wasm32v1-none", "thumbv7em-none-eabi"] {
         setup::rust_target(target, progress)?;
         let mut command = cargo();
-        command.args(["check", "-p", "zebu-core", "--target", target]);
+        command.arg("check").args(CORE).args(["--target", target]);
         all.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(all)
+}
+
+/// Checks that the programs compile for macOS and Windows without warnings.
+///
+/// # Errors
+/// Cargo can't be started, or a target can't be installed.
+pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = cargo();
+    command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--workspace", "--exclude", "zebu-web"]);
+    for target in ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"] {
+        setup::rust_target(target, progress)?;
+        command.args(["--target", target]);
+        // Nothing is linked, so the C code isn't needed. Building it would require a cross compiler.
+        command.args(C_LIBRARIES.map(|name| format!("--config=target.{target}.{name}.rustc-link-lib=[]")));
+    }
+    Ok(Outcome::check(run::capture(command.args(["--", "-D", "warnings"]), progress, COMMAND_TIMEOUT)?))
+}
+
+/// Checks that the documentation of the libraries builds without warnings.
+///
+/// # Errors
+/// Cargo can't be started.
+pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = cargo();
+    // With the whole workspace, most dependencies have the features with which Clippy has checked them.
+    command.args(["doc", "--workspace", "--lib", "--no-deps", "--keep-going"]).env("RUSTDOCFLAGS", "-D warnings");
+    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
 /// Checks that all fuzz targets compile. They are a workspace of their own, so no other stage sees them.

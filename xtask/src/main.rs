@@ -2,12 +2,9 @@
 
 mod bench;
 mod compat;
-mod compressor;
 mod count;
 mod demo;
-mod fingerprint;
 mod font;
-mod import_names;
 mod lab;
 mod lint;
 mod output;
@@ -61,10 +58,12 @@ enum Command {
     },
     /// Build an archive and a Debian package with the program, its manual pages and a systemd unit.
     Package(package::Args),
+    /// Print the licences of the libraries in the program and the lab.
+    Licenses,
     /// Regenerate the lab's Chinese fonts. Run this when a test reports missing characters.
     Font,
     /// Install the test tools and run all tests.
-    Test(stage::Args),
+    Test(test::Args),
     /// Compare Zebu with Apache ZooKeeper, using other projects' clients and their tests.
     ///
     /// To test a binary other than the release build, set ZEBU to its path.
@@ -87,6 +86,10 @@ fn main() -> ExitCode {
         }),
         Command::Package(args) => package::build(&args).map(|packages| {
             packages.iter().for_each(|path| say!("{}", path.display()));
+            ExitCode::SUCCESS
+        }),
+        Command::Licenses => third_party::licences(&progress::ProgressLine::hidden()).map(|text| {
+            say!("{text}");
             ExitCode::SUCCESS
         }),
         Command::Font => font::build().map(|files| {

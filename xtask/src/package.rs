@@ -3,11 +3,10 @@
 //! Both contain the same files. They come from `packaging/` and from the program itself, which writes its manual pages,
 //! completions and sample configuration.
 
-use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+use std::{fs, io};
 
 use anyhow::{Context, Result, bail};
 
@@ -15,7 +14,7 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{empty, read_text, root, target};
-use crate::{demo, lab, pgo, run, setup, third_party};
+use crate::{demo, lab, pgo, run, setup, test, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -56,6 +55,7 @@ pub struct Args {
 /// # Errors
 /// A tool is missing or fails, or a file can't be written.
 pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
+    setup::linux()?;
     let progress = ProgressLine::start("package");
     lab::build_with(&progress)?;
     let zebu = if args.no_pgo {
@@ -73,13 +73,13 @@ pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
     Ok(packages)
 }
 
-/// Tests that the packages can be built, and that the program in them works. The lab must be built already.
+/// Tests that the packages can be built, and that the program in them works.
 ///
 /// # Errors
 /// As [`build`].
 pub fn test(progress: &ProgressLine) -> Result<Outcome> {
     // The two builds for profile-guided optimisation would take too long. No test runs them, only their training.
-    let zebu = demo::release_binary(progress)?;
+    let zebu = test::program(progress)?;
     let training = target().join("test-data/training");
     pgo::training::run(&zebu, &training, &training, progress)?;
     let packages = build_with(zebu, progress)?;
@@ -275,7 +275,17 @@ fn write(to: &Path, content: impl AsRef<[u8]>, mode: u32) -> Result<()> {
     let unwritable = || format!("can't write {}", to.display());
     fs::create_dir_all(to.parent().unwrap_or(to)).with_context(unwritable)?;
     fs::write(to, content).with_context(unwritable)?;
-    fs::set_permissions(to, fs::Permissions::from_mode(mode)).with_context(unwritable)
+    set_mode(to, mode).with_context(unwritable)
+}
+
+#[cfg(unix)]
+fn set_mode(file: &Path, mode: u32) -> io::Result<()> {
+    fs::set_permissions(file, std::os::unix::fs::PermissionsExt::from_mode(mode))
+}
+
+#[cfg(not(unix))]
+fn set_mode(_: &Path, _: u32) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 #[cfg(test)]

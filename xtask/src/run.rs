@@ -205,7 +205,9 @@ fn activity_in(line: &str) -> Option<&str> {
     verbs.iter().any(|verb| line.starts_with(verb)).then_some(line)
 }
 
+// The tests need `sh`.
 #[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
 

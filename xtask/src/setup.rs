@@ -2,10 +2,10 @@
 //!
 //! Tools that only the tests use go into `target/test-tools/`.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+use std::{fmt, fs};
 
 use anyhow::{Context, Result, bail};
 
@@ -14,6 +14,26 @@ use crate::run;
 use crate::workspace::{read_text, root, target};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The machine lacks something that this user can't install. The text says what to do.
+#[derive(Debug)]
+pub struct Unavailable(pub String);
+
+impl fmt::Display for Unavailable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Unavailable {}
+
+/// Checks the operating system.
+///
+/// # Errors
+/// It isn't Linux.
+pub fn linux() -> Result<(), Unavailable> {
+    if cfg!(target_os = "linux") { Ok(()) } else { Err(Unavailable("this needs Linux".into())) }
+}
 
 /// Installs the Rust standard library for a target.
 ///
@@ -86,7 +106,7 @@ pub fn python(progress: &ProgressLine) -> Result<PathBuf> {
     python_with("python", "native/tests/kazoo/requirements.txt", None, progress)
 }
 
-/// The program of a linter from PyPI: `ruff` or `cargo-deny`.
+/// The program of a linter from PyPI: `ruff`, `mypy` or `cargo-deny`.
 ///
 /// # Errors
 /// Python 3 is missing, or a package can't be installed.
@@ -155,10 +175,7 @@ pub fn node_tools(progress: &ProgressLine) -> Result<PathBuf> {
 /// Node or npm is missing, or a package can't be installed.
 pub fn node_with(name: &str, package: &str, progress: &ProgressLine) -> Result<PathBuf> {
     if on_path("node").is_none() || on_path("npm").is_none() {
-        bail!(
-            "node 20.11 or later and npm are needed; run `apt-get install nodejs npm` as root, or use your system's \
-             package manager"
-        );
+        return Err(Unavailable("missing: Node 20.11 or later, with npm; see https://nodejs.org".into()).into());
     }
     let wanted = root().join(package);
     let home = target().join("test-tools").join(name);
@@ -313,9 +330,8 @@ pub fn cli_mt(progress: &ProgressLine) -> Result<PathBuf> {
 /// # Errors
 /// This isn't Linux, the user isn't root, or a tool is missing and can't be installed.
 pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
-    if !cfg!(target_os = "linux") || !is_root() {
-        bail!("these tests need Linux and root, since they use network namespaces and disk images");
-    }
+    isolation_allowed(progress)?;
+
     let tools = [
         ("ip", "iproute2"),
         ("nft", "nftables"),
@@ -326,6 +342,17 @@ pub fn isolated_hosts(progress: &ProgressLine) -> Result<()> {
     let missing: Vec<_> = tools.into_iter().filter(|(tool, _)| on_path(tool).is_none()).map(|(_, name)| name).collect();
     if !missing.is_empty() {
         apt_install(&missing, progress)?;
+    }
+    Ok(())
+}
+
+/// Checks that this process may create network namespaces and mount disk images.
+///
+/// # Errors
+/// It may not.
+pub fn isolation_allowed(progress: &ProgressLine) -> Result<()> {
+    if !cfg!(target_os = "linux") || !is_root() {
+        bail!("these tests need Linux and root, since they use network namespaces and disk images");
     }
     run::require_success(Command::new("unshare").args(["--net", "--mount", "true"]), progress, COMMAND_TIMEOUT)
         .context("can't create network namespaces; if this is a container, start it in privileged mode")?;
@@ -357,7 +384,8 @@ fn install_if_changed(lists: &[&Path], home: &Path, install: impl FnOnce() -> Re
 fn apt_install(packages: &[&str], progress: &ProgressLine) -> Result<()> {
     let by_hand = format!("apt-get install {}", packages.join(" "));
     if on_path("apt-get").is_none() || !is_root() {
-        bail!("missing: {}; run `{by_hand}` as root, or use your system's package manager", packages.join(", "));
+        let advice = format!("run `{by_hand}` as root, or use your system's package manager");
+        return Err(Unavailable(format!("missing: {}; {advice}", packages.join(", "))).into());
     }
     progress.show(&by_hand);
     run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, COMMAND_TIMEOUT)?;

@@ -17,7 +17,7 @@ from large_tree import catch_up, large_tree
 from results import Figure, save, tables
 
 # For each workload: the name of a figure, its metric in the report, and its target.
-LOAD_FIGURES = {
+LOAD_FIGURES: dict[str, list[tuple[str, str, float | None]]] = {
     "writes": [("Writes per second", "throughput", 4.5), ("CPU per write (µs)", "server CPU", 1 / 3)],
     "half reads": [("Half reads, half writes per second", "throughput", 6)],
     "reads": [("Reads per second", "throughput", 12), ("CPU per read (µs)", "server CPU", 1 / 3)],

@@ -64,7 +64,7 @@ def free_ports(count):
     """Ports nobody listens on, below the range from which outgoing connections are given theirs; each is given once."""
     found = []
     while len(found) < count:
-        port = random.randint(20000, 31999)
+        port = random.randint(*map(int, os.environ.get("ZEBU_TEST_PORTS", "20000-31999").split("-")))
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))

@@ -173,13 +173,13 @@ class DemoTest(unittest.TestCase):
         demo.says("http://")
         page, body = self.get(demo, "/")
         self.assertEqual((page.status, page.getheader("content-type")), (200, "text/html; charset=utf-8"))
-        names = [part.split("'")[0] for part in body.decode().split("'./")[1:]]
+        names = [part.split('"')[0] for part in body.decode().split('"./')[1:]]
         program = next(name for name in names if name.endswith(".wasm"))
         plain, code = self.get(demo, "/" + program)
         self.assertEqual((plain.getheader("content-type"), code[:4]), ("application/wasm", b"\0asm"))
         self.assertIn("immutable", plain.getheader("cache-control"))
         packed, smaller = self.get(demo, "/" + program, accept_encoding="gzip, br")
-        self.assertEqual(packed.getheader("content-encoding"), "br")
+        self.assertEqual(packed.getheader("content-encoding"), "gzip")
         self.assertLess(len(smaller), len(code))
         known, nothing = self.get(demo, "/", if_none_match=page.getheader("etag"))
         self.assertEqual((known.status, nothing), (304, b""))

@@ -6,10 +6,11 @@ mod live;
 mod panels;
 mod picture;
 mod render_schedule;
+mod update;
 
 use crate::app::render_schedule::{Part, RenderSchedule};
 use crate::browser::film::{self, Film};
-use crate::browser::frame_loop::{FrameBudget, FrameLoop, FrameRate};
+use crate::browser::frame_loop::{FrameBudget, FrameLoop};
 use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
@@ -26,12 +27,9 @@ use crate::components::header::{Header, Section};
 use crate::components::stage_text::{self, StageText};
 use crate::components::timeline::time_travel;
 use crate::components::{Button, Dispatch, icons, welcome};
-use crate::live::{ADDRESS as LIVE, is_included as has_live};
 use crate::pictures::servers::Stage as StageModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::scenarios;
-use crate::scene::packets::Motion;
-use crate::scene::view_options::ViewAction;
 use crate::sharing::{export, links};
 use crate::state::TimeAction;
 use crate::state::{Action, Dialog, OpenPanels, Panel, State, Theme};
@@ -56,9 +54,6 @@ pub enum Msg {
     /// The response to a request for the steps of real servers from this position.
     Polled(u64, Result<Vec<u8>, String>),
 }
-
-/// Moves between two pictures of a film: all that are due, at any speed.
-const FILM_MOVES: usize = 2000;
 
 /// Milliseconds between two texts of the live region during playback.
 const SPEECH: f64 = 2500.0;
@@ -113,9 +108,6 @@ impl Component for App {
         if let Some(action) = crate::root::handed_over() {
             state.reduce(action);
         }
-        if !has_live() && browser::hash() == LIVE {
-            load_live();
-        }
         let send: Dispatch = ctx.link().callback(Msg::Do);
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
         let laser = browser::follow_pointer("laser");
@@ -157,126 +149,13 @@ impl Component for App {
                 scenarios::add(&lines);
                 self.state.dialog == Some(Dialog::Scenarios)
             }
-            Msg::Polled(from, result) => has_live() && self.polled(from, result),
-            Msg::Frame(at) => {
-                // A hidden page has no frames, and so asks for nothing.
-                if has_live() {
-                    self.exchange(ctx);
-                }
-                let passed = self.frames.next(at);
-                let dt = match &self.film {
-                    None => passed,
-                    Some(film) if film.is_busy() => return false,
-                    Some(_) => {
-                        // A film waits for nobody, but shows a summary as long as it takes to read it.
-                        if !self.state.player().is_playing() && !self.film_stays() {
-                            self.state.reduce(Action::Play);
-                        }
-                        film::STEP
-                    }
-                };
-                let filming = self.film.is_some();
-                let limit = if filming { FILM_MOVES } else { self.pace.limit() };
-                let begun = browser::clock();
-                let far = self.state.goal().is_some();
-                let real_leader = |state: &State| Some(state.mirror()?.leader()?.0.id);
-                let leader = real_leader(&self.state);
-                let changed = self.state.reduce(Action::Frame(dt, limit));
-                if real_leader(&self.state) != leader {
-                    self.pace.hurry();
-                }
-                if changed {
-                    self.pace.took(browser::clock() - begun, far);
-                    self.parts.changed();
-                }
-                let playing = self.state.player().is_playing();
-                let haste = match far {
-                    true => FrameRate::Far,
-                    false if playing && self.state.player().speed() > 0 => FrameRate::Fast,
-                    false => FrameRate::Normal,
-                };
-                if far && self.state.goal().is_none() {
-                    self.pace.hurry();
-                }
-                self.shoot = filming;
-                // While the slider is dragged, each move draws one more part; when it rests, all are drawn.
-                let is_stale = self.parts.is_stale() && !self.state.is_dragging();
-                let draw = self.pace.draw(at, changed || is_stale, haste) || filming;
-                if draw {
-                    self.drawing = Some(browser::clock());
-                    if playing {
-                        self.parts.one()
-                    } else {
-                        self.parts.all()
-                    }
-                    self.picture();
-                } else if changed && !far {
-                    self.update_messages(false);
-                }
-                // On the way to a moment far away nothing glides.
-                if draw || !far {
-                    let motion = if self.reduced.holds() { Motion::Reduced } else { Motion::Full };
-                    self.painter.frame(self.state.player().head(), dt, motion);
-                }
-                draw
-            }
+            Msg::Polled(from, result) => self.polled(from, result),
+            Msg::Frame(at) => self.frame(ctx, at),
             Msg::Taken(taken) => {
                 self.taken(taken);
                 true
             }
-            Msg::Do(Action::Live(_)) if !has_live() => load_live(),
-            Msg::Do(Action::Route(hash)) if hash == LIVE && !has_live() => load_live(),
-            Msg::Do(action) => {
-                if let Action::Film(what) = &action {
-                    self.film(ctx, what);
-                }
-                if let Action::Show(panel) = action {
-                    self.opened = Some(panel);
-                }
-                let changes_panels = matches!(action, Action::Show(_) | Action::Hide(_));
-                let apply_page_settings = matches!(action, Action::Language(_) | Action::ToggleTheme(_));
-                let (notes, answered) =
-                    (action == Action::Notes, matches!(action, Action::View(ViewAction::Answer(..))));
-                let soon = matches!(action, Action::Ask { .. }) && self.state.player().is_playing();
-                let needs = Needs::of(&action);
-                let changed = self.state.reduce(action);
-                if soon {
-                    // Playback draws it with its next frame.
-                    self.pace.hurry();
-                    self.parts.changed();
-                    return false;
-                }
-                match needs {
-                    Needs::Stage => {}
-                    Needs::Timeline => self.parts.this(Part::Foot),
-                    Needs::Turn => {
-                        self.parts.changed();
-                        self.parts.this(Part::Foot);
-                        self.parts.one();
-                    }
-                    Needs::All => self.parts.all(),
-                }
-                if notes {
-                    self.notes = PresenterWindow::open(&self.state.texts.t("see.notes"));
-                }
-                if answered {
-                    browser::store("zebu-answers", &self.state.view_options.answers_as_text());
-                }
-                if let Some((name, text)) = self.state.file.take() {
-                    browser::download(&name, &text);
-                }
-                if changed {
-                    self.picture();
-                }
-                if changes_panels {
-                    browser::store("zebu-panels", &self.state.panels.as_text());
-                }
-                if apply_page_settings {
-                    self.apply_page_settings();
-                    self.store_settings();
-                }
-                changed
-            }
+            Msg::Do(action) => self.act(ctx, action),
         }
     }
 
@@ -312,7 +191,7 @@ impl Component for App {
                 data-live={self.live_kind()}>
                 { self.header(scenario.as_ref()) }
                 <main class="centre">
-                    if has_live() { { self.live_bar() } }
+                    { self.live_bar() }
                     if s.welcome.is_some() {
                         <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
                     } else {
@@ -340,36 +219,6 @@ impl Component for App {
                 }
             </div>
         })
-    }
-}
-
-/// Loads the page again with the program that has the live mode. Nothing has to be drawn before.
-fn load_live() -> bool {
-    browser::go(LIVE);
-    browser::reload();
-    false
-}
-
-/// What of the page a change has to draw anew at once, the stage apart.
-enum Needs {
-    /// Nothing else.
-    Stage,
-    /// The timeline.
-    Timeline,
-    /// The timeline and one part more: the next change comes soon.
-    Turn,
-    /// Everything.
-    All,
-}
-
-impl Needs {
-    fn of(action: &Action) -> Needs {
-        match action {
-            Action::Resize(..) => Needs::Stage,
-            Action::Time(TimeAction::Hover(_)) => Needs::Timeline,
-            Action::SeekPlace(_) => Needs::Turn,
-            _ => Needs::All,
-        }
     }
 }
 

@@ -36,13 +36,6 @@ pub fn go(hash: &str) {
     }
 }
 
-/// Loads the page again.
-pub fn reload() {
-    if let Some(Err(why)) = window().map(|window| window.location().reload()) {
-        log_error(&why);
-    }
-}
-
 /// Calls back with the new text after `#` whenever it changes.
 pub fn on_hash(changed: Callback<String>) -> Option<EventListener> {
     let window = window()?;

@@ -84,9 +84,8 @@ pub struct WhatIf {
 
 impl State {
     /// The live mode, while it is shown.
-    #[inline(always)]
     pub fn live(&self) -> Option<&Live> {
-        if crate::live::is_included() { self.live.as_ref() } else { None }
+        self.live.as_ref()
     }
 
     /// What the real servers had reported at this moment.

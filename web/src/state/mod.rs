@@ -10,6 +10,7 @@ pub mod live;
 mod memory_limit;
 mod notice;
 mod panels;
+mod reduce;
 mod runs;
 mod scene;
 #[cfg(test)]
@@ -31,16 +32,13 @@ use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
 use crate::history::timeline::Timeline;
-use crate::live::is_included as has_live;
-use crate::pictures::tree::TreeAction;
 use crate::scenarios;
-use crate::scene::view_options::{ViewAction, ViewOptions};
-use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
+use crate::scene::view_options::ViewOptions;
+use crate::sharing::address::{self, Route};
 use crate::sharing::run_text::Bookmark;
 use crate::storyboard::{Lesson, Storyboard};
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
-use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Scenario;
 use zebu_core::sim::command::{ClientId, Command};
@@ -230,198 +228,6 @@ impl State {
     /// The first client name that is free.
     pub fn free_client(&self) -> ClientId {
         (0..).map(ClientId).find(|id| self.view.clients.iter().all(|c| c.id != *id)).unwrap_or(ClientId(0))
-    }
-
-    /// Changes the state; whether the page has to be drawn anew.
-    pub fn reduce(&mut self, action: Action) -> bool {
-        self.jumped = false;
-        // Requests of clients need no new view, unless the client is new.
-        if !matches!(action, Action::Frame(..) | Action::Ask { .. } | Action::Live(_)) {
-            self.look();
-        }
-        if !lesson::leaves_guide(&action) {
-            self.guide = Guide::Off;
-        }
-        let goes_on = matches!(
-            action,
-            Action::Frame(..) | Action::Resize(..) | Action::Time(TimeAction::Hover(_)) | Action::Live(_)
-        );
-        if !goes_on {
-            self.dragging = matches!(action, Action::SeekPlace(_)).then_some(0.0);
-        }
-        self.welcome_action(&action);
-        let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
-        match action {
-            Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
-            Action::Frame(dt, limit) => return self.frame(dt, limit),
-            Action::Live(action) => return has_live() && self.reduce_live(action),
-            Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
-            Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
-                self.notify("live.no.link", Vec::new())
-            }
-            Action::Ask { client, via, line } if self.live().is_some() => {
-                self.command_real_servers(Command::Ask { client, line, via })
-            }
-            // Real servers have no lesson and nothing to undo.
-            Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
-                if self.live().is_some() => {}
-            Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
-            Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
-            Action::View(choice) => {
-                let answers = matches!(choice, ViewAction::Answer(..));
-                if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
-                    self.menu = None;
-                }
-                self.view_options.choose(choice);
-                if answers && self.asks() {
-                    self.play();
-                }
-            }
-            // The page opens it.
-            Action::Notes => {}
-            Action::Film(what) => self.film(what),
-            Action::Record => self.record(),
-            Action::OpenFile(text) => self.open_file(&text),
-            Action::Search => {
-                self.pause();
-                self.dialog = None;
-                let broken = self.timeline.world().spec().broken.or(Some(BrokenRule::CommitWithoutQuorum));
-                self.search = Search::new(self.spec.servers, self.spec.seed, broken);
-            }
-            Action::Black if self.stage_mode || self.view_options.black => self.view_options.choose(ViewAction::Black),
-            // In stage mode the key makes the screen black; otherwise it sets a bookmark.
-            Action::Black => self.time(TimeAction::Mark),
-            Action::Play => self.play(),
-            Action::Pause => self.pause(),
-            Action::Toggle if self.player.is_playing() => self.pause(),
-            Action::Toggle => self.play(),
-            Action::Step => {
-                self.pause();
-                if !self.stops_at_memory_limit() {
-                    self.player.step(&mut self.timeline);
-                    self.refresh();
-                }
-            }
-            Action::StepBack => {
-                self.pause();
-                self.seek(self.timeline.moment().saturating_sub(1));
-            }
-            Action::NextMilestone => self.until(Goal::Milestone),
-            Action::Lasso => {
-                self.lasso = !self.lasso;
-                self.view_options.choose(ViewAction::Show(crate::pictures::View::Servers));
-                self.menu = None;
-            }
-            Action::Time(action) => self.time(action),
-            Action::Seek(moment) => {
-                self.pause();
-                self.seek(moment);
-            }
-            Action::SeekPlace(share) => {
-                self.pause();
-                let history = self.timeline.history();
-                let moment = history.event_at(share.clamp(0.0, 1.0) * history.length());
-                self.seek(moment);
-            }
-            Action::Faster(by) => self.player.set_speed(self.player.speed().saturating_add(by)),
-            Action::Command(command) => {
-                // In an exercise, the menu would cover the next link or server to click.
-                if self.scenario.as_ref().is_some_and(|scenario| scenario.challenge.is_some()) {
-                    self.menu = None;
-                }
-                self.command(command);
-            }
-            Action::Partition(text) => self.partition(&text),
-            Action::Ask { client, via, line } => self.ask(client, via, line),
-            Action::RunRecipe { client, line } => self.run_recipe(client, line),
-            Action::Members { join, leave } => self.change_members(join, leave),
-            Action::Setup { servers, observers, seed, broken, protocol, reconfig } => {
-                if self.check_number("setup.servers", servers, SERVERS)
-                    && self.check_number("setup.observers", observers, (0, OBSERVERS))
-                {
-                    // Observers and broken rules are ZooKeeper's.
-                    let (observers, broken) = if protocol.is_zookeeper() { (observers, broken) } else { (0, None) };
-                    let reconfig = reconfig && protocol.is_zookeeper();
-                    let spec =
-                        WorldSpec { servers, observers, seed, broken, protocol, reconfig, ..WorldSpec::default() };
-                    self.dialog = None;
-                    self.begin(spec, None);
-                }
-            }
-            Action::Reset => {
-                self.begin(self.spec.clone(), self.lesson());
-                self.lead_in();
-            }
-            Action::Route(hash) => self.route(&hash),
-            Action::Scenario(name) => {
-                self.dialog = None;
-                self.go(Route { scenario: Some(name), settings: address::Settings::default() });
-            }
-            Action::Leave if self.welcome.is_some() => self.leave_welcome(),
-            Action::Leave => self.begin(WorldSpec::default(), None),
-            Action::NextScenarioStep => self.next_scenario_step(),
-            Action::Continue if self.guide == Guide::Off => {}
-            Action::Continue => self.next_scenario_step(),
-            Action::PreviousScenarioStep => self.previous_scenario_step(),
-            Action::RunToEnd => self.run_to_end(),
-            Action::Select(id) => {
-                self.view_options.choose(ViewAction::Tree(TreeAction::Server(id)));
-                self.selected = id;
-            }
-            Action::Menu(target) => {
-                if let Some(Target::Server(id)) = target {
-                    self.selected = id;
-                }
-                self.menu = target;
-                self.view_options.tree.opened = None;
-            }
-            Action::Open(dialog) => {
-                if dialog == Some(Dialog::Share) {
-                    self.pause();
-                }
-                self.dialog = dialog;
-                self.menu = None;
-            }
-            Action::Show(panel) => self.show_panel(panel),
-            Action::Hide(panel) => self.panels.close(panel),
-            Action::KillSelected => {
-                let server = self.selected;
-                let down = self.shown(server).is_none_or(|(shown, _)| shown == DisplayState::Down);
-                self.command(if down { Command::Restart { server } } else { Command::Kill { server } });
-            }
-            Action::FreezeSelected => {
-                let server = self.selected;
-                let paused = self.shown(server).is_some_and(|(_, paused)| paused);
-                self.command(if paused { Command::Resume { server } } else { Command::Pause { server } });
-            }
-            Action::Language(lang) => self.texts = Texts::about(lang, self.spec.protocol),
-            Action::ToggleTheme(system_is_dark) => {
-                let dark = match self.theme {
-                    Theme::System => system_is_dark,
-                    Theme::Light => false,
-                    Theme::Dark => true,
-                };
-                self.theme = if dark { Theme::Light } else { Theme::Dark };
-            }
-            Action::StageMode => self.stage_mode = !self.stage_mode,
-            Action::Tools => self.tools = !self.tools,
-            Action::Dismiss => self.notice = None,
-            Action::Resize(w, h) => {
-                if self.size == (w, h) {
-                    return false;
-                }
-                self.size = (w, h);
-                self.jumped = true;
-            }
-        }
-        if begins_run {
-            self.start_servers();
-        }
-        // During playback, its next frame looks.
-        if !self.player.is_playing() {
-            self.look();
-        }
-        true
     }
 
     fn frame(&mut self, dt: f64, limit: usize) -> bool {

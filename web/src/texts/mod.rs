@@ -62,15 +62,6 @@ impl Lang {
             Lang::Zh => include_str!(concat!(env!("OUT_DIR"), "/zh.txt")),
         }
     }
-
-    /// The keys and texts of the live mode.
-    fn live_source(self) -> (&'static str, &'static str) {
-        let texts = match self {
-            Lang::En => include_str!(concat!(env!("OUT_DIR"), "/live-en.txt")),
-            Lang::Zh => include_str!(concat!(env!("OUT_DIR"), "/live-zh.txt")),
-        };
-        (include_str!(concat!(env!("OUT_DIR"), "/live-keys.txt")), texts)
-    }
 }
 
 /// The keys of all texts, each a line.
@@ -106,12 +97,6 @@ impl Texts {
     /// The texts of `lang`, with the terms of a protocol.
     pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
         let mut table: BTreeMap<_, _> = KEYS.split('\n').zip(lang.source().split('\n')).collect();
-        if crate::live::is_included() {
-            let (keys, texts) = lang.live_source();
-            for (key, text) in keys.split('\n').zip(texts.split('\n')) {
-                table.insert(key, text);
-            }
-        }
         let is_raft = matches!(protocol, Protocol::Raft { .. });
         if let Some(replicating) = table.get("cmp.stage.replicating").copied().filter(|_| is_raft) {
             table.insert("cmp.stage.broadcast", replicating);

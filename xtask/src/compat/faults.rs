@@ -11,7 +11,7 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{count, demo, run, setup};
+use crate::{count, run, setup, test};
 
 /// The duration in seconds, unless `ZEBU_FAULTS_SECONDS` is set.
 const SECONDS: u64 = 240;
@@ -44,10 +44,11 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// A tool can't be installed or started.
 pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    if let Err(reason) = setup::isolated_hosts(progress) {
+    if let Err(reason) = setup::isolation_allowed(progress) {
         return Ok(Outcome { count: count::Count::default(), output: format!("faults ... skipped '{reason:#}'") });
     }
-    rounds(demo::release_binary(progress)?, QUICK_SECONDS, Some(QUICK_SEED), progress)
+    setup::isolated_hosts(progress)?;
+    rounds(test::program(progress)?, QUICK_SECONDS, Some(QUICK_SEED), progress)
 }
 
 fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLine) -> Result<Outcome> {

@@ -1,0 +1,176 @@
+//! What the page does for a frame of the browser, and for an action of the user.
+
+use super::App;
+use super::render_schedule::Part;
+use crate::browser::frame_loop::FrameRate;
+use crate::browser::presenter::PresenterWindow;
+use crate::browser::{self, film};
+use crate::scene::packets::Motion;
+use crate::scene::view_options::ViewAction;
+use crate::state::{Action, State, TimeAction};
+use yew::Context;
+
+/// Moves between two pictures of a film: all that are due, at any speed.
+const FILM_MOVES: usize = 2000;
+
+impl App {
+    /// Runs one frame. Returns whether the page has to be drawn.
+    pub(super) fn frame(&mut self, ctx: &Context<App>, at: f64) -> bool {
+        // A hidden page has no frames, and so asks for nothing.
+        self.exchange(ctx);
+
+        let Some(dt) = self.time_step(at) else { return false };
+        let filming = self.film.is_some();
+        let far = self.state.goal().is_some();
+        let changed = self.advance(dt, far);
+
+        let playing = self.state.player().is_playing();
+        let haste = match far {
+            true => FrameRate::Far,
+            false if playing && self.state.player().speed() > 0 => FrameRate::Fast,
+            false => FrameRate::Normal,
+        };
+        if far && self.state.goal().is_none() {
+            self.pace.hurry();
+        }
+        self.shoot = filming;
+
+        // While the slider is dragged, each move draws one more part; when it rests, all are drawn.
+        let is_stale = self.parts.is_stale() && !self.state.is_dragging();
+        let draw = self.pace.draw(at, changed || is_stale, haste) || filming;
+        if draw {
+            self.drawing = Some(browser::clock());
+            if playing {
+                self.parts.one()
+            } else {
+                self.parts.all()
+            }
+            self.picture();
+        } else if changed && !far {
+            self.update_messages(false);
+        }
+
+        // On the way to a moment far away nothing glides.
+        if draw || !far {
+            let motion = if self.reduced.holds() { Motion::Reduced } else { Motion::Full };
+            self.painter.frame(self.state.player().head(), dt, motion);
+        }
+        draw
+    }
+
+    /// The milliseconds to play in this frame, or `None` while a film is busy with its last picture.
+    fn time_step(&mut self, at: f64) -> Option<f64> {
+        let passed = self.frames.next(at);
+        let Some(film) = &self.film else { return Some(passed) };
+        if film.is_busy() {
+            return None;
+        }
+
+        // A film continues after each pause, but shows a summary long enough to read it.
+        if !self.state.player().is_playing() && !self.film_stays() {
+            self.state.reduce(Action::Play);
+        }
+        Some(film::STEP)
+    }
+
+    /// Plays `dt` milliseconds, and measures how long that takes. Returns whether the state has changed.
+    fn advance(&mut self, dt: f64, far: bool) -> bool {
+        let limit = if self.film.is_some() { FILM_MOVES } else { self.pace.limit() };
+        let begun = browser::clock();
+
+        let real_leader = |state: &State| Some(state.mirror()?.leader()?.0.id);
+        let leader = real_leader(&self.state);
+        let changed = self.state.reduce(Action::Frame(dt, limit));
+
+        if real_leader(&self.state) != leader {
+            self.pace.hurry();
+        }
+        if changed {
+            self.pace.took(browser::clock() - begun, far);
+            self.parts.changed();
+        }
+        changed
+    }
+
+    /// Applies an action. Returns whether the page has to be drawn.
+    pub(super) fn act(&mut self, ctx: &Context<App>, action: Action) -> bool {
+        if let Action::Film(what) = &action {
+            self.film(ctx, what);
+        }
+        if let Action::Show(panel) = action {
+            self.opened = Some(panel);
+        }
+
+        let changes_panels = matches!(action, Action::Show(_) | Action::Hide(_));
+        let apply_page_settings = matches!(action, Action::Language(_) | Action::ToggleTheme(_));
+        let (notes, answered) = (action == Action::Notes, matches!(action, Action::View(ViewAction::Answer(..))));
+        let soon = matches!(action, Action::Ask { .. }) && self.state.player().is_playing();
+        let needs = Needs::of(&action);
+
+        let changed = self.state.reduce(action);
+        if soon {
+            // Playback draws it with its next frame.
+            self.pace.hurry();
+            self.parts.changed();
+            return false;
+        }
+        self.schedule(needs);
+
+        if notes {
+            self.notes = PresenterWindow::open(&self.state.texts.t("see.notes"));
+        }
+        if answered {
+            browser::store("zebu-answers", &self.state.view_options.answers_as_text());
+        }
+        if let Some((name, text)) = self.state.file.take() {
+            browser::download(&name, &text);
+        }
+        if changed {
+            self.picture();
+        }
+        if changes_panels {
+            browser::store("zebu-panels", &self.state.panels.as_text());
+        }
+        if apply_page_settings {
+            self.apply_page_settings();
+            self.store_settings();
+        }
+        changed
+    }
+
+    fn schedule(&mut self, needs: Needs) {
+        match needs {
+            Needs::Stage => {}
+            Needs::Timeline => self.parts.this(Part::Foot),
+            Needs::Turn => {
+                self.parts.changed();
+                self.parts.this(Part::Foot);
+                self.parts.one();
+            }
+            Needs::All => self.parts.all(),
+        }
+    }
+}
+
+/// The parts of the page that a change redraws at once, besides the stage.
+enum Needs {
+    /// Nothing else.
+    Stage,
+    /// The timeline.
+    Timeline,
+    /// The timeline and one part more: the next change comes soon.
+    Turn,
+    /// Everything.
+    All,
+}
+
+impl Needs {
+    fn of(action: &Action) -> Needs {
+        match action {
+            Action::Resize(..) => Needs::Stage,
+            Action::Time(TimeAction::Hover(_)) => Needs::Timeline,
+            Action::SeekPlace(_) => Needs::Turn,
+            _ => Needs::All,
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! Maps each action to its change of the state.
+
+use super::lesson::{self, Guide};
+use super::{Action, Dialog, LiveAction, State, Target, Theme, TimeAction};
+use crate::history::run_until::Goal;
+use crate::history::search::Search;
+use crate::pictures::tree::TreeAction;
+use crate::scene::view_options::ViewAction;
+use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
+use crate::texts::Texts;
+use zebu_core::config::BrokenRule;
+use zebu_core::id::ServerId;
+use zebu_core::sim::WorldSpec;
+use zebu_core::sim::command::Command;
+use zebu_core::sim::view::DisplayState;
+
+impl State {
+    /// Changes the state. Returns whether the page has to be drawn.
+    pub fn reduce(&mut self, action: Action) -> bool {
+        self.prepare_for(&action);
+        let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
+
+        match action {
+            Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
+            Action::Frame(dt, limit) => return self.frame(dt, limit),
+
+            Action::Live(action) => return self.reduce_live(action),
+            Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
+            Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
+                self.notify("live.no.link", Vec::new())
+            }
+            Action::Ask { client, via, line } if self.live().is_some() => {
+                self.command_real_servers(Command::Ask { client, line, via })
+            }
+            // Real servers have no lesson and nothing to undo.
+            Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
+                if self.live().is_some() => {}
+            Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
+            Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
+
+            Action::View(choice) => self.choose_view(choice),
+            // The page opens it.
+            Action::Notes => {}
+            Action::Film(what) => self.film(what),
+            Action::Record => self.record(),
+            Action::OpenFile(text) => self.open_file(&text),
+            Action::Search => self.start_search(),
+            Action::Black if self.stage_mode || self.view_options.black => self.view_options.choose(ViewAction::Black),
+            // In stage mode the key makes the screen black; otherwise it sets a bookmark.
+            Action::Black => self.time(TimeAction::Mark),
+
+            Action::Play => self.play(),
+            Action::Pause => self.pause(),
+            Action::Toggle if self.player.is_playing() => self.pause(),
+            Action::Toggle => self.play(),
+            Action::Step => self.step_forward(),
+            Action::StepBack => self.pause_at(self.timeline.moment().saturating_sub(1)),
+            Action::NextMilestone => self.until(Goal::Milestone),
+            Action::Lasso => self.toggle_lasso(),
+            Action::Time(action) => self.time(action),
+            Action::Seek(moment) => self.pause_at(moment),
+            Action::SeekPlace(share) => self.pause_at_share(share),
+            Action::Faster(by) => self.player.set_speed(self.player.speed().saturating_add(by)),
+
+            Action::Command(command) => self.command_from_user(command),
+            Action::Partition(text) => self.partition(&text),
+            Action::Ask { client, via, line } => self.ask(client, via, line),
+            Action::RunRecipe { client, line } => self.run_recipe(client, line),
+            Action::Members { join, leave } => self.change_members(join, leave),
+
+            Action::Setup { servers, observers, seed, broken, protocol, reconfig } => {
+                self.set_up(WorldSpec { servers, observers, seed, broken, protocol, reconfig, ..WorldSpec::default() })
+            }
+            Action::Reset => self.reset(),
+            Action::Route(hash) => self.route(&hash),
+            Action::Scenario(name) => self.choose_scenario(name),
+            Action::Leave if self.welcome.is_some() => self.leave_welcome(),
+            Action::Leave => self.begin(WorldSpec::default(), None),
+            Action::NextScenarioStep => self.next_scenario_step(),
+            Action::Continue if self.guide == Guide::Off => {}
+            Action::Continue => self.next_scenario_step(),
+            Action::PreviousScenarioStep => self.previous_scenario_step(),
+            Action::RunToEnd => self.run_to_end(),
+
+            Action::Select(id) => self.select(id),
+            Action::Menu(target) => self.set_menu(target),
+            Action::Open(dialog) => self.set_dialog(dialog),
+            Action::Show(panel) => self.show_panel(panel),
+            Action::Hide(panel) => self.panels.close(panel),
+            Action::KillSelected => self.kill_or_restart_selected(),
+            Action::FreezeSelected => self.pause_or_resume_selected(),
+            Action::Language(lang) => self.texts = Texts::about(lang, self.spec.protocol),
+            Action::ToggleTheme(system_is_dark) => self.toggle_theme(system_is_dark),
+            Action::StageMode => self.stage_mode = !self.stage_mode,
+            Action::Tools => self.tools = !self.tools,
+            Action::Dismiss => self.notice = None,
+            Action::Resize(w, h) if self.size == (w, h) => return false,
+            Action::Resize(w, h) => (self.size, self.jumped) = ((w, h), true),
+        }
+
+        if begins_run {
+            self.start_servers();
+        }
+        // During playback, its next frame looks.
+        if !self.player.is_playing() {
+            self.look();
+        }
+        true
+    }
+
+    /// Ends what an action interrupts, and updates the view that it may read.
+    fn prepare_for(&mut self, action: &Action) {
+        self.jumped = false;
+        // Requests of clients need no new view, unless the client is new.
+        if !matches!(action, Action::Frame(..) | Action::Ask { .. } | Action::Live(_)) {
+            self.look();
+        }
+        if !lesson::leaves_guide(action) {
+            self.guide = Guide::Off;
+        }
+
+        let goes_on = matches!(
+            action,
+            Action::Frame(..) | Action::Resize(..) | Action::Time(TimeAction::Hover(_)) | Action::Live(_)
+        );
+        if !goes_on {
+            self.dragging = matches!(action, Action::SeekPlace(_)).then_some(0.0);
+        }
+        self.welcome_action(action);
+    }
+
+    fn choose_view(&mut self, choice: ViewAction) {
+        let answers = matches!(choice, ViewAction::Answer(..));
+        if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
+            self.menu = None;
+        }
+        self.view_options.choose(choice);
+        if answers && self.asks() {
+            self.play();
+        }
+    }
+
+    fn start_search(&mut self) {
+        self.pause();
+        self.dialog = None;
+        let broken = self.timeline.world().spec().broken.or(Some(BrokenRule::CommitWithoutQuorum));
+        self.search = Search::new(self.spec.servers, self.spec.seed, broken);
+    }
+
+    fn step_forward(&mut self) {
+        self.pause();
+        if !self.stops_at_memory_limit() {
+            self.player.step(&mut self.timeline);
+            self.refresh();
+        }
+    }
+
+    fn toggle_lasso(&mut self) {
+        self.lasso = !self.lasso;
+        self.view_options.choose(ViewAction::Show(crate::pictures::View::Servers));
+        self.menu = None;
+    }
+
+    fn pause_at(&mut self, moment: u64) {
+        self.pause();
+        self.seek(moment);
+    }
+
+    fn pause_at_share(&mut self, share: f32) {
+        self.pause();
+        let history = self.timeline.history();
+        let moment = history.event_at(share.clamp(0.0, 1.0) * history.length());
+        self.seek(moment);
+    }
+
+    fn command_from_user(&mut self, command: Command) {
+        // In an exercise, the menu would cover the next link or server to click.
+        if self.scenario.as_ref().is_some_and(|scenario| scenario.challenge.is_some()) {
+            self.menu = None;
+        }
+        self.command(command);
+    }
+
+    fn reset(&mut self) {
+        self.begin(self.spec.clone(), self.lesson());
+        self.lead_in();
+    }
+
+    fn choose_scenario(&mut self, name: String) {
+        self.dialog = None;
+        self.go(Route { scenario: Some(name), settings: address::Settings::default() });
+    }
+
+    fn select(&mut self, id: ServerId) {
+        self.view_options.choose(ViewAction::Tree(TreeAction::Server(id)));
+        self.selected = id;
+    }
+
+    fn set_menu(&mut self, target: Option<Target>) {
+        if let Some(Target::Server(id)) = target {
+            self.selected = id;
+        }
+        self.menu = target;
+        self.view_options.tree.opened = None;
+    }
+
+    fn set_dialog(&mut self, dialog: Option<Dialog>) {
+        if dialog == Some(Dialog::Share) {
+            self.pause();
+        }
+        self.dialog = dialog;
+        self.menu = None;
+    }
+
+    fn kill_or_restart_selected(&mut self) {
+        let server = self.selected;
+        let down = self.shown(server).is_none_or(|(shown, _)| shown == DisplayState::Down);
+        self.command(if down { Command::Restart { server } } else { Command::Kill { server } });
+    }
+
+    fn pause_or_resume_selected(&mut self) {
+        let server = self.selected;
+        let paused = self.shown(server).is_some_and(|(_, paused)| paused);
+        self.command(if paused { Command::Resume { server } } else { Command::Pause { server } });
+    }
+
+    fn toggle_theme(&mut self, system_is_dark: bool) {
+        let dark = match self.theme {
+            Theme::System => system_is_dark,
+            Theme::Light => false,
+            Theme::Dark => true,
+        };
+        self.theme = if dark { Theme::Light } else { Theme::Dark };
+    }
+
+    fn set_up(&mut self, mut spec: WorldSpec) {
+        let is_valid = self.check_number("setup.servers", spec.servers, SERVERS)
+            && self.check_number("setup.observers", spec.observers, (0, OBSERVERS));
+        if !is_valid {
+            return;
+        }
+
+        // Only ZooKeeper has these.
+        if !spec.protocol.is_zookeeper() {
+            (spec.observers, spec.broken, spec.reconfig) = (0, None, false);
+        }
+        self.dialog = None;
+        self.begin(spec, None);
+    }
+}
