@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::scenarios::FIRST;
+use crate::scene::view_options::ViewAction;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {
