@@ -38,8 +38,8 @@ pub struct Args {
     /// Use local sessions (ZooKeeper's localSessionsEnabled). Can't be combined with --model.
     #[arg(long, conflicts_with = "model")]
     local_sessions: bool,
-    /// Reconfigure the ensemble at random during the run.
-    #[arg(long)]
+    /// Reconfigure the ensemble at random during the run. Can't be combined with --model.
+    #[arg(long, conflicts_with = "model")]
     reconfig: bool,
     /// Comma-separated failure modes to add to the usual faults [default: none]
     #[arg(long, value_name = "MODES", value_parser = failure_modes, long_help = failures_help())]
