@@ -2,7 +2,7 @@
 //! To go to a moment, the run is replayed from the nearest checkpoint before it. Known digests are compared.
 //!
 //! Moments are counted in moves of the [`Driver`]: events, and steps of a scenario between events. A command in the past
-//! begins a new [`Branch`]; the old one can be taken up again.
+//! begins a new `Branch`; the old one can be taken up again.
 
 use crate::history::ahead::{Ahead, listen};
 use crate::history::branch_diff::{self, Comparison};

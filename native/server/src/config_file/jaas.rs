@@ -57,7 +57,7 @@ pub fn users(file: &Path, section: &str) -> Result<Option<BTreeMap<String, Secre
 /// The name and password of a client in this section.
 ///
 /// # Errors
-/// As [`users`], or the section or one of its options is missing.
+/// As `users`, or the section or one of its options is missing.
 pub fn login(file: &Path, section: &str) -> Result<(String, Secret), ConfigError> {
     login_in(file, &read(file)?, section)
 }
@@ -85,10 +85,10 @@ fn login_in(file: &Path, text: &str, section: &str) -> Result<(String, Secret), 
     Ok((option("username")?, Secret::new(option("password")?)))
 }
 
-/// As [`users`], for the `text` of a file.
+/// As `users`, for the `text` of a file.
 ///
 /// # Errors
-/// As [`users`].
+/// As `users`.
 pub fn users_in(file: &Path, text: &str, section: &str) -> Result<Option<BTreeMap<String, Secret>>, ConfigError> {
     let Some(modules) = modules(file, text, section)? else { return Ok(None) };
     let users = modules.iter().flat_map(|module| &module.options).filter_map(|(key, password)| {

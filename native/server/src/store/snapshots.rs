@@ -44,7 +44,7 @@ pub enum SnapshotsError {
     NoneValid { dir: PathBuf, count: usize, newest: PathBuf, why: String },
 }
 
-/// Loads the newest valid snapshot like [`load`]; `None` if there is no snapshot.
+/// Loads the newest valid snapshot like `load`; `None` if there is no snapshot.
 pub fn newest(dir: &Path, read_ahead: ReadAhead) -> Result<Option<(DigestCheck, Tree)>, SnapshotsError> {
     let mut first_fault = None;
     let mut count = 0;
