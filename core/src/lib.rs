@@ -4,40 +4,14 @@
 //! browser) reports events to [`server::Server::step`] and carries out the resulting effects.
 #![no_std]
 
-extern crate alloc;
-#[cfg(test)]
-extern crate std;
-
-pub mod auth;
-#[cfg(feature = "checkpoint")]
-mod checkpoint;
-pub mod client;
-pub mod client_conn;
-pub mod collections;
-pub mod compare;
-pub mod config;
-pub mod disk;
-pub mod disk_integrity;
-pub mod effect;
-pub mod error;
-pub mod id;
-pub mod input;
-pub mod lineage;
-pub mod processor;
-pub mod protocol_event;
-pub mod recipe;
 mod renamed;
-pub mod rng;
-pub mod scenario;
-pub mod server;
-pub mod sim;
-pub mod state_hash;
-pub mod status;
-pub mod stream;
-pub mod time;
-pub mod tree;
-pub mod wire;
-pub mod zab;
+
+pub use zebu_client::{client, recipe};
+pub use zebu_protocol::{
+    auth, client_conn, collections, config, disk, disk_integrity, effect, error, id, input, lineage, processor,
+    protocol_event, rng, server, state_hash, status, time, tree, wire, zab,
+};
+pub use zebu_sim::{compare, scenario, sim, stream};
 
 #[allow(deprecated)]
 pub use renamed::{link, note, service, trace};

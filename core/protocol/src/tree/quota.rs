@@ -1,0 +1,360 @@
+//! Quotas: the limits of a subtree, and its current size.
+//!
+//! A quota on `/a` consists of two znodes: `/zookeeper/quota/a/zookeeper_limits`, which clients write, and
+//! `zookeeper_stats` beside it. Each server updates the data of the second one by itself, without a transaction or a
+//! new version, and it doesn't count in the digest. Counting starts when both znodes exist. Always the whole subtree
+//! counts, so a server that recounts at startup gets the same numbers as one that never stopped. (Apache's server
+//! counts a change only in the nearest quota above it. Its clients don't allow nested quotas, so this makes no visible
+//! difference.)
+
+use super::{Tree, path};
+use crate::collections::BTreeMap;
+use alloc::borrow::ToOwned;
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::fmt;
+use serde::{Deserialize, Serialize};
+
+/// The name of the znode with the limits.
+pub const LIMITS: &str = "zookeeper_limits";
+/// The name of the znode with the current numbers.
+pub const STATS: &str = "zookeeper_stats";
+
+/// The limits of a subtree. `None` means no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub struct Limits {
+    /// Soft limit on znodes: only a warning.
+    pub count: Option<i64>,
+    /// Soft limit on bytes of data: only a warning.
+    pub bytes: Option<i64>,
+    /// Hard limit on znodes: requests above it can be rejected.
+    pub count_hard: Option<i64>,
+    /// Hard limit on bytes of data: requests above it can be rejected.
+    pub bytes_hard: Option<i64>,
+}
+
+/// Usage has the same form as limits.
+impl Limits {
+    /// These limits, replaced by those that are set in `with`.
+    pub fn changed(self, with: Limits) -> Limits {
+        Limits {
+            count: with.count.or(self.count),
+            bytes: with.bytes.or(self.bytes),
+            count_hard: with.count_hard.or(self.count_hard),
+            bytes_hard: with.bytes_hard.or(self.bytes_hard),
+        }
+    }
+
+    /// Whether `used` exceeds a limit: for znodes, and for bytes.
+    pub fn exceeded(&self, used: &Limits) -> (bool, bool) {
+        let above = |limits: [Option<i64>; 2], used: Option<i64>| {
+            limits.into_iter().flatten().any(|limit| used.is_some_and(|used| limit < used))
+        };
+        (above([self.count, self.count_hard], used.count), above([self.bytes, self.bytes_hard], used.bytes))
+    }
+}
+
+impl fmt::Display for Limits {
+    /// Apache's text form. Old parsers stop at the `=` before the first `;`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let number = |limit: Option<i64>| limit.unwrap_or(-1);
+        write!(f, "count={},bytes={}", number(self.count), number(self.bytes))?;
+        if self.count_hard.is_some() || self.bytes_hard.is_some() {
+            let (bytes, count) = (number(self.bytes_hard), number(self.count_hard));
+            write!(f, "=;byteHardLimit={bytes};countHardLimit={count}")?;
+        }
+        Ok(())
+    }
+}
+
+/// The size of a subtree, including its root.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub struct Usage {
+    /// Znodes.
+    pub count: i64,
+    /// Bytes of data.
+    pub bytes: i64,
+}
+
+/// What a quota counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Counted {
+    /// Znodes.
+    Znodes,
+    /// Bytes of data.
+    Bytes,
+}
+
+/// A limit that a request would exceed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Excess {
+    /// What the limit is on.
+    pub of: Counted,
+    /// The number that would result.
+    pub would_be: i64,
+    /// The limit.
+    pub limit: i64,
+    /// Whether it is a hard limit.
+    pub hard: bool,
+}
+
+impl fmt::Display for Excess {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (of, kind) = match self.of {
+            Counted::Znodes => ("znodes", if self.hard { "hard" } else { "soft" }),
+            Counted::Bytes => ("bytes", if self.hard { "hard" } else { "soft" }),
+        };
+        write!(f, "{} {of}, {kind} limit {}", self.would_be, self.limit)
+    }
+}
+
+/// An active quota.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub struct Quota {
+    /// The limits.
+    pub limits: Limits,
+    /// The current size. `None` if there is no znode to show it, so that nothing is counted.
+    pub used: Option<Usage>,
+}
+
+impl Limits {
+    /// Parses the data of a limits or stats znode. Invalid values mean no limit, as do empty ones and -1.
+    pub fn parse(data: &[u8]) -> Limits {
+        let mut limits = Limits::default();
+        for pair in String::from_utf8_lossy(data).split([',', ';']) {
+            // There may be an `=` at the end, which made old parsers stop here.
+            let mut parts = pair.split('=');
+            let (Some(key), Some(value)) = (parts.next(), parts.next()) else { continue };
+            let value = value.parse::<i64>().ok().filter(|limit| *limit > -1);
+            match key {
+                "count" => limits.count = value,
+                "bytes" => limits.bytes = value,
+                "countHardLimit" => limits.count_hard = value,
+                "byteHardLimit" => limits.bytes_hard = value,
+                _ => {}
+            }
+        }
+        limits
+    }
+}
+
+impl Usage {
+    fn text(self) -> Bytes {
+        format!("count={},bytes={}", self.count, self.bytes).into()
+    }
+}
+
+impl Quota {
+    /// The limit that this many more znodes and bytes would exceed. Hard limits come before soft ones, and znodes
+    /// before bytes. A hard limit replaces the soft one. Reaching a limit exactly is allowed, and so is any change that
+    /// adds nothing.
+    pub fn excess(&self, count: i64, bytes: i64) -> Option<Excess> {
+        let used = self.used?;
+        let check = |of, soft: Option<i64>, hard: Option<i64>, now: i64, more: i64| {
+            let limit = hard.or(soft)?;
+            let would_be = now.saturating_add(more);
+            (more > 0 && would_be > limit).then_some(Excess { of, would_be, limit, hard: hard.is_some() })
+        };
+        let limits = &self.limits;
+        let of_count = check(Counted::Znodes, limits.count, limits.count_hard, used.count, count);
+        let of_bytes = check(Counted::Bytes, limits.bytes, limits.bytes_hard, used.bytes, bytes);
+        let hard = |excess: &Option<Excess>| excess.is_some_and(|excess| excess.hard);
+        if !hard(&of_count) && hard(&of_bytes) { of_bytes } else { of_count.or(of_bytes) }
+    }
+}
+
+/// The quotas of a tree, by the path of the limited subtree.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct Quotas(BTreeMap<Box<str>, Quota>);
+
+/// The path whose quota a znode belongs to. There are no quotas in the server's own subtree.
+fn quota_of(path: &str) -> Option<&str> {
+    let below = path.strip_prefix(path::QUOTA)?.strip_prefix('/')?;
+    let (of, name) = below.rsplit_once('/')?;
+    // Include the leading slash.
+    let of = path.get(path::QUOTA.len()..path::QUOTA.len() + 1 + of.len())?;
+    (matches!(name, LIMITS | STATS) && !is_own(of)).then_some(of)
+}
+
+fn limits_path(of: &str) -> String {
+    format!("{}{of}/{LIMITS}", path::QUOTA)
+}
+
+fn stats_path(of: &str) -> String {
+    format!("{}{of}/{STATS}", path::QUOTA)
+}
+
+/// The path and its ancestors, without the root.
+fn upwards(path: &str) -> impl Iterator<Item = &str> {
+    core::iter::successors(Some(path), |path| path.rsplit_once('/').map(|(parent, _)| parent))
+        .take_while(|path| !path.is_empty() && *path != path::ROOT)
+}
+
+impl Tree {
+    /// The nearest quota at or above `path`, with its path. The root and the server's own subtree can't have quotas.
+    pub fn quota_above(&self, path: &str) -> Option<(&str, &Quota)> {
+        if self.quotas.0.is_empty() || is_own(path) {
+            return None;
+        }
+        upwards(path).find_map(|path| self.quotas.0.get_key_value(path)).map(|(path, quota)| (&**path, quota))
+    }
+
+    /// All active quotas, by path.
+    pub fn quotas(&self) -> impl Iterator<Item = (&str, &Quota)> {
+        self.quotas.0.iter().map(|(path, quota)| (&**path, quota))
+    }
+
+    /// Counts znodes and bytes that were added or removed at `path`.
+    pub(super) fn count_in_quotas(&mut self, path: &str, count: i64, bytes: i64) {
+        if self.quotas.0.is_empty() || is_own(path) || (count, bytes) == (0, 0) {
+            return;
+        }
+        for at in upwards(path) {
+            let Some(used) = self.quotas.0.get_mut(at).and_then(|quota| quota.used.as_mut()) else { continue };
+            used.count = used.count.saturating_add(count);
+            used.bytes = used.bytes.saturating_add(bytes);
+            let used = *used;
+            self.show_usage(at, used);
+        }
+    }
+
+    /// The znode `path` has changed. If it belongs to a quota, updates the quota.
+    pub(super) fn look_at_quota(&mut self, path: &str) {
+        if let Some(of) = quota_of(path) {
+            let of = of.to_owned();
+            self.renew_quota(&of);
+        }
+    }
+
+    fn renew_quota(&mut self, of: &str) {
+        let Some(limits) = self.get(&limits_path(of)) else {
+            self.quotas.0.remove(of);
+            return;
+        };
+        let limits = Limits::parse(limits.data_slice().unwrap_or_default());
+        let before = self.quotas.0.get(of).and_then(|quota| quota.used);
+        let used = self.exists(&stats_path(of)).then(|| before.unwrap_or_else(|| self.count_subtree(of)));
+        self.quotas.0.insert(of.into(), Quota { limits, used });
+        // This also replaces what a client has just written there.
+        if let Some(used) = used {
+            self.show_usage(of, used);
+        }
+    }
+
+    fn show_usage(&mut self, of: &str, used: Usage) {
+        let path = stats_path(of);
+        if let Some(node) = self.nodes.get_mut(&path) {
+            let text = used.text();
+            let old_len = node.data_len() as u64;
+            // This node doesn't count in the digest of the tree.
+            node.set_data(&path, Some(&text), |_| ());
+            self.data_bytes = (self.data_bytes + text.len() as u64).saturating_sub(old_len);
+        }
+    }
+
+    fn count_subtree(&self, top: &str) -> Usage {
+        let mut used = Usage::default();
+        let mut left = vec![String::from(top)];
+        while let Some(path) = left.pop() {
+            let Some(node) = self.get(&path) else { continue };
+            used.count += 1;
+            used.bytes = used.bytes.saturating_add(i64::try_from(node.data_len()).unwrap_or(i64::MAX));
+            left.extend(node.children().iter().map(|name| format!("{path}/{name}")));
+        }
+        used
+    }
+
+    /// Finds the quotas of a tree that was just read, and counts their subtrees.
+    pub(super) fn find_quotas(&mut self) {
+        let mut found = Vec::new();
+        let mut left = vec![String::from(path::QUOTA)];
+        while let Some(path) = left.pop() {
+            let Some(node) = self.get(&path) else { continue };
+            if node.children().contains(LIMITS)
+                && let Some(of) = path.strip_prefix(path::QUOTA).filter(|of| !of.is_empty() && !is_own(of))
+            {
+                found.push(String::from(of));
+            }
+            left.extend(node.children().iter().map(|name| format!("{path}/{name}")));
+        }
+        for of in found {
+            self.renew_quota(&of);
+        }
+    }
+}
+
+/// Whether a path is in the server's own subtree, where nothing is counted.
+fn is_own(path: &str) -> bool {
+    path.strip_prefix(path::ZOOKEEPER).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_as_clients_write_them() {
+        let limits = |count, bytes, count_hard, bytes_hard| Limits { count, bytes, count_hard, bytes_hard };
+        for (text, expected) in [
+            ("count=3,bytes=-1", limits(Some(3), None, None, None)),
+            ("count=,bytes=5", limits(None, Some(5), None, None)),
+            ("count=-1,bytes=5=;byteHardLimit=9;countHardLimit=0", limits(None, Some(5), Some(0), Some(9))),
+            ("bytes=5,,;count=6", limits(Some(6), Some(5), None, None)),
+            ("", Limits::default()),
+            ("count", Limits::default()),
+            ("count=x,bytes=9999999999999999999999,other=1", Limits::default()),
+        ] {
+            assert_eq!(Limits::parse(text.as_bytes()), expected, "{text:?}");
+        }
+        assert_eq!(Limits::parse(b"\xff=,count=1").count, Some(1));
+    }
+
+    #[test]
+    fn the_right_limit_is_reported() {
+        let quota =
+            |text: &str| Quota { limits: Limits::parse(text.as_bytes()), used: Some(Usage { count: 5, bytes: 100 }) };
+        let excess = |of, would_be, limit, hard| Some(Excess { of, would_be, limit, hard });
+        use Counted::{Bytes, Znodes};
+        for (limits, count, bytes, expected) in [
+            ("count=6,bytes=101", 1, 1, None),
+            ("count=5,bytes=100", 0, 0, None),
+            ("count=1,bytes=1", 0, -3, None),
+            ("count=5", 1, 0, excess(Znodes, 6, 5, false)),
+            ("bytes=100", 1, 1, excess(Bytes, 101, 100, false)),
+            ("count=9=;countHardLimit=5", 1, 0, excess(Znodes, 6, 5, true)),
+            ("count=2=;countHardLimit=9", 1, 0, None),
+            ("count=5,bytes=1=;byteHardLimit=100", 1, 1, excess(Bytes, 101, 100, true)),
+            ("count=5,bytes=1", 1, 1, excess(Znodes, 6, 5, false)),
+        ] {
+            assert_eq!(quota(limits).excess(count, bytes), expected, "{limits}");
+        }
+        assert_eq!(Quota { used: None, ..quota("count=0") }.excess(1, 0), None, "nothing is counted");
+    }
+
+    #[test]
+    fn quota_znodes_are_recognised() {
+        for (path, of) in [
+            ("/zookeeper/quota/a/zookeeper_limits", Some("/a")),
+            ("/zookeeper/quota/a/b/zookeeper_stats", Some("/a/b")),
+            ("/zookeeper/quota/a/other", None),
+            ("/zookeeper/quota/zookeeper/zookeeper_limits", None),
+            ("/zookeeper/quota/zookeeper/quota/zookeeper_stats", None),
+            ("/zookeeper/quota/zookeepers/zookeeper_stats", Some("/zookeepers")),
+            ("/zookeeper/quota/zookeeper_limits", None),
+            ("/zookeeper/quotas/a/zookeeper_limits", None),
+            ("/a/zookeeper_limits", None),
+        ] {
+            assert_eq!(quota_of(path), of, "{path}");
+        }
+        assert!(upwards("/a/b/c").eq(["/a/b/c", "/a/b", "/a"]) && upwards("/").next().is_none());
+    }
+}

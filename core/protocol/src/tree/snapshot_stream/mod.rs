@@ -1,0 +1,213 @@
+//! Writes the tree exactly as it was at one zxid, in short steps between which transactions are applied.
+//!
+//! The stream walks the tree once, parents before children and siblings in order. Before a transaction changes or
+//! deletes a znode that the stream has not passed, the tree keeps its old version. That includes the old list of
+//! children, so the stream never meets a newer znode.
+
+use super::nodes::{OldVersions, SnapshotId};
+use super::preload::PRELOAD_COUNT;
+use super::{Tree, digest, path};
+use crate::collections::Names;
+use crate::disk::snapshot::SnapshotDigest;
+use crate::id::Zxid;
+use crate::wire::snapshot_body::{BodyWriter, END_SIZE, NODE_SIZE, put_end, put_node};
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use bytes::{Bytes, BytesMut};
+use core::fmt;
+
+/// The body of a snapshot, piece by piece. Several streams may run on one tree.
+///
+/// ```
+/// use zebu_protocol::tree::{SnapshotStream, Tree};
+///
+/// let mut tree = Tree::new();
+/// let (expected, mut body) = (tree.write_body(), Vec::new());
+/// let mut stream = SnapshotStream::begin(&mut tree, 64 << 20);
+/// while let Some(piece) = stream.next_piece(&tree, 100)? {
+///     body.extend(piece);
+///     stream.release(&mut tree);
+///     tree.install_config("a later change".into(), 1, 0);
+/// }
+/// stream.end(&mut tree);
+/// assert_eq!(body, expected);
+/// # Ok::<(), zebu_protocol::tree::SnapshotStreamError>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct SnapshotStream {
+    id: SnapshotId,
+    digest: SnapshotDigest,
+    znodes: usize,
+    size: u64,
+    /// Bytes that are not returned yet. At first the sessions and ACLs.
+    out: BytesMut,
+    /// The last znode that was written. Empty at first.
+    path: String,
+    /// The znodes whose children are being written, from the root down.
+    parents: Vec<Parent>,
+    /// The old versions that were written since the last release.
+    written: Vec<String>,
+    has_ended: bool,
+}
+
+/// A znode whose children are being written.
+#[derive(Clone, Debug)]
+struct Parent {
+    /// The length of its path; 0 for the root.
+    path_len: usize,
+    children: Arc<Names>,
+    /// The block of the next child, and its index there.
+    next: (usize, usize),
+}
+
+/// Why a snapshot can't be continued.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SnapshotStreamError {
+    /// The tree is not the one on which it began.
+    Replaced,
+    /// The old versions needed more than this number of bytes.
+    OverLimit(usize),
+    /// A parent lists this znode, but the tree doesn't have it.
+    Missing(String),
+}
+
+impl fmt::Display for SnapshotStreamError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SnapshotStreamError::Replaced => f.write_str("all data was replaced meanwhile"),
+            SnapshotStreamError::OverLimit(limit) => write!(
+                f,
+                "the znodes that changed meanwhile need more than {} MiB; give the server more memory",
+                limit >> 20
+            ),
+            SnapshotStreamError::Missing(path) => write!(f, "internal error: znode {path:?} is not in the tree"),
+        }
+    }
+}
+
+impl core::error::Error for SnapshotStreamError {}
+
+impl SnapshotStream {
+    /// Begins a snapshot of the present state. The time for this doesn't depend on the number of znodes. Until
+    /// [`SnapshotStream::end`], the tree keeps up to `limit` bytes of old versions.
+    pub fn begin(tree: &mut Tree, limit: usize) -> SnapshotStream {
+        let mut out = BytesMut::new();
+        BodyWriter::begin(&mut out, tree.session_entries(), tree.acls.iter());
+
+        // The root is written with an empty path.
+        let fixed = out.len() + tree.len() * NODE_SIZE + END_SIZE - path::ROOT.len();
+        SnapshotStream {
+            id: tree.nodes.begin_snapshot(limit),
+            digest: SnapshotDigest { zxid: tree.applied, version: digest::VERSION, tree: tree.digest },
+            znodes: tree.len(),
+            size: fixed as u64 + tree.data_bytes,
+            out,
+            path: String::new(),
+            parents: Vec::new(),
+            written: Vec::new(),
+            has_ended: false,
+        }
+    }
+
+    /// The last transaction in the snapshot.
+    pub fn zxid(&self) -> Zxid {
+        self.digest.zxid
+    }
+
+    /// The digest for the end of its file.
+    pub fn digest(&self) -> SnapshotDigest {
+        self.digest
+    }
+
+    /// Its number of znodes.
+    pub fn znodes(&self) -> usize {
+        self.znodes
+    }
+
+    /// The size of all pieces in bytes.
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// The next piece, which ends with the znode that makes it `size` bytes long. `None` after the last one.
+    ///
+    /// # Errors
+    /// The snapshot can't be completed, and its pieces must not be used.
+    pub fn next_piece(&mut self, tree: &Tree, size: usize) -> Result<Option<Bytes>, SnapshotStreamError> {
+        let old = tree.nodes.old_versions(&self.id).ok_or(SnapshotStreamError::Replaced)?;
+        if self.has_ended {
+            return Ok(None);
+        }
+        if let Some(limit) = old.exceeded_limit() {
+            return Err(SnapshotStreamError::OverLimit(limit));
+        }
+
+        while self.advance(tree) {
+            self.write_node(tree, old)?;
+            if self.out.len() >= size {
+                return Ok(Some(self.out.split().freeze()));
+            }
+        }
+
+        put_end(&mut self.out);
+        self.has_ended = true;
+        Ok(Some(self.out.split().freeze()))
+    }
+
+    /// Tells the tree how far the snapshot is, so that it keeps no old versions up to there. This is a step of its own
+    /// because [`SnapshotStream::next_piece`] takes longer, and can share the tree with readers.
+    pub fn release(&mut self, tree: &mut Tree) {
+        if let Some(old) = tree.nodes.old_versions_mut(&self.id) {
+            old.release(&self.path, self.written.drain(..));
+        }
+    }
+
+    /// Ends the snapshot, complete or not. Returns the remaining old versions, to be dropped outside of any lock.
+    pub fn end(&self, tree: &mut Tree) -> impl Sized + use<> {
+        tree.nodes.end_snapshot(&self.id)
+    }
+
+    /// Moves on to the next znode. Returns false if all znodes are written.
+    fn advance(&mut self, tree: &Tree) -> bool {
+        if self.path.is_empty() {
+            self.path.push_str(path::ROOT);
+            return true;
+        }
+
+        while let Some(parent) = self.parents.last_mut() {
+            let mut names = parent.children.iter_from(parent.next);
+            let Some(name) = names.next() else {
+                self.parents.pop();
+                continue;
+            };
+            parent.next = names.place();
+
+            self.path.truncate(parent.path_len);
+            self.path.push('/');
+            if parent.next.1.is_multiple_of(PRELOAD_COUNT) {
+                tree.preload_children(&self.path, names);
+            }
+            self.path.push_str(name);
+            return true;
+        }
+        false
+    }
+
+    fn write_node(&mut self, tree: &Tree, old: &OldVersions) -> Result<(), SnapshotStreamError> {
+        let kept = old.get(&self.path).inspect(|_| self.written.push(self.path.clone()));
+        let node = kept.or_else(|| tree.nodes.get(&self.path));
+        let node = node.ok_or_else(|| SnapshotStreamError::Missing(self.path.clone()))?;
+
+        let path = if self.path == path::ROOT { "" } else { &self.path };
+        put_node(&mut self.out, path, node.data_slice(), node.acl_key(), &node.stored_stat());
+        if !node.children().is_empty() {
+            self.parents.push(Parent { path_len: path.len(), children: node.children_now(), next: (0, 0) });
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

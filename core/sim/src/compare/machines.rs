@@ -1,0 +1,79 @@
+//! The protocols that can be compared.
+
+use crate::compare::machine::{CheckedState, Input, Machine, MachineView, Output};
+use crate::compare::{paper_zab, paxos, raft, three_phase, two_phase};
+use crate::sim::spec::Protocol;
+use serde::Serialize;
+use zebu_protocol::id::ServerId;
+
+/// One server, whatever its protocol.
+#[derive(Clone, Serialize)]
+pub(super) enum Machines {
+    TwoPhase(two_phase::TwoPhase),
+    ThreePhase(three_phase::ThreePhase),
+    Paxos(paxos::Paxos),
+    Zab(paper_zab::PaperZab),
+    Raft(raft::Raft),
+}
+
+/// The value inside, whichever variant it is.
+macro_rules! any {
+    ($machines:expr) => {
+        match $machines {
+            Machines::TwoPhase(m) => m,
+            Machines::ThreePhase(m) => m,
+            Machines::Paxos(m) => m,
+            Machines::Zab(m) => m,
+            Machines::Raft(m) => m,
+        }
+    };
+}
+
+impl Machines {
+    /// A server with an empty disk; `None` for ZooKeeper's own protocol, which is not one of these.
+    pub fn new(protocol: Protocol, id: ServerId, all: &[ServerId]) -> Option<Machines> {
+        Some(match protocol {
+            Protocol::ZooKeeper => return None,
+            Protocol::TwoPhaseCommit => Machines::TwoPhase(two_phase::TwoPhase::new(id, all)),
+            Protocol::ThreePhaseCommit => Machines::ThreePhase(three_phase::ThreePhase::new(id, all)),
+            Protocol::Paxos { proposers, retry } => Machines::Paxos(paxos::Paxos::new(id, all, proposers, retry)),
+            Protocol::PaperZab => Machines::Zab(paper_zab::PaperZab::new(id, all)),
+            Protocol::Raft { timeout_ms, broken } => Machines::Raft(raft::Raft::new(id, all, timeout_ms, broken)),
+        })
+    }
+
+    fn get(&self) -> &dyn Machine {
+        any!(self)
+    }
+
+    fn get_mut(&mut self) -> &mut dyn Machine {
+        any!(self)
+    }
+
+    /// Handles one input, and then every message that the server has sent to itself.
+    pub fn step(&mut self, input: Input, out: &mut Output<'_>) {
+        let machine = self.get_mut();
+        match input {
+            Input::Start => machine.start(out),
+            Input::Message(from, message) => machine.on_message(from, message, out),
+            Input::Timer(timer) => machine.on_timer(timer, out),
+            Input::Request(id, write) => machine.on_request(id, write, out),
+        }
+        while !out.own.is_empty() {
+            let message = out.own.remove(0);
+            machine.on_message(out.me, message, out);
+        }
+    }
+
+    pub fn crash(&mut self) {
+        self.get_mut().crash();
+    }
+
+    pub fn view(&self) -> MachineView {
+        self.get().view()
+    }
+
+    pub fn checked_state(&self) -> CheckedState {
+        self.get().checked_state()
+    }
+}

@@ -1,0 +1,295 @@
+//! Raft as in its paper: a server that hears no leader for its election timeout asks for votes in a new term. The leader
+//! of a term sends its log to the others with AppendEntries.
+//!
+//! The paper's further parts (snapshots, changes of the members, empty entries at the beginning of a term) are left out.
+
+mod replication;
+mod view;
+
+pub(super) use view::compare_servers;
+
+use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
+use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::raft::replication::Leadership;
+use crate::compare::raft_messages::{Entry, RaftMsg, last};
+use crate::sim::spec::{ElectionTimeout, RaftRule};
+use crate::sim::view::protocol::RaftStep;
+use alloc::string::String;
+use alloc::vec::Vec;
+use serde::Serialize;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+
+/// The time between two heartbeats, milliseconds.
+pub(super) const HEARTBEAT: u64 = 50;
+/// How long a server waits for the commit of its client's request, milliseconds. The paper leaves this to the client.
+const REQUEST_TIMEOUT: u64 = 5000;
+
+/// What survives a crash.
+#[derive(Clone, Debug, Default, Serialize)]
+struct Disk {
+    term: Epoch,
+    /// Its vote in this term.
+    voted_for: Option<ServerId>,
+    log: Vec<Entry>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+enum State {
+    Follower,
+    /// With the servers that have voted for it.
+    Candidate(BTreeSet<ServerId>),
+    Leader(Leadership),
+}
+
+/// One server.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Raft {
+    id: ServerId,
+    all: Vec<ServerId>,
+    timeouts: ElectionTimeout,
+    broken: Option<RaftRule>,
+    disk: Disk,
+    state: State,
+    /// The leader of its term, once it knows it.
+    leader: Option<ServerId>,
+    /// The number of entries that are committed as far as it knows. All of them are applied.
+    commit: usize,
+    /// The current election timeout, milliseconds.
+    timeout: u64,
+    /// Requests of this server's clients that wait for a leader, and those that wait for a commit.
+    pending: Vec<(RequestId, Write)>,
+    own_requests: BTreeSet<RequestId>,
+}
+
+impl Raft {
+    pub fn new(id: ServerId, all: &[ServerId], timeouts: ElectionTimeout, broken: Option<RaftRule>) -> Raft {
+        Raft {
+            id,
+            all: all.to_vec(),
+            timeouts,
+            broken,
+            disk: Disk::default(),
+            state: State::Follower,
+            leader: None,
+            commit: 0,
+            timeout: 0,
+            pending: Vec::new(),
+            own_requests: BTreeSet::new(),
+        }
+    }
+
+    fn majority(&self) -> usize {
+        self.all.len() / 2 + 1
+    }
+
+    fn others(&self) -> impl Iterator<Item = ServerId> + use<> {
+        let id = self.id;
+        self.all.clone().into_iter().filter(move |other| *other != id)
+    }
+
+    fn step(&self, step: RaftStep, value: String, by: &[ServerId], out: &mut Output<'_>) {
+        out.raft(step, self.disk.term, value, by);
+    }
+
+    /// The election timeout begins again, with a new random length.
+    fn wait_for_leader(&mut self, out: &mut Output<'_>) {
+        self.timeout = self.timeouts.draw(out.rng);
+        out.timer(Timer::Election, self.timeout);
+    }
+
+    fn start_election(&mut self, out: &mut Output<'_>) {
+        let again = matches!(self.state, State::Candidate(_));
+        self.disk.term = self.disk.term.next();
+        self.disk.voted_for = Some(self.id);
+        out.written = true;
+        self.state = State::Candidate(BTreeSet::from([self.id]));
+        self.leader = None;
+        self.abandon_requests(out);
+        self.step(if again { RaftStep::SplitVote } else { RaftStep::StartsElection }, String::new(), &[], out);
+        self.wait_for_leader(out);
+        for to in self.others() {
+            out.send(to, Message::Raft(RaftMsg::RequestVote(self.disk.term, last(&self.disk.log))));
+        }
+        self.count_votes(out);
+    }
+
+    fn on_request_vote(&mut self, from: ServerId, term: Epoch, theirs: Zxid, out: &mut Output<'_>) {
+        let breaks = |rule| self.broken == Some(rule);
+        let free = self.disk.voted_for.is_none_or(|candidate| candidate == from) || breaks(RaftRule::OneVote);
+        let complete = theirs >= last(&self.disk.log) || breaks(RaftRule::LogCheck);
+        let granted = term == self.disk.term && free && complete;
+        if granted {
+            self.disk.voted_for = Some(from);
+            out.written = true;
+            self.step(RaftStep::GrantsVote, String::new(), &[from], out);
+            self.wait_for_leader(out);
+        } else if term == self.disk.term {
+            let why = if free { RaftStep::HasNewerLog } else { RaftStep::HasVoted };
+            self.step(why, String::new(), &[from], out);
+        }
+        out.send(from, Message::Raft(RaftMsg::Vote(self.disk.term, granted)));
+    }
+
+    fn count_votes(&mut self, out: &mut Output<'_>) {
+        let State::Candidate(votes) = &self.state else { return };
+        if votes.len() < self.majority() {
+            return;
+        }
+        let by: Vec<ServerId> = votes.iter().copied().collect();
+        self.step(RaftStep::Wins, String::new(), &by, out);
+        out.stop(Timer::Election);
+        self.leader = Some(self.id);
+        self.state = State::Leader(Leadership::new(self.others(), self.disk.log.len()));
+        self.send_heartbeats(out);
+        self.submit(out);
+    }
+
+    /// A message with a higher term: whatever this server was, it is a follower now.
+    fn enter_term(&mut self, term: Epoch, from: ServerId, out: &mut Output<'_>) {
+        self.disk.term = term;
+        self.disk.voted_for = None;
+        out.written = true;
+        self.leader = None;
+        if !matches!(self.state, State::Follower) {
+            self.step(RaftStep::StepsDown, String::new(), &[from], out);
+            self.follow(out);
+        }
+    }
+
+    fn follow(&mut self, out: &mut Output<'_>) {
+        if matches!(self.state, State::Leader(_)) {
+            self.abandon_requests(out);
+            out.stop(Timer::Heartbeat);
+            self.wait_for_leader(out);
+        }
+        self.state = State::Follower;
+    }
+
+    /// AppendEntries of this term: its sender is the leader.
+    fn recognise(&mut self, leader: ServerId, out: &mut Output<'_>) {
+        self.follow(out);
+        self.wait_for_leader(out);
+        if self.leader != Some(leader) {
+            self.leader = Some(leader);
+            self.abandon_requests(out);
+            self.step(RaftStep::FollowsLeader, String::new(), &[leader], out);
+            self.submit(out);
+        }
+    }
+
+    /// Nobody will tell this server whether the requests that it has passed on were committed.
+    fn abandon_requests(&mut self, out: &mut Output<'_>) {
+        for request_id in core::mem::take(&mut self.own_requests) {
+            out.stop(Timer::Request(request_id));
+            out.answer(request_id, "the leader was lost before an answer came".into(), true, None);
+        }
+    }
+
+    /// Passes the requests of this server's clients to the leader, once there is one.
+    fn submit(&mut self, out: &mut Output<'_>) {
+        let Some(leader) = self.leader else { return };
+        for (request_id, write) in core::mem::take(&mut self.pending) {
+            self.own_requests.insert(request_id);
+            out.send(leader, Message::Raft(RaftMsg::Request(request_id, write)));
+        }
+    }
+
+    fn answer(&mut self, request_id: RequestId, at: Zxid, out: &mut Output<'_>) {
+        if self.own_requests.remove(&request_id) {
+            out.stop(Timer::Request(request_id));
+            out.answer(request_id, alloc::format!("committed {at}"), false, Some(at));
+        }
+    }
+
+    fn committed(&self) -> &[Entry] {
+        self.disk.log.get(..self.commit).unwrap_or_default()
+    }
+}
+
+impl Machine for Raft {
+    fn start(&mut self, out: &mut Output<'_>) {
+        // What is committed is not on the disk: the leader will say so.
+        self.commit = 0;
+        self.wait_for_leader(out);
+    }
+
+    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
+        let Message::Raft(msg) = message else { return };
+        let term = match msg {
+            RaftMsg::RequestVote(term, _) | RaftMsg::Vote(term, _) | RaftMsg::Append(term, ..) => term,
+            RaftMsg::Appended(term, ..) | RaftMsg::Rejected(term, ..) => term,
+            RaftMsg::Request(..) | RaftMsg::Done(..) => self.disk.term,
+        };
+        if term > self.disk.term {
+            self.enter_term(term, from, out);
+        }
+        let current = term == self.disk.term;
+        match msg {
+            RaftMsg::RequestVote(term, theirs) => self.on_request_vote(from, term, theirs, out),
+            RaftMsg::Vote(_, granted) => {
+                if let State::Candidate(votes) = &mut self.state
+                    && current
+                    && granted
+                {
+                    votes.insert(from);
+                    self.count_votes(out);
+                }
+            }
+            RaftMsg::Append(_, prev, entries, commit) => {
+                // Two servers lead in one term only if a rule is broken on purpose.
+                if current && !matches!(self.state, State::Leader(_)) {
+                    self.recognise(from, out);
+                    self.append(from, prev, entries, commit, out);
+                } else if !current {
+                    out.send(from, Message::Raft(RaftMsg::Rejected(self.disk.term, prev.counter() as usize, 0)));
+                }
+            }
+            RaftMsg::Appended(_, upto, _) if current => self.on_appended(from, upto, out),
+            RaftMsg::Rejected(_, prev, have) if current => self.on_rejected(from, prev, have, out),
+            // Responses to a leader of an earlier term.
+            RaftMsg::Appended(..) | RaftMsg::Rejected(..) => {}
+            RaftMsg::Request(request_id, write) => self.propose(from, request_id, write, out),
+            RaftMsg::Done(request_id, at) => self.answer(request_id, at, out),
+        }
+    }
+
+    fn on_timer(&mut self, timer: Timer, out: &mut Output<'_>) {
+        match timer {
+            Timer::Election => self.start_election(out),
+            Timer::Heartbeat => self.send_heartbeats(out),
+            Timer::Request(request_id) => {
+                self.pending.retain(|(pending, _)| *pending != request_id);
+                self.own_requests.remove(&request_id);
+                out.answer(request_id, "no majority has confirmed it in time".into(), true, None);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
+        out.timer(Timer::Request(request_id), REQUEST_TIMEOUT);
+        self.pending.push((request_id, write));
+        self.submit(out);
+    }
+
+    fn crash(&mut self) {
+        let disk = core::mem::take(&mut self.disk);
+        // Until the next start, the lab shows what was known to be committed.
+        let commit = self.commit;
+        *self = Raft { disk, commit, ..Raft::new(self.id, &self.all, self.timeouts, self.broken) };
+    }
+
+    fn view(&self) -> MachineView {
+        self.machine_view()
+    }
+
+    fn checked_state(&self) -> CheckedState {
+        CheckedState::Raft {
+            term: self.disk.term,
+            leads: matches!(self.state, State::Leader(_)),
+            log: self.disk.log.clone(),
+            applied: self.commit,
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! Two-phase commit: PREPARE and votes, then the decision. A coordinator without a decision in its log aborts
+//! ("presumed abort"). Participants that hear nothing ask each other, and are blocked if none of them knows the
+//! decision.
+//!
+//! Server 1 has no rows. All others are participants of every transaction. The server that a client is connected to
+//! coordinates.
+
+use crate::compare::locks::Waiter;
+use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
+use crate::compare::messages::{Message, RequestId, TwoPhaseMsg as Msg, Write};
+use crate::compare::participant::{Participant, answer, word};
+use crate::sim::view::protocol::{Stage, StepKind};
+use alloc::vec::Vec;
+use serde::Serialize;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::id::{ServerId, Zxid};
+
+/// How long the coordinator waits for votes, milliseconds.
+const VOTES_TIMEOUT: u64 = 3000;
+/// How long a participant waits for a locked row before it votes NO.
+const LOCK_TIMEOUT: u64 = 2000;
+/// How long a participant waits for the decision before it asks, and between two questions.
+const DECISION_TIMEOUT: u64 = 600;
+
+/// A transaction that this server coordinates, until all participants have acknowledged the decision.
+#[derive(Clone, Debug, Default, Serialize)]
+struct Coordination {
+    request_id: Option<RequestId>,
+    yes: BTreeSet<ServerId>,
+    done: BTreeSet<ServerId>,
+    /// The decision was sent.
+    sent: bool,
+}
+
+/// One server.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct TwoPhase {
+    participant: Participant,
+    coordinated: BTreeMap<Zxid, Coordination>,
+    /// The servers that have responded UNCERTAIN.
+    uncertain: BTreeMap<Zxid, BTreeSet<ServerId>>,
+}
+
+impl TwoPhase {
+    pub fn new(id: ServerId, all: &[ServerId]) -> TwoPhase {
+        TwoPhase { participant: Participant::new(id, all), coordinated: BTreeMap::new(), uncertain: BTreeMap::new() }
+    }
+
+    /// Locks the row and votes, or waits for the lock.
+    fn prepare(&mut self, w: Waiter, out: &mut Output<'_>) {
+        let id = w.id;
+        self.participant.last.get_or_insert(id);
+        if self.participant.prepare(w, Message::TwoPhase(Msg::Vote(id, true)), LOCK_TIMEOUT, out) {
+            out.timer(Timer::Decision(id), DECISION_TIMEOUT);
+        }
+    }
+
+    /// The coordinator counts the votes.
+    fn vote(&mut self, from: ServerId, id: Zxid, yes: bool, out: &mut Output<'_>) {
+        let Some(coordination) = self.coordinated.get_mut(&id) else { return };
+        if !yes {
+            return self.decide(id, false, out);
+        }
+        coordination.yes.insert(from);
+        if coordination.yes.len() == self.participant.participants.len() {
+            self.decide(id, true, out);
+        }
+    }
+
+    /// The coordinator writes its decision and then sends it.
+    fn decide(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
+        let Some(coordination) = self.coordinated.get_mut(&id) else { return };
+        if coordination.sent || self.participant.decision(id).is_some_and(|before| before != commit) {
+            return;
+        }
+        coordination.sent = true;
+        let turn = if commit { StepKind::DecidesCommit } else { StepKind::DecidesAbort };
+        let yes: Vec<ServerId> = coordination.yes.iter().copied().collect();
+        out.step(turn, id, "", &yes);
+        if let Some(request_id) = coordination.request_id.take() {
+            answer(request_id, id, commit, out);
+        }
+        out.stop(Timer::Votes(id));
+        self.decided(id, commit, out);
+        self.send_decision(id, commit, out);
+    }
+
+    fn send_decision(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
+        for to in self.participant.others() {
+            out.send(to, Message::TwoPhase(Msg::Decision(id, commit)));
+        }
+        if self.participant.participants.contains(&self.participant.id) {
+            out.send(self.participant.id, Message::TwoPhase(Msg::Done(id)));
+        }
+    }
+
+    /// A participant receives the decision.
+    fn on_decision(&mut self, from: ServerId, id: Zxid, commit: bool, out: &mut Output<'_>) {
+        if self.participant.decision(id).is_some() {
+            return;
+        }
+        if from.0 != id.epoch().0 {
+            out.step(StepKind::Finishes, id, word(commit), &[from]);
+        }
+        self.decided(id, commit, out);
+    }
+
+    /// Writes the decision and releases the lock for the next transaction.
+    fn decided(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
+        if self.participant.decision(id).is_some() {
+            return;
+        }
+        self.uncertain.remove(&id);
+        for next in self.participant.record_decision(id, commit, out) {
+            self.prepare(next, out);
+        }
+    }
+
+    fn is_blocked(&self, id: Zxid) -> bool {
+        self.uncertain.get(&id).is_some_and(|known| known.len() + 1 == self.participant.participants.len())
+    }
+}
+
+impl Machine for TwoPhase {
+    /// Recovery: aborts transactions that it began without a decision, sends decisions again, and asks about
+    /// transactions that it has voted for.
+    fn start(&mut self, out: &mut Output<'_>) {
+        for (id, write) in self.participant.open() {
+            self.participant.rows.lock(id, &write.path);
+            self.participant.last = Some(id);
+            out.timer(Timer::Decision(id), 1);
+        }
+        for id in self.participant.log.begun.keys().copied().collect::<Vec<_>>() {
+            self.participant.last = Some(id);
+            self.coordinated.insert(id, Coordination::default());
+            match self.participant.decision(id) {
+                Some(commit) => {
+                    out.step(StepKind::ResendsDecision, id, word(commit), &[]);
+                    self.send_decision(id, commit, out);
+                }
+                None => {
+                    out.step(StepKind::PresumesAbort, id, "", &[]);
+                    self.decide(id, false, out);
+                }
+            }
+        }
+    }
+
+    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
+        let Message::TwoPhase(msg) = message else { return };
+        let mut reply = |m: Msg| out.send(from, Message::TwoPhase(m));
+        match msg {
+            Msg::Prepare(id, write) => match self.participant.decision(id) {
+                Some(_) => reply(Msg::Vote(id, false)),
+                None if self.participant.has_voted(id) => reply(Msg::Vote(id, true)),
+                None => self.prepare(Waiter { id, from, write }, out),
+            },
+            Msg::Vote(id, yes) => self.vote(from, id, yes, out),
+            Msg::Decision(id, commit) => {
+                self.on_decision(from, id, commit, out);
+                if from.0 == id.epoch().0 {
+                    out.send(from, Message::TwoPhase(Msg::Done(id)));
+                }
+            }
+            Msg::Done(id) => {
+                if let Some(coordination) = self.coordinated.get_mut(&id) {
+                    coordination.done.insert(from);
+                    if coordination.done.len() == self.participant.participants.len() {
+                        self.coordinated.remove(&id);
+                        self.participant.log.begun.remove(&id);
+                    }
+                }
+            }
+            Msg::Ask(id) => match self.participant.decision(id) {
+                Some(commit) => reply(Msg::Decision(id, commit)),
+                None if self.participant.has_voted(id) => reply(Msg::Uncertain(id)),
+                // A coordinator that still collects votes will send the decision.
+                None if self.participant.log.begun.contains_key(&id) => {}
+                // It has not voted: it may decide alone, and votes NO should it be asked.
+                None => {
+                    self.decided(id, false, out);
+                    out.send(from, Message::TwoPhase(Msg::Decision(id, false)));
+                }
+            },
+            Msg::Uncertain(id) => {
+                if self.participant.decision(id).is_some() {
+                    return;
+                }
+                let known = self.uncertain.entry(id).or_default();
+                let news = known.insert(from);
+                if news && known.len() + 1 == self.participant.participants.len() {
+                    self.participant.last = Some(id);
+                    let by: Vec<ServerId> = known.iter().copied().collect();
+                    out.step(StepKind::IsBlocked, id, "", &by);
+                }
+            }
+        }
+    }
+
+    fn on_timer(&mut self, timer: Timer, out: &mut Output<'_>) {
+        match timer {
+            Timer::Votes(id) if self.participant.decision(id).is_none() => self.decide(id, false, out),
+            Timer::Lock(id) => {
+                if let Some(coordinator) = self.participant.give_up(id, out) {
+                    self.decided(id, false, out);
+                    out.send(coordinator, Message::TwoPhase(Msg::Vote(id, false)));
+                }
+            }
+            Timer::Decision(id) if self.participant.decision(id).is_none() => {
+                let mut asked = self.participant.others();
+                let coordinator = ServerId(id.epoch().0);
+                if coordinator != self.participant.id && !asked.contains(&coordinator) {
+                    asked.push(coordinator);
+                }
+                if !self.uncertain.contains_key(&id) {
+                    out.step(StepKind::AsksPeers, id, "", &asked);
+                }
+                for to in asked {
+                    out.send(to, Message::TwoPhase(Msg::Ask(id)));
+                }
+                out.timer(Timer::Decision(id), DECISION_TIMEOUT * 2);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
+        let id = self.participant.begin(&write, VOTES_TIMEOUT, out);
+        self.coordinated.insert(id, Coordination { request_id: Some(request_id), ..Coordination::default() });
+        self.participant.to_all(&Message::TwoPhase(Msg::Prepare(id, write)), out);
+    }
+
+    fn crash(&mut self) {
+        self.participant.crash();
+        self.coordinated.clear();
+        self.uncertain.clear();
+    }
+
+    fn view(&self) -> MachineView {
+        let open = self.participant.open();
+        let collecting =
+            self.participant.log.begun.keys().find(|id| self.participant.decision(**id).is_none()).copied();
+        let (stage, about) = if let Some((id, _)) = open.iter().find(|(id, _)| self.is_blocked(*id)) {
+            (Stage::Blocked, Some(*id))
+        } else if let Some((id, _)) = open.first() {
+            (Stage::Prepared, Some(*id))
+        } else if let Some(id) = collecting {
+            (Stage::Collecting, Some(id))
+        } else {
+            self.participant.ended().map_or((Stage::Idle, None), |(stage, id)| (stage, Some(id)))
+        };
+        let heard = about.and_then(|id| Some((id, self.coordinated.get(&id)?)));
+        let outstanding = heard.map(|(id, c)| (id, c.yes.iter().copied().collect())).into_iter().collect();
+        self.participant.view(collecting.is_some(), stage, about, outstanding)
+    }
+
+    fn checked_state(&self) -> CheckedState {
+        self.participant.checked_state()
+    }
+}

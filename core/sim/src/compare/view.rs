@@ -1,0 +1,217 @@
+//! Making the view of a world of a compared protocol: the same as ZooKeeper's.
+
+use crate::compare::machine::MachineView;
+use crate::compare::world::{Next, Payload, Process};
+use crate::compare::{self, World, raft};
+use crate::sim::fault::Upcoming;
+use crate::sim::spec::Protocol;
+use crate::sim::view::{
+    ClientView, DisplayState, Flight, LinkView, NextEvent, Place, ProtocolView, RaftOptions, ServerDetails, ServerView,
+    WorldView, ZnodeView,
+};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::collections::order;
+use zebu_protocol::config::MemberKind;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::status::{Timer, TimerKind};
+use zebu_protocol::time::Instant;
+
+impl World {
+    /// The view at this moment.
+    pub fn view(&self) -> WorldView {
+        self.view_with(self.flights())
+    }
+
+    /// The view at this moment, with `flights` that are known already.
+    pub fn view_with(&self, flights: Vec<Flight>) -> WorldView {
+        let mut servers: Vec<ServerView> = self.processes.iter().map(|p| server_view(p, self.now())).collect();
+        if let Protocol::Raft { timeout_ms, .. } = self.spec.protocol {
+            raft::compare_servers(&mut servers);
+            for protocol in servers.iter_mut().filter_map(|s| s.protocol.as_mut()) {
+                protocol.raft = Some(RaftOptions { seed: self.spec.seed, timeout_ms });
+            }
+        }
+        WorldView {
+            at: self.now(),
+            events: self.events(),
+            servers,
+            links: self.link_views(),
+            flights,
+            clients: self.client_views(),
+            checks: self.invariants.views(self.spec.protocol),
+            next: self.next_event(),
+        }
+    }
+
+    /// The leader that serves clients, in the highest epoch if there are several.
+    pub fn leader(&self) -> Option<ServerId> {
+        let up = self.processes.iter().filter(|p| p.up).map(|p| (p.id, p.machine.view()));
+        up.filter(|(_, p)| p.state == DisplayState::Leading && p.serving).max_by_key(|(_, p)| p.epoch).map(|(id, _)| id)
+    }
+
+    /// The state of all servers in one line.
+    pub fn summary(&self) -> String {
+        let each = self.processes.iter().map(|p| {
+            let view = p.machine.view();
+            let up = if p.up { "" } else { " (down)" };
+            format!("{}{up} {}, {} {}", p.id, view.role.text(), view.stage.text(), view.about)
+        });
+        each.collect::<Vec<_>>().join("; ")
+    }
+
+    fn link_views(&self) -> Vec<LinkView> {
+        let view = |((from, to), path): (&(ServerId, ServerId), &super::world::Path)| LinkView {
+            from: *from,
+            to: *to,
+            cut: path.cut,
+            delay_ms: path.extra_ms,
+        };
+        self.paths.iter().map(view).collect()
+    }
+
+    /// The messages in flight, in order of sending.
+    pub fn flights(&self) -> Vec<Flight> {
+        self.packets
+            .iter()
+            .map(|(id, p)| {
+                let (kind, label, epoch, reply, heartbeat) = match &p.body {
+                    Payload::Protocol(msg) => {
+                        let l = msg.label();
+                        (l.kind.into(), l.label, l.epoch, l.reply, l.heartbeat)
+                    }
+                    Payload::Request(_, write) => ("write".into(), format!("{write}"), None, false, false),
+                    Payload::Reply(_, answer) => ("answer".into(), answer.text.clone(), None, true, false),
+                };
+                let lost = self.is_cut(p.from, p.to);
+                Flight {
+                    id: *id,
+                    from: p.from,
+                    to: p.to,
+                    kind,
+                    label,
+                    epoch,
+                    reply,
+                    heartbeat,
+                    sent: p.sent,
+                    due: p.due,
+                    lost,
+                }
+            })
+            .collect()
+    }
+
+    fn client_views(&self) -> Vec<ClientView> {
+        let up = |id: ServerId| self.processes.iter().any(|p| p.id == id && p.up);
+        self.clients
+            .iter()
+            .map(|(id, a)| ClientView {
+                id: *id,
+                server: Some(a.home),
+                connected: !a.ended && up(a.home),
+                session: None,
+                ended: a.ended,
+                paused: false,
+                cut: false,
+                recipe: None,
+                waiting: a.waiting.as_ref().map(|(_, line)| line.clone()),
+                transcript: a.transcript.clone(),
+            })
+            .collect()
+    }
+
+    fn next_event(&self) -> Option<NextEvent> {
+        let (at, next) = self.next()?;
+        self.event(at, next)
+    }
+
+    /// The next events, at most `most`, as things stand now.
+    pub fn upcoming(&self, most: usize) -> Vec<Upcoming> {
+        let mut all: Vec<_> = self.coming().collect();
+        order::sort(&mut all);
+        let message = |next| if let Next::Arrive(number) = next { Some(number) } else { None };
+        let some = all.into_iter().take(most);
+        some.filter_map(|(at, next)| {
+            Some(Upcoming { event: self.event(at, next)?, message: message(next), timer: None })
+        })
+        .collect()
+    }
+
+    fn event(&self, at: Instant, next: Next) -> Option<NextEvent> {
+        let (place, what, quiet) = match next {
+            Next::Start(id) => (Place::Server(id), format!("server {id} starts"), false),
+            Next::Timer(id, timer) => (Place::Server(id), format!("server {id} {}", timer.text()), timer.is_quiet()),
+            Next::Arrive(number) => {
+                let packet = self.packets.get(&number)?;
+                let flight = self.flights().into_iter().find(|f| f.id == number)?;
+                (packet.to, format!("{} {} reaches {}", flight.kind, flight.label, packet.to), flight.heartbeat)
+            }
+        };
+        Some(NextEvent { at: at.max(self.now), place, what, quiet })
+    }
+}
+
+/// The timer that matters, once it has run long enough to be of interest.
+fn timers(process: &Process, clock: Option<(compare::machine::Timer, Duration, Duration)>, now: Instant) -> Vec<Timer> {
+    let running = clock.and_then(|(timer, whole, quiet)| Some((*process.timers.get(&timer)?, whole, quiet)));
+    let (at, whole, quiet) = match running {
+        Some(running) if process.up => running,
+        _ => return Vec::new(),
+    };
+    let due = now + whole.saturating_sub(quiet) >= at;
+    due.then_some(Timer { what: TimerKind::LeaderSilent, at, whole }).into_iter().collect()
+}
+
+fn server_view(process: &Process, now: Instant) -> ServerView {
+    let p: MachineView = process.machine.view();
+    let last = p.log.last().map_or(Zxid::ZERO, |c| c.zxid);
+    let committed = p.log.iter().filter(|c| c.committed).map(|c| c.zxid).max().unwrap_or(Zxid::ZERO);
+    let tree = p.rows.iter().map(|(path, data, zxid)| ZnodeView {
+        path: path.clone(),
+        data: data.clone(),
+        version: 0,
+        owner: None,
+        watches: 0,
+        mzxid: *zxid,
+    });
+    ServerView {
+        id: process.id,
+        kind: MemberKind::Participant,
+        state: if process.up { p.state } else { DisplayState::Down },
+        paused: process.paused,
+        phase: p.phase.filter(|_| process.up),
+        epoch: p.epoch,
+        accepted: p.promised,
+        current: p.epoch,
+        leader: p.leader.filter(|_| process.up),
+        serving: p.serving && process.up,
+        round: 0,
+        vote: None,
+        ballots: Vec::new(),
+        logged: last,
+        synced: last,
+        committed,
+        snapshot: Zxid::ZERO,
+        tree_digest: 0,
+        tree: tree.collect(),
+        sessions: Vec::new(),
+        deadline: None,
+        quorum: p.quorum,
+        outstanding: if process.up { p.outstanding } else { Vec::new() },
+        log: p.log,
+        details: ServerDetails { timers: timers(process, p.clock, now), ..ServerDetails::default() },
+        protocol: Some(ProtocolView {
+            role: p.role,
+            stage: p.stage,
+            about: p.about,
+            badge: p.badge,
+            beside: p.beside,
+            crown: p.crown,
+            facts: p.facts,
+            void: p.void,
+            raft: None,
+        }),
+    }
+}

@@ -1,0 +1,18 @@
+//! Runs Zebu's servers and clients on a simulated network, with simulated disks and clocks.
+//!
+//! A seed and a list of commands determine a run completely. Use this crate through `zebu-core`, which re-exports it.
+//!
+//! * [`sim`] is the simulated world, with its faults and invariants.
+//! * [`compare`] has teaching models of other protocols, such as Paxos and Raft.
+//! * [`scenario`] plays scripted runs, such as the lab's lessons.
+//! * [`stream`] carries the events of a real server to the same views.
+#![no_std]
+
+extern crate alloc;
+#[cfg(test)]
+extern crate std;
+
+pub mod compare;
+pub mod scenario;
+pub mod sim;
+pub mod stream;

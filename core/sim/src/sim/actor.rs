@@ -1,0 +1,158 @@
+//! A simulated client: the real client session, with somebody who types commands, a workload or a recipe. It connects
+//! to another server when a connection breaks.
+
+use crate::sim::command::ClientId;
+use crate::sim::view::{ClientView, TranscriptEntry};
+use alloc::collections::VecDeque;
+use alloc::string::String;
+use serde::Serialize;
+use zebu_client::client::{Client, Ending};
+use zebu_client::recipe::Recipe;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::client::Request;
+
+/// The number of exchanges that are kept for the view.
+const TRANSCRIPT_MAX: usize = 20;
+
+/// One simulated client.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Actor {
+    pub id: ClientId,
+    pub client: Client,
+    /// The server that it is connected to, or tries to reach.
+    pub home: ServerId,
+    pub conn: Option<u64>,
+    /// Counts connection attempts, to recognise outdated ones.
+    pub attempt: u32,
+    /// It was killed.
+    pub dead: bool,
+    /// Requests that wait for a connection, as typed.
+    pub waiting: VecDeque<(Request, String)>,
+    /// Pending requests as typed, by xid.
+    pub lines: BTreeMap<i32, String>,
+    pub transcript: VecDeque<Exchange>,
+    /// Paused by command.
+    pub paused: bool,
+    /// The result of a connection attempt that ended while the client was paused.
+    pub dialled: Option<(u64, bool)>,
+    /// Cut off by command.
+    pub cut: bool,
+    pub recipe: Option<Recipe>,
+    /// The xid of the recipe's pending request.
+    pub recipe_xid: Option<i32>,
+    timer: Option<Instant>,
+}
+
+/// One exchange, with the xid that finds it when the response comes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Exchange {
+    pub xid: Option<i32>,
+    pub entry: TranscriptEntry,
+}
+
+impl Actor {
+    pub fn new(id: ClientId, home: ServerId, wished_ms: i32) -> Actor {
+        Actor {
+            id,
+            client: Client::new(wished_ms),
+            home,
+            conn: None,
+            attempt: 0,
+            dead: false,
+            waiting: VecDeque::new(),
+            lines: BTreeMap::new(),
+            transcript: VecDeque::new(),
+            paused: false,
+            dialled: None,
+            cut: false,
+            recipe: None,
+            recipe_xid: None,
+            timer: None,
+        }
+    }
+
+    /// When its session or its recipe has something to do.
+    pub fn timer(&self) -> Option<Instant> {
+        self.timer
+    }
+
+    /// Updates the timer. To be called after every change of the session or the recipe.
+    pub fn set_timer(&mut self) {
+        let session = self.conn.and_then(|_| self.client.deadline());
+        let recipe = self.recipe.as_ref().and_then(Recipe::deadline);
+        let first = [session, recipe].into_iter().flatten().min();
+        self.timer = first.filter(|_| !self.dead && !self.paused);
+    }
+
+    /// Whether it may connect to a server.
+    pub fn may_dial(&self) -> bool {
+        !self.is_over() && !self.paused && !self.cut && self.conn.is_none()
+    }
+
+    /// Whether its session has ended, or it was killed.
+    pub fn is_over(&self) -> bool {
+        self.dead || self.client.ending().is_some()
+    }
+
+    /// Records a request.
+    pub fn asked(&mut self, xid: Option<i32>, line: String) {
+        self.remember(Exchange { xid, entry: TranscriptEntry { line, answer: None, failed: false, event: false } });
+    }
+
+    /// Records a watch event.
+    pub fn watch_event(&mut self, line: String) {
+        self.remember(Exchange {
+            xid: None,
+            entry: TranscriptEntry { line, answer: Some(String::new()), failed: false, event: true },
+        });
+    }
+
+    fn remember(&mut self, exchange: Exchange) {
+        while self.transcript.len() >= TRANSCRIPT_MAX {
+            self.transcript.pop_front();
+        }
+        self.transcript.push_back(exchange);
+    }
+
+    /// A typed request was sent and has an xid now.
+    pub fn numbered(&mut self, xid: i32) {
+        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid.is_none() && e.entry.answer.is_none()) {
+            exchange.xid = Some(xid);
+        }
+    }
+
+    /// Records the response to the request with this xid, or without an xid to a request that was never sent.
+    pub fn answered(&mut self, xid: Option<i32>, answer: String, failed: bool) {
+        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid == xid && e.entry.answer.is_none()) {
+            exchange.entry.answer = Some(answer);
+            exchange.entry.failed = failed;
+        }
+    }
+
+    /// As people see it.
+    pub fn view(&self) -> ClientView {
+        ClientView {
+            id: self.id,
+            server: (!self.is_over()).then_some(self.home),
+            connected: self.client.is_served() && !self.dead,
+            session: self.client.session(),
+            ended: self.is_over(),
+            paused: self.paused && !self.is_over(),
+            cut: self.cut && !self.is_over(),
+            recipe: self.recipe.as_ref().filter(|_| !self.dead).map(Recipe::view),
+            waiting: self.transcript.iter().find(|e| e.entry.answer.is_none()).map(|e| e.entry.line.clone()),
+            transcript: self.transcript.iter().map(|e| e.entry.clone()).collect(),
+        }
+    }
+}
+
+/// The answer to requests that were not sent before the session ended.
+pub(crate) fn ending_text(ending: Ending) -> &'static str {
+    match ending {
+        Ending::Expired => "the session has expired",
+        Ending::Closed => "the session is closed",
+        Ending::AuthFailed => "authentication failed",
+    }
+}

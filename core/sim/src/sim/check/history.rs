@@ -1,0 +1,495 @@
+//! The history of committed transactions, assembled from what the servers commit.
+
+use crate::sim::disk::Media;
+use crate::sim::process::Process;
+use crate::sim::rule::Rule;
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use serde::Serialize;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
+use zebu_protocol::tree::{NodeKind, Tree};
+use zebu_protocol::wire::op::OpCode;
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_protocol::zab::history::History as ServerHistory;
+
+/// A committed transaction.
+#[derive(Clone, Debug, Serialize)]
+struct CommittedTxn {
+    zxid: Zxid,
+    txn: Bytes,
+    /// The session that made the request, and the request's xid.
+    session: SessionId,
+    cxid: i32,
+    /// The digest of the tree after this transaction, once a server has shown it.
+    digest: Option<i64>,
+    /// The first server that committed it.
+    by: ServerId,
+}
+
+/// The new configuration, if a transaction changes it.
+fn change_in(txn: &Bytes) -> Option<Ensemble> {
+    let (_, kind) = TxnHeader::peek(txn).ok()?;
+    if kind != OpCode::Reconfig.code() {
+        return None;
+    }
+    match Txn::decode(txn.clone()).ok()?.body {
+        TxnBody::SetData { data, .. } => Ensemble::parse(core::str::from_utf8(&data?).ok()?).ok(),
+        _ => None,
+    }
+}
+
+/// A violated invariant.
+pub(super) struct Mismatch {
+    pub rule: Rule,
+    pub why: String,
+}
+
+fn mismatch<T>(rule: Rule, why: String) -> Result<T, Mismatch> {
+    Err(Mismatch { rule, why })
+}
+
+/// The history, and the state that follows from it.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct History {
+    order: Vec<CommittedTxn>,
+    /// Proposals that aren't committed yet.
+    proposed: BTreeMap<Zxid, Bytes>,
+    /// The sessions at the end of `order`.
+    sessions: BTreeSet<SessionId>,
+    /// The ephemeral znodes at the end of `order`, with their sessions.
+    ephemerals: BTreeMap<String, SessionId>,
+    /// Paths that have ever had a restricted access list: not every client gets their events.
+    restricted: BTreeSet<String>,
+    /// The last committed request of each session.
+    asked: BTreeMap<SessionId, i32>,
+    /// The initial configuration, and each later one with its zxid.
+    members: Vec<(Zxid, Ensemble)>,
+    #[serde(skip)]
+    inherited: Option<Arc<Inherited>>,
+}
+
+/// What a world has from a real ensemble.
+#[derive(Debug, Default)]
+struct Inherited {
+    /// The last transaction on any disk. Transactions up to here needn't match the tree, which may be filtered.
+    upto: Zxid,
+    /// The zxid of the tree that the other fields are from.
+    adopted: Option<Zxid>,
+    sessions: Vec<SessionId>,
+    /// Owners of ephemeral znodes that have no session. The first leader deletes their znodes.
+    orphans: BTreeSet<SessionId>,
+    /// Paths with a restricted access list.
+    restricted: BTreeSet<String>,
+}
+
+impl History {
+    pub fn new(members: Ensemble) -> History {
+        History {
+            order: Vec::new(),
+            proposed: BTreeMap::new(),
+            sessions: BTreeSet::new(),
+            ephemerals: BTreeMap::new(),
+            restricted: BTreeSet::new(),
+            asked: BTreeMap::new(),
+            members: Vec::from([(Zxid::ZERO, members)]),
+            inherited: None,
+        }
+    }
+
+    /// Begins with the disks of a real ensemble. Their transactions after `committed` count as proposed.
+    pub fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
+        let snapshot = (base > Zxid::ZERO).then_some((base, Bytes::new()));
+        for (zxid, txn) in snapshot.iter().chain(committed).cloned() {
+            let by = ServerId(disks.iter().position(|media| media.last() >= zxid).unwrap_or(0) as i64 + 1);
+            self.order.push(CommittedTxn { zxid, txn, session: SessionId(0), cxid: 0, digest: None, by });
+        }
+        let mut upto = self.last();
+        for (zxid, txn) in disks.iter().flat_map(|media| &media.entries) {
+            if *zxid > self.last() {
+                self.proposed.insert(*zxid, txn.clone());
+                upto = upto.max(*zxid);
+            }
+        }
+        self.inherited = Some(Arc::new(Inherited { upto, ..Inherited::default() }));
+    }
+
+    /// Takes sessions, ephemeral znodes and access lists from the first tree that is served in a world with an origin.
+    /// Only then is it known which inherited transactions are committed.
+    pub fn adopt(&mut self, tree: &Tree) {
+        let Some(&Inherited { upto, adopted, .. }) = self.inherited.as_deref() else { return };
+        let at = tree.applied();
+        if at > upto || at < self.last() || adopted == Some(at) {
+            return;
+        }
+        let mut inherited = Inherited { upto, adopted: Some(at), ..Inherited::default() };
+        inherited.sessions.extend(tree.sessions().keys());
+        inherited.orphans.extend(tree.orphaned_sessions());
+        self.sessions = inherited.sessions.iter().copied().collect();
+        self.ephemerals.clear();
+        let open = Acl::open();
+        for (path, node) in tree.walk() {
+            if let NodeKind::Ephemeral(session) = node.kind() {
+                self.ephemerals.insert(path.into(), session);
+            }
+            if tree.acl_of(node).is_none_or(|acl| **acl != *open) {
+                inherited.restricted.insert(path.into());
+            }
+        }
+        self.inherited = Some(Arc::new(inherited));
+    }
+
+    pub fn inherited_sessions(&self) -> &[SessionId] {
+        self.inherited.as_ref().map_or(&[], |inherited| &inherited.sessions)
+    }
+
+    pub fn len(&self) -> usize {
+        self.order.len()
+    }
+
+    /// The transactions from the `from`th on.
+    pub fn txns_from(&self, from: usize) -> impl Iterator<Item = &Bytes> {
+        self.order.iter().skip(from).map(|placed| &placed.txn)
+    }
+
+    /// A server commits up to `upto`. If it is the first, and its list isn't from a reconfiguration, then that list
+    /// says what a quorum is.
+    pub fn use_list(&mut self, upto: Zxid, list: &Ensemble) {
+        let is_known = self.members.last().is_some_and(|(_, members)| members.is_like(list));
+        if upto > self.last() && Zxid(list.version()).counter() == 0 && !is_known {
+            self.members.push((upto, list.clone()));
+        }
+    }
+
+    pub fn last(&self) -> Zxid {
+        self.order.last().map_or(Zxid::ZERO, |p| p.zxid)
+    }
+
+    fn position(&self, zxid: Zxid) -> Option<usize> {
+        self.order.binary_search_by_key(&zxid, |p| p.zxid).ok()
+    }
+
+    /// Whether this zxid is committed.
+    pub fn knows(&self, zxid: Zxid) -> bool {
+        self.position(zxid).is_some()
+    }
+
+    /// A leader proposes a transaction.
+    pub fn proposed(&mut self, zxid: Zxid, txn: &Bytes) -> Result<(), &'static str> {
+        if let Some(at) = self.position(zxid) {
+            return if self.order[at].txn == *txn { Ok(()) } else { Err("is already committed") };
+        }
+        match self.proposed.insert(zxid, txn.clone()) {
+            Some(other) if other != *txn => Err("was proposed by another leader of the epoch"),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether exactly this transaction is committed.
+    pub fn is_committed(&self, zxid: Zxid, txn: &Bytes) -> bool {
+        self.position(zxid).is_some_and(|at| self.order[at].txn == *txn)
+    }
+
+    /// Checks that the transaction at this zxid is this request of this session.
+    pub fn answers(&self, zxid: Zxid, session: SessionId, cxid: i32) -> Result<(), String> {
+        match self.position(zxid) {
+            None => Err(format!("{zxid} is not committed")),
+            Some(at) if (self.order[at].session, self.order[at].cxid) != (session, cxid) => {
+                let other = &self.order[at];
+                Err(format!("{zxid} is request {} of session {}", other.cxid, other.session))
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// Checks the digest of a server's tree at `zxid` against the other servers'.
+    pub fn holds_at(&mut self, zxid: Zxid, digest: i64) -> Result<(), String> {
+        if zxid == Zxid::ZERO {
+            return Ok(());
+        }
+        let Some(at) = self.position(zxid) else { return Err(format!("{zxid} is not committed")) };
+        let placed = &mut self.order[at];
+        match placed.digest.replace(digest) {
+            Some(other) if other != digest => {
+                Err(format!("at {zxid} the tree has digest {digest}, but another server's tree has {other}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The first committed transaction of an earlier epoch that a server's history lacks, among the last ones. (A
+    /// leader may be established late, when a later leader has already committed transactions. It needn't have those.)
+    pub fn missing_in(&self, own: &ServerHistory, media: &Media, epoch: Epoch) -> Option<Zxid> {
+        let lacks = |p: &&CommittedTxn| {
+            let held = own.get(p.zxid).map(|e| &e.txn).or_else(|| media.entry(p.zxid));
+            held.map_or(p.zxid > own.base(), |txn| *txn != p.txn)
+        };
+        self.order.iter().rev().filter(|p| p.zxid.epoch() < epoch).take(64).filter(lacks).last().map(|p| p.zxid)
+    }
+
+    /// A server has committed the transactions after `before` up to `now`.
+    pub fn follow(
+        &mut self,
+        id: ServerId,
+        before: Zxid,
+        now: Zxid,
+        own: &ServerHistory,
+        processes: &[Process],
+    ) -> Result<(), Mismatch> {
+        let mut at = if before == Zxid::ZERO {
+            0
+        } else {
+            match self.position(before) {
+                Some(at) => at + 1,
+                None => {
+                    return mismatch(
+                        Rule::PrefixConsistency,
+                        format!("server {id} had committed {before}, which is not in the common history"),
+                    );
+                }
+            }
+        };
+        if own.base() > before {
+            match self.position(own.base()) {
+                Some(base) => at = base + 1,
+                None => {
+                    // The server no longer has it in memory, or got it inside a snapshot. Then some disk has it.
+                    let missing = self.find_missing(before.max(self.last()), own.base(), processes);
+                    at = self.order.len();
+                    for (zxid, txn) in missing {
+                        self.place(at, id, zxid, &txn, processes)?;
+                        at += 1;
+                    }
+                    if self.last() != own.base() {
+                        let why = format!(
+                            "server {id} has a snapshot at {}, but no server has the transactions up to there",
+                            own.base()
+                        );
+                        return mismatch(Rule::PrefixConsistency, why);
+                    }
+                }
+            }
+        }
+        for entry in own.after(before).take_while(|e| e.zxid <= now) {
+            self.place(at, id, entry.zxid, &entry.txn, processes)?;
+            at += 1;
+        }
+        if self.order.get(at.wrapping_sub(1)).map(|p| p.zxid) != Some(now) {
+            return mismatch(
+                Rule::PrefixConsistency,
+                format!("server {id} has committed up to {now} with a gap before it"),
+            );
+        }
+        Ok(())
+    }
+
+    /// The transactions after `after` up to `upto`, from a disk that has them in its log, or else as they were
+    /// proposed.
+    fn find_missing(&self, after: Zxid, upto: Zxid, processes: &[Process]) -> Vec<(Zxid, Bytes)> {
+        let wanted = |zxid: &Zxid| *zxid > after && *zxid <= upto;
+        let mut disks = processes.iter().map(|p| &p.disk.media).filter(|media| !media.foreign);
+        let holder = disks.find(|m| m.base() <= after && m.entry(upto).is_some());
+        match holder {
+            Some(media) => media.entries.iter().filter(|(z, _)| wanted(z)).cloned().collect(),
+            None => self.proposed.iter().filter(|(z, _)| wanted(z)).map(|(z, t)| (*z, t.clone())).collect(),
+        }
+    }
+
+    /// A server commits this transaction at this position.
+    fn place(
+        &mut self,
+        at: usize,
+        id: ServerId,
+        zxid: Zxid,
+        txn: &Bytes,
+        processes: &[Process],
+    ) -> Result<(), Mismatch> {
+        if let Some(placed) = self.order.get(at) {
+            return if placed.zxid != zxid {
+                let why = format!(
+                    "server {id} commits {zxid} at the position where server {} has {}",
+                    placed.by, placed.zxid
+                );
+                mismatch(Rule::TotalOrder, why)
+            } else if placed.txn != *txn {
+                let why = format!("servers {} and {id} have committed different transactions at {zxid}", placed.by);
+                mismatch(Rule::Agreement, why)
+            } else {
+                Ok(())
+            };
+        }
+        let last = self.last();
+        if !zxid.follows(last) {
+            let rule = if zxid <= last { Rule::Agreement } else { Rule::PrimaryOrder };
+            return mismatch(rule, format!("server {id} commits {zxid} out of order: {last} is already committed"));
+        }
+        let (session, cxid) = match Txn::decode(txn.clone()) {
+            Ok(decoded) => {
+                if self.inherited.as_ref().is_none_or(|inherited| zxid > inherited.upto) {
+                    self.follow_sessions(&decoded)?;
+                }
+                (decoded.header.session, decoded.header.cxid)
+            }
+            Err(e) => {
+                return mismatch(Rule::Integrity, format!("server {id} commits {zxid}, which can't be read: {e}"));
+            }
+        };
+        self.order.push(CommittedTxn { zxid, txn: txn.clone(), session, cxid, digest: None, by: id });
+        match self.proposed.remove(&zxid) {
+            Some(meant) if meant == *txn => {}
+            Some(_) => {
+                return mismatch(
+                    Rule::Integrity,
+                    format!("server {id} commits {zxid} with content that differs from the proposal"),
+                );
+            }
+            None => {
+                return mismatch(Rule::Integrity, format!("server {id} commits {zxid}, which no leader has proposed"));
+            }
+        }
+        // A reconfiguration needs a quorum of both the old and the new configuration.
+        let before = self.members.last().map(|(_, members)| members.clone());
+        if let Some(after) = change_in(txn) {
+            self.members.push((zxid, after));
+        }
+        let after = self.members.last().map(|(_, members)| members.clone());
+        for members in before.iter().chain(&after) {
+            if let Err(few) = self.durable_among(members, zxid, processes) {
+                let why = format!("server {id} commits {zxid}, which is only durable on {few}");
+                return mismatch(Rule::QuorumBeforeCommit, why);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a committed transaction is still on the disks of a quorum.
+    ///
+    /// # Errors
+    /// The number of disks that have it.
+    pub fn still_durable(&self, zxid: Zxid, processes: &[Process]) -> Result<(), String> {
+        self.members.last().map_or(Ok(()), |(_, members)| self.durable_among(members, zxid, processes))
+    }
+
+    fn durable_among(&self, members: &Ensemble, zxid: Zxid, processes: &[Process]) -> Result<(), String> {
+        let Some(at) = self.position(zxid) else { return Ok(()) };
+        let txn = &self.order[at].txn;
+        let holders: BTreeSet<ServerId> = processes
+            .iter()
+            .filter(|p| p.disk.has_held(zxid, txn))
+            .map(|p| p.id)
+            .filter(|id| members.is_voter(*id))
+            .collect();
+        if members.has_quorum(&holders) {
+            return Ok(());
+        }
+        Err(format!("{} of {} voters' disks", holders.len(), members.voters().count()))
+    }
+
+    /// Follows the effects of a transaction on sessions and their ephemeral znodes.
+    fn follow_sessions(&mut self, txn: &Txn) -> Result<(), Mismatch> {
+        let (session, cxid) = (txn.header.session, txn.header.cxid);
+        match &txn.body {
+            TxnBody::CreateSession { .. } => {
+                self.sessions.insert(session);
+                return Ok(());
+            }
+            // It has a zxid, but no effect. This also happens to a late request through a session's former server.
+            TxnBody::Error { .. } => return Ok(()),
+            TxnBody::CloseSession { paths } => {
+                self.sessions.remove(&session);
+                self.asked.remove(&session);
+                let owned: BTreeSet<&String> =
+                    self.ephemerals.iter().filter(|(_, s)| **s == session).map(|(path, _)| path).collect();
+                let named: BTreeSet<&String> = paths.iter().flatten().collect();
+                if paths.is_some() && owned != named {
+                    let why = format!("closing session {session} deletes {named:?}, but the session owns {owned:?}");
+                    return mismatch(Rule::EphemeralsFollowSessions, why);
+                }
+                self.ephemerals.retain(|_, s| *s != session);
+                return Ok(());
+            }
+            body => self.follow_body(session, body),
+        }
+        if session == SessionId(0) {
+            // The leader deletes an empty container. That is no client's request.
+            return Ok(());
+        }
+        match self.asked.insert(session, cxid) {
+            Some(before) if before >= cxid => {
+                let why = format!(
+                    "{}: request {cxid} of session {session} comes after its request {before}",
+                    txn.header.zxid
+                );
+                mismatch(Rule::SessionOrder, why)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether access rules may have suppressed events for this path.
+    pub fn is_restricted(&self, path: &str) -> bool {
+        self.restricted.contains(path) || self.inherited.as_ref().is_some_and(|i| i.restricted.contains(path))
+    }
+
+    fn follow_body(&mut self, session: SessionId, body: &TxnBody) {
+        match body {
+            TxnBody::Create { path, acl, .. }
+            | TxnBody::CreateContainer { path, acl, .. }
+            | TxnBody::CreateTtl { path, acl, .. }
+            | TxnBody::SetAcl { path, acl, .. }
+                if *acl != Acl::open() =>
+            {
+                self.restricted.insert(path.clone());
+            }
+            _ => {}
+        }
+        match body {
+            TxnBody::Create { path, ephemeral: true, .. } => {
+                self.ephemerals.insert(path.clone(), session);
+            }
+            TxnBody::Delete { path, .. } => {
+                self.ephemerals.remove(path);
+            }
+            TxnBody::Multi { txns } if txns.iter().all(|t| !matches!(t, TxnBody::Error { .. })) => {
+                txns.iter().for_each(|t| self.follow_body(session, t));
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks the sessions and ephemeral znodes of a server that is at the end of the history.
+    pub fn ephemerals_match(&self, at: Zxid, tree: &Tree) -> Result<(), String> {
+        if at != self.last() {
+            return Ok(());
+        }
+        let there: usize = tree.ephemerals().values().map(BTreeSet::len).sum();
+        if there != self.ephemerals.len() {
+            return Err(format!("there are {there} ephemeral znodes, expected {}", self.ephemerals.len()));
+        }
+        for (session, paths) in tree.ephemerals() {
+            // A real ensemble may have too many to compare after each commit, so they are only counted.
+            let owns = |i: &Inherited| i.orphans.contains(session) || i.sessions.binary_search(session).is_ok();
+            if self.inherited.as_deref().is_some_and(owns) {
+                continue;
+            }
+            for path in paths {
+                match self.ephemerals.get(&**path) {
+                    Some(owner) if owner == session && self.sessions.contains(session) => {}
+                    Some(owner) => {
+                        return Err(format!("{path} belongs to session {session}, but should belong to {owner}"));
+                    }
+                    None => return Err(format!("{path} of session {session} should not exist")),
+                }
+            }
+        }
+        if tree.sessions().len() != self.sessions.len() {
+            return Err(format!("there are {} sessions, expected {}", tree.sessions().len(), self.sessions.len()));
+        }
+        Ok(())
+    }
+}

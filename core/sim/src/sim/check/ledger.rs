@@ -1,0 +1,171 @@
+//! What clients build from znodes, with an invariant for each: sequential names are assigned once, items of a queue and
+//! elements of a set are taken once and never lost, and a counter has the sum of all increments. Only the answers that
+//! clients get are checked.
+
+use crate::sim::command::ClientId;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::client::{Request, Response};
+
+/// The znode whose value clients increment.
+pub(crate) const COUNTER: &str = "/counter";
+/// The parent of a queue's items.
+pub(crate) const QUEUE: &str = "/queue";
+/// The parent of a set's elements.
+pub(crate) const SET: &str = "/set";
+
+/// An item of the queue, or an element of the set.
+#[derive(Clone, Debug, Default)]
+struct Element {
+    /// A client knows that it has created it.
+    added: bool,
+    /// A client knows that it has deleted it.
+    taken: bool,
+    /// The number of deletions without a response.
+    removals: u32,
+}
+
+/// Everything that clients know.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ledger {
+    elements: BTreeMap<String, Element>,
+    /// The number of successful increments.
+    counted: u64,
+    /// The number of increments without a response.
+    unsure: u64,
+    /// The value and version of the counter that each client has read last.
+    read: BTreeMap<ClientId, (u64, i32)>,
+}
+
+fn is_element(path: &str) -> bool {
+    [QUEUE, SET].iter().any(|parent| path.strip_prefix(parent).is_some_and(|rest| rest.starts_with('/')))
+}
+
+impl Ledger {
+    /// A client sends a request.
+    pub fn on_request(&mut self, request: &Request) {
+        match request {
+            Request::SetData { path, .. } if path == COUNTER => self.unsure += 1,
+            Request::Delete { path, .. } if is_element(path) => {
+                self.elements.entry(path.clone()).or_default().removals += 1;
+            }
+            _ => {}
+        }
+    }
+
+    /// A client gets a response.
+    ///
+    /// # Errors
+    /// The violated invariant.
+    pub fn on_response(
+        &mut self,
+        client: ClientId,
+        request: &Request,
+        outcome: &Result<Response, ZkError>,
+    ) -> Result<(), String> {
+        match (request, outcome) {
+            (Request::SetData { path, .. }, outcome) if path == COUNTER => {
+                self.unsure = self.unsure.saturating_sub(1);
+                self.counted += u64::from(outcome.is_ok());
+            }
+            (Request::GetData { path, .. }, Ok(Response::Data(data, stat))) if path == COUNTER => {
+                self.read.insert(client, (number(data.as_deref()), stat.version));
+            }
+            (Request::Create { .. }, Ok(Response::Path(path) | Response::PathStat(path, _))) if is_element(path) => {
+                let element = self.elements.entry(path.clone()).or_default();
+                if core::mem::replace(&mut element.added, true) {
+                    return Err(format!("client {client} gets the name {path}, which was assigned before"));
+                }
+            }
+            (Request::Delete { path, .. }, outcome) if is_element(path) => {
+                let element = self.elements.entry(path.clone()).or_default();
+                element.removals = element.removals.saturating_sub(1);
+                if outcome.is_ok() && core::mem::replace(&mut element.taken, true) {
+                    return Err(format!("client {client} takes {path}, which was taken before"));
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Compares what clients know with the tree.
+    ///
+    /// # Errors
+    /// The violated invariant.
+    pub fn compare(&self, tree: &Tree) -> Result<(), String> {
+        for (path, element) in &self.elements {
+            let there = tree.get(path).is_some();
+            if there && element.taken {
+                return Err(format!("{path} still exists, although a client took it"));
+            }
+            if !there && element.added && !element.taken && element.removals == 0 {
+                return Err(format!("{path} is gone, but no client took it"));
+            }
+        }
+        let value = tree.get(COUNTER).map_or(0, |znode| number(znode.data_slice()));
+        let possible = self.counted..=self.counted + self.unsure;
+        if !possible.contains(&value) {
+            return Err(format!(
+                "the counter is {value}, but should be between {} and {}",
+                possible.start(),
+                possible.end()
+            ));
+        }
+        Ok(())
+    }
+
+    /// The value and version of the counter that a client has read last.
+    pub fn last_read(&self, client: ClientId) -> Option<(u64, i32)> {
+        self.read.get(&client).copied()
+    }
+
+    /// A random element that exists as far as clients know.
+    pub fn some_element(&self, rng: &mut Rng) -> Option<String> {
+        let there: Vec<&String> = self.elements.iter().filter(|(_, e)| e.added && !e.taken).map(|(p, _)| p).collect();
+        rng.pick(&there).map(ToString::to_string)
+    }
+}
+
+fn number(data: Option<&[u8]>) -> u64 {
+    data.and_then(|data| core::str::from_utf8(data).ok()).and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_protocol::wire::op::{CreateMode, OpCode};
+    use zebu_protocol::wire::record::Acl;
+
+    fn create(path: String) -> Request {
+        let flags = CreateMode::PersistentSequential.flags();
+        Request::Create { op: OpCode::Create, path, data: Some(bytes::Bytes::new()), acl: Acl::open(), flags }
+    }
+
+    #[test]
+    fn duplicated_names_and_lost_items_are_detected() {
+        let (a, b) = (ClientId(0), ClientId(1));
+        let add = create(format!("{QUEUE}/item-"));
+        let path = format!("{QUEUE}/item-0000000000");
+        let take = Request::Delete { path: path.clone(), version: -1 };
+        let added = Ok(Response::Path(path));
+        let mut ledger = Ledger::default();
+        assert_eq!(ledger.on_response(a, &add, &added), Ok(()));
+        assert!(ledger.compare(&Tree::new()).unwrap_err().contains("gone"));
+        assert!(ledger.clone().on_response(b, &add, &added).unwrap_err().contains("assigned before"));
+        ledger.on_request(&take);
+        assert_eq!(ledger.compare(&Tree::new()), Ok(()), "a client may have taken it");
+        assert_eq!(ledger.on_response(b, &take, &Ok(Response::Empty)), Ok(()));
+        assert!(ledger.on_response(a, &take, &Ok(Response::Empty)).unwrap_err().contains("taken before"));
+        let count = Request::SetData { path: COUNTER.into(), data: None, version: 0 };
+        ledger.on_request(&count);
+        assert_eq!(ledger.compare(&Tree::new()), Ok(()), "it may have failed");
+        assert_eq!(ledger.on_response(a, &count, &Ok(Response::Empty)), Ok(()));
+        assert!(ledger.compare(&Tree::new()).unwrap_err().contains("counter"));
+    }
+}

@@ -1,0 +1,528 @@
+//! The invariants that are checked after every event, from outside the servers: from what they send, store and commit,
+//! and from the state of their disks and clients.
+
+mod clients;
+mod history;
+pub(crate) mod ledger;
+mod limits;
+mod persistent_watches;
+mod real_time;
+
+use crate::sim::check::ledger::Ledger;
+use crate::sim::disk::Media;
+use crate::sim::process::{Process, Setup};
+pub use crate::sim::rule::Rule;
+use crate::sim::spec::WorldSpec;
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use clients::Clients;
+use history::{History, Mismatch};
+use real_time::RealTime;
+use serde::Serialize;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::effect::{HaltReason, Record, Serving};
+use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
+use zebu_protocol::server::Recovered;
+use zebu_protocol::state_hash::StateHash;
+use zebu_protocol::wire::notification::{Notification, ServerState};
+use zebu_protocol::wire::peer::PeerMsg;
+
+/// The order that is violated if a server delivers `next` directly after `last`.
+fn violated_order(last: Zxid, next: Zxid) -> Option<Rule> {
+    if next.epoch() < last.epoch() {
+        Some(Rule::GlobalPrimaryOrder)
+    } else if !next.follows(last) {
+        Some(Rule::LocalPrimaryOrder)
+    } else {
+        None
+    }
+}
+
+/// The state of one server.
+#[derive(Clone, Debug, Default, Serialize)]
+struct ServerRecord {
+    /// The last zxid that it committed.
+    committed: Zxid,
+    /// The last transaction that it wrote to its log.
+    logged: Zxid,
+    /// The last epoch that it promised on its disk.
+    promised: Epoch,
+    /// The end of its log when it received NEWLEADER, which its acknowledgement covers.
+    initial: Zxid,
+    /// Whether a fault made its disk fail.
+    disk_failed: bool,
+}
+
+/// The state of all checks, with the violations that they found.
+#[derive(Clone, Debug)]
+pub struct Checks {
+    broken: BTreeMap<Rule, String>,
+    /// The first violated invariant.
+    first: Option<Rule>,
+    new_violations: Vec<(Rule, String)>,
+    servers: Vec<ServerRecord>,
+    /// The established leader of each epoch.
+    leaders: BTreeMap<Epoch, ServerId>,
+    /// The server that first synchronised others in each epoch, by its index.
+    candidates: BTreeMap<Epoch, usize>,
+    history: History,
+    clients: Clients,
+    /// Whether the model checks watches instead.
+    pub(crate) model_checks_watches: bool,
+    /// The order in real time, if limits are checked.
+    real_time: Option<Box<RealTime>>,
+    /// What clients know of the queue, the set and the counter, if that is checked.
+    pub(crate) ledger: Option<Box<Ledger>>,
+    /// Committed transactions that were just removed from a disk.
+    cuts: Vec<(usize, Zxid)>,
+}
+
+impl Checks {
+    pub(crate) fn new(spec: &WorldSpec) -> Checks {
+        Checks {
+            broken: BTreeMap::new(),
+            first: None,
+            new_violations: Vec::new(),
+            servers: alloc::vec![ServerRecord::default(); (spec.servers + spec.observers) as usize],
+            leaders: BTreeMap::new(),
+            candidates: BTreeMap::new(),
+            history: History::new(spec.ensemble()),
+            clients: Clients::default(),
+            model_checks_watches: false,
+            real_time: None,
+            ledger: None,
+            cuts: Vec::new(),
+        }
+    }
+
+    /// Sets the initial configuration.
+    pub(crate) fn begins_with(&mut self, members: Ensemble) {
+        self.history = History::new(members);
+    }
+
+    /// Forgets the history while all servers are stopped. A new one begins with the snapshot at `base`, if not zero.
+    pub(crate) fn begin_again(&mut self, members: Ensemble, base: Zxid) {
+        self.begins_with(members);
+        self.leaders.clear();
+        self.candidates.clear();
+        if base > Zxid::ZERO {
+            self.inherit(base, &[], &[]);
+        }
+    }
+
+    /// The last committed transaction.
+    pub(crate) fn last_committed(&self) -> Zxid {
+        self.history.last()
+    }
+
+    /// Begins with the disks of a real ensemble. The snapshot at `base` and the transactions `committed` are committed.
+    pub(crate) fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
+        self.history.inherit(base, committed, disks);
+    }
+
+    /// The sessions of the real ensemble, once there has been a leader.
+    pub(crate) fn inherited_sessions(&self) -> &[SessionId] {
+        self.history.inherited_sessions()
+    }
+
+    /// Ends the checks that only hold with the faults and clients of a sweep.
+    pub(crate) fn end_sweep(&mut self) {
+        self.real_time = None;
+        self.ledger = None;
+    }
+
+    /// Adds a server.
+    pub(crate) fn new_server(&mut self) {
+        self.servers.push(ServerRecord::default());
+    }
+
+    /// The invariants, with the reason if they are violated. Those that only a sweep checks are listed only then.
+    pub fn all(&self) -> impl Iterator<Item = (Rule, Option<&str>)> {
+        // The last ones are only checked in a sweep, the first two of them by the model.
+        let looked_at = |rule: &&Rule| **rule < Rule::AnswersAreRight || self.broken.contains_key(*rule);
+        Rule::ALL.iter().filter(looked_at).map(|rule| (*rule, self.broken.get(rule).map(String::as_str)))
+    }
+
+    /// The violated invariants.
+    pub fn broken(&self) -> impl Iterator<Item = (Rule, &str)> {
+        self.broken.iter().map(|(rule, why)| (*rule, why.as_str()))
+    }
+
+    /// The first violated invariant, and how it was violated.
+    pub fn first(&self) -> Option<(Rule, &str)> {
+        let rule = self.first?;
+        Some((rule, self.broken.get(&rule).map(String::as_str).unwrap_or_default()))
+    }
+
+    /// The committed transactions from the `from`th on.
+    pub(crate) fn committed_from(&self, from: usize) -> impl Iterator<Item = &Bytes> {
+        self.history.txns_from(from)
+    }
+
+    /// How many transactions are committed.
+    pub fn committed(&self) -> usize {
+        self.history.len()
+    }
+
+    pub(crate) fn violate(&mut self, rule: Rule, why: String) {
+        if !self.broken.contains_key(&rule) {
+            self.first.get_or_insert(rule);
+            self.new_violations.push((rule, why.clone()));
+            self.broken.insert(rule, why);
+        }
+    }
+
+    pub(crate) fn has_new_violations(&self) -> bool {
+        !self.new_violations.is_empty()
+    }
+
+    pub(crate) fn take_new_violations(&mut self) -> Vec<(Rule, String)> {
+        core::mem::take(&mut self.new_violations)
+    }
+
+    pub(crate) fn digest_into(&self, d: &mut StateHash) {
+        d.value(&(&self.broken, &self.servers, &self.leaders, &self.candidates, &self.history, &self.clients));
+    }
+
+    /// A server starts from its disk.
+    pub(crate) fn on_start(&mut self, index: usize, recovered: &Recovered, media: &Media) {
+        let logged = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
+        // A learner may have a snapshot of a history that was never committed.
+        let known = !media.foreign && self.history.knows(recovered.snapshot);
+        let committed = if known { recovered.snapshot } else { Zxid::ZERO };
+        self.servers[index] =
+            ServerRecord { committed, logged, promised: recovered.accepted, ..ServerRecord::default() };
+        if known && let Err(why) = self.history.holds_at(recovered.snapshot, recovered.tree.digest()) {
+            self.violate(
+                Rule::CommittedStays,
+                format!("server {} starts from an incorrect snapshot: {why}", index + 1),
+            );
+        }
+    }
+
+    /// A server's process ended.
+    pub(crate) fn on_stop(&mut self, index: usize) {
+        self.servers[index] = ServerRecord::default();
+    }
+
+    /// A server's disk fails because of a fault, so the server may stop itself.
+    pub(crate) fn disk_failed(&mut self, index: usize) {
+        self.servers[index].disk_failed = true;
+    }
+
+    /// A server exits.
+    pub(crate) fn on_halt(&mut self, index: usize, why: &HaltReason) {
+        if !(self.servers[index].disk_failed && matches!(why, HaltReason::Storage(_))) {
+            self.violate(Rule::NoHalt, format!("server {} exits: {why}", index + 1));
+        }
+    }
+
+    /// A server must not change the history of another ensemble.
+    pub(crate) fn check_foreign_write(&mut self, process: &Process, record: &Record) {
+        let change = match record {
+            _ if !process.disk.media.foreign => return,
+            Record::Txn { .. } => "appends to",
+            Record::Truncate { .. } => "truncates",
+            Record::Install { .. } => "replaces",
+            Record::CurrentEpoch(_) => "enters an epoch with",
+            Record::AcceptedEpoch(_) | Record::DiskIntact | Record::Membership(_) => return,
+        };
+        self.violate(Rule::ForeignStaysOut, format!("server {} {change} the data of another ensemble", process.id));
+    }
+
+    /// A server writes a record to its disk.
+    pub(crate) fn on_stored(&mut self, index: usize, leading: bool, record: &Record) {
+        let server = index + 1;
+        let before = self.servers[index].logged;
+        match record {
+            Record::Txn { zxid, txn } => {
+                if !zxid.follows(before) {
+                    self.violate(
+                        Rule::PrimaryOrder,
+                        format!("server {server} logs {zxid} out of order, after {before}"),
+                    );
+                }
+                self.servers[index].logged = *zxid;
+                if leading && let Err(other) = self.history.proposed(*zxid, txn) {
+                    let why =
+                        format!("server {server} proposes {zxid}, but a different transaction with this zxid {other}");
+                    self.violate(Rule::Integrity, why);
+                }
+            }
+            Record::Truncate { to } => self.servers[index].logged = *to,
+            Record::Install { zxid, .. } => self.servers[index].logged = *zxid,
+            Record::AcceptedEpoch(epoch) => self.servers[index].promised = *epoch,
+            Record::CurrentEpoch(_) | Record::DiskIntact | Record::Membership(_) => {}
+        }
+    }
+
+    /// A record becomes durable on a disk; `media` is the state before it.
+    pub(crate) fn on_durable(&mut self, index: usize, media: &Media, record: &Record) {
+        let server = index + 1;
+        match record {
+            Record::Txn { .. } | Record::Membership(_) => {}
+            Record::AcceptedEpoch(epoch) if *epoch < media.accepted => {
+                let why = format!("server {server} promises epoch {epoch} after epoch {}", media.accepted);
+                self.violate(Rule::EpochsOnlyGrow, why);
+            }
+            Record::CurrentEpoch(epoch) if *epoch < media.current => {
+                let why = format!("server {server} enters epoch {epoch} after epoch {}", media.current);
+                self.violate(Rule::EpochsOnlyGrow, why);
+            }
+            Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) | Record::DiskIntact => {}
+            Record::Truncate { to } => {
+                if *to < media.base() {
+                    let why = format!(
+                        "server {server} truncates its log to {to}, but its snapshot goes up to {}",
+                        media.base()
+                    );
+                    self.violate(Rule::CommittedStays, why);
+                }
+                self.record_cut(index, media, *to);
+            }
+            Record::Install { zxid, .. } => self.record_cut(index, media, *zxid),
+        }
+    }
+
+    /// Records the committed transactions after `to`, which are removed from a disk.
+    fn record_cut(&mut self, index: usize, media: &Media, to: Zxid) {
+        let committed = media.entries.iter().filter(|(z, txn)| *z > to && self.history.is_committed(*z, txn));
+        let snapshot = Some(media.base()).filter(|base| *base > to && self.history.knows(*base));
+        self.cuts.extend(committed.map(|(zxid, _)| *zxid).chain(snapshot).map(|zxid| (index, zxid)));
+    }
+
+    /// After disks have changed: a learner may have to remove transactions that its leader commits in the meantime,
+    /// because it gets them again at once. But it must not if its copy is needed for a majority.
+    pub(crate) fn after_writing(&mut self, processes: &[Process]) {
+        for (index, zxid) in core::mem::take(&mut self.cuts) {
+            if let Err(few) = self.history.still_durable(zxid, processes) {
+                let why =
+                    format!("server {} removes committed transaction {zxid}, leaving it on only {few}", index + 1);
+                self.violate(Rule::CommittedStays, why);
+            }
+        }
+    }
+
+    /// A server has made a new snapshot.
+    pub(crate) fn on_snapshot(&mut self, index: usize, upto: Zxid, digest: i64) {
+        if let Err(why) = self.history.holds_at(upto, digest) {
+            self.violate(Rule::CommittedStays, format!("server {} writes an incorrect snapshot: {why}", index + 1));
+        }
+    }
+
+    /// A server sends a packet; `media` is its disk.
+    pub(crate) fn on_sent(&mut self, index: usize, media: &Media, msg: &PeerMsg) {
+        let zxid = match msg {
+            PeerMsg::Ack { zxid } => zxid,
+            PeerMsg::AckEpoch { last, .. } => return self.on_epoch_promise(index, media, *last),
+            PeerMsg::NewLeader { epoch, .. } => return self.on_candidate(index, *epoch),
+            _ => return,
+        };
+        let server = index + 1;
+        if zxid.counter() == 0 {
+            let epoch = zxid.epoch();
+            if media.accepted > epoch {
+                let why = format!("server {server} joins epoch {epoch}, but has promised epoch {}", media.accepted);
+                self.violate(Rule::EpochsOnlyGrow, why);
+            }
+            let initial = self.servers[index].initial;
+            if media.current != epoch || media.last() < initial {
+                let why = format!(
+                    "server {server} acknowledges epoch {epoch} up to {}, but its disk has epoch {} and a log up to {}",
+                    initial,
+                    media.current,
+                    media.last()
+                );
+                self.violate(Rule::DurableBeforeAck, why);
+            }
+        } else if *zxid > media.last() || (*zxid > media.base() && media.entry(*zxid).is_none()) {
+            let why = format!(
+                "server {server} acknowledges {zxid}, but its log on disk only covers {} to {}",
+                media.base(),
+                media.last()
+            );
+            self.violate(Rule::DurableBeforeAck, why);
+        }
+    }
+
+    /// A server synchronises another one, as the leader of this epoch.
+    fn on_candidate(&mut self, index: usize, epoch: Epoch) {
+        let first = *self.candidates.entry(epoch).or_insert(index);
+        if first != index {
+            let why = format!("servers {} and {} both lead epoch {epoch}", first + 1, index + 1);
+            self.violate(Rule::OneCandidatePerEpoch, why);
+        }
+    }
+
+    /// A server promises an epoch to its leader and reports the end of its history.
+    fn on_epoch_promise(&mut self, index: usize, media: &Media, last: Zxid) {
+        let (server, promised) = (index + 1, self.servers[index].promised);
+        if media.accepted != promised {
+            let why = format!(
+                "server {server} promises epoch {promised}, but the accepted epoch on its disk is {}",
+                media.accepted
+            );
+            self.violate(Rule::DurableBeforeAck, why);
+        }
+        self.check_durable_end(server, media, last, "its leader");
+    }
+
+    /// A server votes for itself with the end of its history. It may also have a vote for itself that others remember
+    /// from a time when its log was longer. As a leader it would then refuse every follower with a longer history.
+    pub(crate) fn on_vote(&mut self, index: usize, id: ServerId, media: &Media, note: &Notification) {
+        let own = note.vote.leader == id && note.vote.zxid <= self.servers[index].logged;
+        if note.state == ServerState::Looking && own {
+            self.check_durable_end(index + 1, media, note.vote.zxid, "the others");
+        }
+    }
+
+    /// The end of the history that a server reports must survive a crash. (Zero is always allowed: it requests
+    /// everything.)
+    fn check_durable_end(&mut self, server: usize, media: &Media, last: Zxid, whom: &str) {
+        if last != Zxid::ZERO && last != media.base() && media.entry(last).is_none() {
+            let why = format!(
+                "server {server} tells {whom} that its history ends at {last}, but its log on disk covers {} to {}",
+                media.base(),
+                media.last()
+            );
+            self.violate(Rule::DurableBeforeAck, why);
+        }
+    }
+
+    /// A server receives NEWLEADER. Called before and after it has handled it.
+    pub(crate) fn on_new_leader(&mut self, index: usize) {
+        self.servers[index].initial = self.servers[index].logged;
+    }
+
+    /// A server starts or stops serving clients.
+    pub(crate) fn on_serving(&mut self, index: usize, serving: Option<Serving>, processes: &[Process]) {
+        let Some(serving) = serving else { return };
+        let (process, id) = (&processes[index], processes[index].id);
+        if process.disk.media.foreign {
+            self.violate(Rule::ForeignStaysOut, format!("server {id} serves the data of another ensemble"));
+        }
+        if serving.role != ServerState::Leading {
+            return;
+        }
+        match self.leaders.insert(serving.epoch, id) {
+            Some(other) if other != id => {
+                let why = format!("servers {other} and {id} are both established leaders of epoch {}", serving.epoch);
+                self.violate(Rule::OneLeaderPerEpoch, why);
+            }
+            _ => {}
+        }
+        let Some(server) = &process.server else { return };
+        let own = &server.peer().state().history;
+        if let Some(missing) = self.history.missing_in(own, &process.disk.media, serving.epoch) {
+            let why = format!("server {id} leads epoch {}, but lacks committed transaction {missing}", serving.epoch);
+            self.violate(Rule::LeaderIsComplete, why);
+        }
+    }
+
+    /// Checks a server after a step.
+    pub(crate) fn check_server(&mut self, index: usize, processes: &[Process]) {
+        let process = &processes[index];
+        let Some(server) = &process.server else { return };
+        // Without serving clients, a server may still have to remove transactions.
+        if server.service().serving().is_none() {
+            return;
+        }
+        let own = &server.peer().state().history;
+        let (before, now) = (self.servers[index].committed, own.committed());
+        self.history.adopt(&server.store().0.tree);
+        if now == before {
+            return;
+        }
+        self.servers[index].committed = now;
+        let id = process.id;
+        if now < before {
+            self.violate(
+                Rule::CommittedStays,
+                format!("server {id}'s last committed zxid goes back from {before} to {now}"),
+            );
+            return;
+        }
+        let mut last = before.max(own.base());
+        for entry in own.after(last).take_while(|entry| entry.zxid <= now) {
+            if let Some(rule) = violated_order(last, entry.zxid) {
+                self.violate(rule, format!("server {id} delivers {} directly after {last}", entry.zxid));
+            }
+            last = entry.zxid;
+        }
+        let tree = &server.store().0.tree;
+        if process.setup != Setup::World {
+            self.history.use_list(now, &server.peer().members().committed);
+        }
+        if let Err(Mismatch { rule, why }) = self.history.follow(id, before, now, own, processes) {
+            self.violate(rule, why);
+        }
+        if tree.applied() != now {
+            let why = format!("server {id} has committed up to {now}, but applied up to {}", tree.applied());
+            self.violate(Rule::PrefixConsistency, why);
+        }
+        if let Err(why) = self.history.holds_at(now, tree.digest()) {
+            self.violate(Rule::SameStateAtSameZxid, format!("server {id}: {why}"));
+        }
+        if let Err(why) = self.history.ephemerals_match(now, tree) {
+            self.violate(Rule::EphemeralsFollowSessions, format!("server {id} at {now}: {why}"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_nine_invariants_of_the_specification_are_checked() {
+        let mut named: Vec<&str> = Rule::ALL.iter().filter_map(|rule| rule.tla()).collect();
+        named.sort_unstable();
+        assert_eq!(
+            named,
+            [
+                "Agreement",
+                "GlobalPrimaryOrder",
+                "Integrity",
+                "Leadership1",
+                "Leadership2",
+                "LocalPrimaryOrder",
+                "PrefixConsistency",
+                "PrimaryIntegrity",
+                "TotalOrder"
+            ]
+        );
+        assert!(Rule::ALL.iter().all(|rule| Rule::named(rule.name()) == Some(*rule)));
+        assert_eq!(Rule::named("no-such-rule"), None);
+    }
+
+    #[test]
+    fn a_wrong_order_violates_the_right_invariant() {
+        let z = |epoch, counter| Zxid::new(Epoch(epoch), counter);
+        for (last, next, broken) in [
+            (Zxid::ZERO, z(1, 1), None),
+            (z(1, 1), z(1, 2), None),
+            (z(1, 2), z(3, 1), None),
+            (z(1, 2), z(1, 4), Some(Rule::LocalPrimaryOrder)),
+            (z(1, 2), z(1, 2), Some(Rule::LocalPrimaryOrder)),
+            (z(1, 2), z(2, 2), Some(Rule::LocalPrimaryOrder)),
+            (z(2, 1), z(1, 9), Some(Rule::GlobalPrimaryOrder)),
+        ] {
+            assert_eq!(violated_order(last, next), broken, "{next} after {last}");
+        }
+    }
+
+    #[test]
+    fn two_candidates_of_one_epoch_are_detected() {
+        let mut checks = Checks::new(&WorldSpec::default());
+        checks.on_candidate(2, Epoch(1));
+        checks.on_candidate(2, Epoch(1));
+        checks.on_candidate(4, Epoch(2));
+        assert_eq!(checks.first(), None);
+        checks.on_candidate(0, Epoch(2));
+        assert_eq!(checks.first().map(|(rule, _)| rule), Some(Rule::OneCandidatePerEpoch));
+    }
+}

@@ -1,0 +1,248 @@
+//! Carries out what simulated clients do, and delivers messages to them.
+
+use crate::sim::World;
+use crate::sim::actor::ending_text;
+use crate::sim::command::ClientId;
+use crate::sim::net::{ConnKind, Packet, Payload};
+use crate::sim::trace::{SessionChange, TraceEvent};
+use crate::sim::view::Place;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_client::client::{ClientEvent, ClientOutput, Credential, RequestError, command_line};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::wire::client::{Request, xid};
+
+/// How long a client waits before it connects again.
+pub(super) const REDIAL: Duration = Duration::from_millis(100);
+
+impl World {
+    pub(super) fn on_client_dial(&mut self, id: ClientId, attempt: u32) -> Option<(Place, bool)> {
+        let actor = self.clients.get_mut(&id)?;
+        if !actor.may_dial() || actor.attempt != attempt {
+            return None;
+        }
+        let home = actor.home;
+        let conn = self.net.dial(self.now, ConnKind::Client, Place::Client(id), Place::Server(home), &mut self.queue);
+        self.clients.get_mut(&id)?.conn = Some(conn);
+        Some((Place::Client(id), true))
+    }
+
+    pub(super) fn client_dialled(&mut self, id: ClientId, conn: u64, up: bool) {
+        let now = self.now;
+        let Some(actor) = self.clients.get_mut(&id) else { return };
+        if actor.paused {
+            actor.dialled = Some((conn, up));
+            return;
+        }
+        if actor.conn != Some(conn) {
+            self.close(conn, Place::Client(id), false);
+            return;
+        }
+        if !up {
+            self.client_lost(id, conn);
+            return;
+        }
+        let mut out = Vec::new();
+        actor.client.on_connected(now, &mut out);
+        self.client_outputs(id, out);
+    }
+
+    pub(super) fn deliver_to_client(&mut self, id: ClientId, conn: u64, packet: Packet) {
+        match packet.payload {
+            Payload::Frame(frame) => {
+                self.check_with_model(|model| model.received(id, conn, frame.clone()));
+                let now = self.now;
+                let Some(actor) = self.clients.get_mut(&id).filter(|a| a.conn == Some(conn)) else { return };
+                let mut out = Vec::new();
+                let read = actor.client.on_frame(now, frame, &mut out);
+                if let Err(error) = read {
+                    self.checks.on_client_error(id, &error);
+                    out.push(ClientOutput::Reconnect);
+                }
+                self.client_outputs(id, out);
+            }
+            Payload::Fin => {
+                self.net.remove(conn);
+                self.client_lost(id, conn);
+            }
+            Payload::Syn | Payload::Notification(_) | Payload::Packet(_) => {}
+        }
+    }
+
+    /// A client's timer has expired. Returns whether it only sent a ping.
+    pub(super) fn on_client_timer(&mut self, id: ClientId) -> bool {
+        let now = self.now;
+        let Some(actor) = self.clients.get_mut(&id) else { return true };
+        let mut out = Vec::new();
+        if actor.conn.is_some() {
+            actor.client.on_time(now, &mut out);
+        }
+        self.client_outputs(id, out);
+        !self.on_recipe_time(id)
+    }
+
+    /// A client's connection is gone, or could not be made: it tries the next server.
+    pub(super) fn client_lost(&mut self, id: ClientId, conn: u64) {
+        let servers = self.processes.len() as i64;
+        let Some(actor) = self.clients.get_mut(&id).filter(|a| a.conn == Some(conn)) else { return };
+        actor.conn = None;
+        actor.home = ServerId(actor.home.0 % servers.max(1) + 1);
+        let mut out = Vec::new();
+        actor.client.on_disconnected(&mut out);
+        self.client_outputs(id, out);
+        self.redial(id, REDIAL);
+    }
+
+    /// The client closes its connection.
+    pub(super) fn leave_server(&mut self, id: ClientId) {
+        let Some(actor) = self.clients.get_mut(&id) else { return };
+        let Some(conn) = actor.conn.take() else { return };
+        let mut out = Vec::new();
+        actor.client.on_disconnected(&mut out);
+        self.close(conn, Place::Client(id), false);
+        self.client_outputs(id, out);
+    }
+
+    /// Sends the requests that waited for a connection.
+    pub(super) fn flush_client(&mut self, id: ClientId) {
+        let now = self.now;
+        loop {
+            let Some(actor) = self.clients.get_mut(&id) else { return };
+            if !actor.client.is_served() {
+                return;
+            }
+            // `addauth` packets have no xid of their own, so only one may be pending.
+            let proof = actor.waiting.front().is_some_and(|(request, _)| matches!(request, Request::Auth { .. }));
+            if proof && actor.lines.contains_key(&xid::AUTH) {
+                return;
+            }
+            let Some((request, text)) = actor.waiting.pop_front() else { return };
+            let mut out = Vec::new();
+            let asked = match request {
+                // The client also repeats it on every later connection.
+                Request::Auth { scheme, auth } => {
+                    actor.client.authenticate(now, Credential { scheme, auth }, &mut out).map(|()| xid::AUTH)
+                }
+                request => actor.client.ask(now, request, &mut out),
+            };
+            if let Ok(xid) = asked {
+                if let Some((_, request)) = actor.client.pending().last() {
+                    self.checks.on_request(id, xid, request);
+                }
+                actor.numbered(xid);
+                actor.lines.insert(xid, text.clone());
+                let server = Some(actor.home);
+                self.record(|| TraceEvent::Asked { client: id, server, line: text });
+            }
+            self.client_outputs(id, out);
+        }
+    }
+
+    pub(super) fn client_outputs(&mut self, id: ClientId, outputs: Vec<ClientOutput>) {
+        for output in outputs {
+            match output {
+                ClientOutput::Send(frame) => {
+                    let Some(conn) = self.clients.get(&id).and_then(|a| a.conn) else { continue };
+                    self.check_with_model(|model| model.sent(id, conn, frame.slice(4..)));
+                    self.send(conn, Place::Client(id), Payload::Frame(frame.slice(4..)));
+                }
+                ClientOutput::Reconnect => {
+                    let servers = self.processes.len() as i64;
+                    self.leave_server(id);
+                    if let Some(actor) = self.clients.get_mut(&id) {
+                        actor.home = ServerId(actor.home.0 % servers.max(1) + 1);
+                    }
+                    self.redial(id, REDIAL);
+                }
+                ClientOutput::Event(event) => self.client_event(id, event),
+            }
+        }
+        if let Some(actor) = self.clients.get_mut(&id) {
+            actor.set_timer();
+        }
+    }
+
+    fn client_event(&mut self, id: ClientId, event: ClientEvent) {
+        let Some(actor) = self.clients.get_mut(&id) else { return };
+        let home = actor.home;
+        self.checks.on_client_event(self.now, id, home, &event);
+        match event {
+            ClientEvent::Connected { session, fresh, .. } => {
+                let what = if fresh { SessionChange::Opened } else { SessionChange::Resumed { server: home } };
+                self.record(|| TraceEvent::Session { client: id, session, what });
+                self.flush_client(id);
+                self.recipe(id, |recipe, now, out| recipe.on_connected(now, session, fresh, out));
+            }
+            ClientEvent::Answer { xid, zxid, outcome, .. } => {
+                let line = actor.lines.remove(&xid).unwrap_or_default();
+                let answer = command_line::answer(&outcome);
+                actor.answered(Some(xid), answer.clone(), outcome.is_err());
+                let error = outcome.as_ref().err().copied();
+                self.record(|| TraceEvent::Answered { client: id, line, answer, error, zxid: Some(zxid) });
+                self.on_recipe_answer(id, xid, outcome.map(|r| (zxid, r)).map_err(RequestError::Refused));
+            }
+            ClientEvent::Unanswered { xid, .. } => {
+                let line = actor.lines.remove(&xid).unwrap_or_default();
+                let error = ZkError::ConnectionLoss;
+                actor.answered(Some(xid), error.to_string(), true);
+                self.record(|| TraceEvent::Answered {
+                    client: id,
+                    line,
+                    answer: error.to_string(),
+                    error: Some(error),
+                    zxid: None,
+                });
+                self.on_recipe_answer(id, xid, Err(RequestError::Lost));
+            }
+            ClientEvent::Watch { event, .. } => {
+                actor.watch_event(command_line::event(&event));
+                self.record(|| TraceEvent::WatchFired {
+                    client: id,
+                    kind: event.kind,
+                    path: event.path.as_ref().into(),
+                });
+                self.recipe(id, |recipe, now, out| recipe.on_watch(now, &event, out));
+            }
+            ClientEvent::Auth { accepted, .. } => {
+                // Credentials that are repeated on a later connection were answered before.
+                if let Some(line) = actor.lines.remove(&xid::AUTH) {
+                    let error = (!accepted).then_some(ZkError::AuthFailed);
+                    let answer = error.map_or_else(|| "ok".into(), |e| e.text().to_string());
+                    actor.answered(Some(xid::AUTH), answer.clone(), !accepted);
+                    self.record(|| TraceEvent::Answered { client: id, line, answer, error, zxid: None });
+                }
+                self.flush_client(id);
+            }
+            ClientEvent::Disconnected => {
+                let trusted = actor.client.trusted_until();
+                if let Some(session) = actor.client.session() {
+                    self.record(|| TraceEvent::Session { client: id, session, what: SessionChange::Disconnected });
+                }
+                self.recipe(id, |recipe, now, out| recipe.on_disconnected(now, trusted, out));
+            }
+            ClientEvent::Over(ending) => {
+                let left: Vec<String> = actor.waiting.drain(..).map(|(_, line)| line).collect();
+                for _ in left {
+                    actor.answered(None, ending_text(ending).into(), true);
+                }
+                let session = actor.client.session();
+                let conn = actor.conn.take();
+                if let Some(conn) = conn {
+                    self.close(conn, Place::Client(id), false);
+                }
+                let what = match ending {
+                    zebu_client::client::Ending::Expired => SessionChange::Expired,
+                    zebu_client::client::Ending::Closed => SessionChange::Closed,
+                    zebu_client::client::Ending::AuthFailed => SessionChange::Disconnected,
+                };
+                if let Some(session) = session {
+                    self.record(|| TraceEvent::Session { client: id, session, what });
+                }
+                self.recipe(id, |recipe, now, out| recipe.on_over(now, ending, out));
+                self.reopen_session(id, ending);
+            }
+        }
+    }
+}

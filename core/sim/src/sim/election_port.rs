@@ -1,0 +1,95 @@
+//! The election port of simulated servers: one connection to each other server, over which notifications go.
+
+use crate::sim::World;
+use crate::sim::net::{ConnKind, Payload};
+use crate::sim::rule::Rule;
+use crate::sim::spec::{Fidelity, FirstVote};
+use crate::sim::view::Place;
+use alloc::format;
+use bytes::BytesMut;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::notification::Notification;
+
+impl World {
+    pub(super) fn notify(&mut self, index: usize, to: ServerId, note: Notification) {
+        let server = self.processes[index].id;
+        if self.spec.fidelity == Fidelity::Bytes {
+            let mut out = BytesMut::new();
+            note.encode(&mut out);
+            if Notification::decode(out.freeze()).as_ref() != Ok(&note) {
+                self.checks.violate(
+                    Rule::CodecRoundTrip,
+                    format!("a notification of server {server} changed when encoded and decoded: {note:?}"),
+                );
+            }
+        }
+        let election_conn = self.processes[index].election_conns.entry(to).or_default();
+        election_conn.last = Some(note.clone());
+        if let Some(conn) = election_conn.conn {
+            self.send(conn, Place::Server(server), Payload::Notification(note));
+            return;
+        }
+        election_conn.waiting = Some(note);
+        if !election_conn.dialling {
+            election_conn.dialling = true;
+            let (from, to) = (Place::Server(server), Place::Server(to));
+            self.net.dial(self.now, ConnKind::Election, from, to, &mut self.queue);
+        }
+    }
+
+    /// This end of an election connection is open. See [`FirstVote`] for the first notification on it.
+    pub(super) fn on_election_connected(&mut self, index: usize, peer: Option<Place>, conn: u64) {
+        let Some(Place::Server(to)) = peer else { return };
+        let server = self.processes[index].id;
+        let process = &mut self.processes[index];
+        if !process.is_running() {
+            return;
+        }
+        let election_conn = process.election_conns.entry(to).or_default();
+        election_conn.dialling = false;
+        let first = self.spec.first_vote;
+        let current = election_conn.conn.filter(|other| first.is_old() || *other > conn).unwrap_or(conn);
+        let replaced = election_conn.conn.replace(current).filter(|_| !first.is_old()).map(|other| other.min(conn));
+        let is_used = first.is_old() || current == conn;
+        let old = if is_used { election_conn.waiting.take().or_else(|| election_conn.last.clone()) } else { None };
+        if let Some(replaced) = replaced {
+            // If both servers have connected at once, both ends keep the same connection.
+            self.close(replaced, Place::Server(server), false);
+        }
+        if !is_used {
+            return;
+        }
+        if let Some(note) = old.filter(|_| first != FirstVote::Present) {
+            self.send(conn, Place::Server(server), Payload::Notification(note));
+        }
+        if first != FirstVote::Old {
+            self.drive(index, Input::ElectionConnected { with: to });
+        }
+    }
+
+    /// Whether a server accepts notifications from this election connection.
+    pub(super) fn accepts_notification(&self, index: usize, from: ServerId, conn: u64) -> bool {
+        let current = self.processes[index].election_conns.get(&from).and_then(|election_conn| election_conn.conn);
+        self.spec.first_vote.is_old() || current == Some(conn)
+    }
+
+    /// An election connection could not be made. `refused`: the other machine is up, but its server isn't running.
+    pub(super) fn on_election_dial_failed(&mut self, index: usize, to: ServerId, refused: bool) {
+        if let Some(election_conn) = self.processes[index].election_conns.get_mut(&to) {
+            election_conn.dialling = false;
+        }
+        if refused && self.spec.settles_early {
+            self.drive(index, Input::Refused { by: to });
+        }
+    }
+
+    pub(super) fn on_election_closed(&mut self, index: usize, peer: Option<Place>, conn: u64) {
+        let Some(Place::Server(from)) = peer else { return };
+        if let Some(election_conn) = self.processes[index].election_conns.get_mut(&from)
+            && election_conn.conn == Some(conn)
+        {
+            election_conn.conn = None;
+        }
+    }
+}

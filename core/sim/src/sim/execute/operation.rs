@@ -1,0 +1,196 @@
+//! Carries out what an operator does to configurations and data directories.
+
+use crate::sim::command::{ClientId, Command, MemberList, Operation};
+use crate::sim::disk::Media;
+use crate::sim::fault::bound;
+use crate::sim::process::{Process, Setup};
+use crate::sim::rule::Rule;
+use crate::sim::spec::{StartMode, WorldSpec};
+use crate::sim::{CommandError, World};
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::iter;
+use zebu_protocol::config::{Ensemble, Membership};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::lineage::Lineage;
+use zebu_protocol::wire::client::Request;
+
+/// The client that requests reconfigurations.
+pub(in crate::sim) const OPERATOR: ClientId = ClientId(1_000_001);
+
+/// How many epochs a restored ensemble skips, as with `zebu restore`.
+const SKIPPED_EPOCHS: i64 = 1000;
+
+/// How much earlier another ensemble may have run.
+const DAY_MS: u64 = 86_400_000;
+
+impl World {
+    /// From now on servers start with a lineage, like real ones.
+    pub(crate) fn expect_operator(&mut self) {
+        self.has_operator = true;
+    }
+
+    pub(super) fn check_operation(&self, index: usize, what: &Operation) -> Result<(), CommandError> {
+        let process = &self.processes[index];
+        let (server, media) = (process.id, &process.disk.media);
+        let require = |holds: bool, why| if holds { Ok(()) } else { Err(CommandError::CantOperate { server, why }) };
+        let all_stopped = || require(!self.processes.iter().any(Process::is_running), "stop all servers first");
+
+        match what {
+            Operation::Backup => require(process.serves(), "it doesn't serve clients"),
+            Operation::Reconfig(_) if !self.spec.reconfig => Err(CommandError::FixedMembers),
+            Operation::Reconfig(list) => self.check_list(list).and(require(process.is_running(), "start it first")),
+            _ if process.is_running() => require(false, "stop it first"),
+            Operation::Configure(list) => self.check_list(list).and(require(list.contains(server), "it isn't listed")),
+            Operation::ForeignDirectory { epoch: 0, .. } => Err(CommandError::TooLittle { least: 1 }),
+            Operation::Standalone
+            | Operation::ForeignDirectory { .. }
+            | Operation::DeleteLineage
+            | Operation::CopyDirectory => Ok(()),
+            Operation::LeaveBehind => all_stopped(),
+            Operation::PutCopyBack => require(process.copy.is_some(), "copy its directory first"),
+            Operation::DeleteLog(epoch) => {
+                require(media.entries.iter().any(|(zxid, _)| zxid.epoch() == *epoch), "it has no log of that epoch")
+            }
+            Operation::DeleteSnapshot => require(media.snapshot.is_some(), "it has no snapshot"),
+            Operation::Restore => all_stopped().and(require(self.backup.is_some(), "make a backup first")),
+        }
+    }
+
+    fn check_list(&self, list: &MemberList) -> Result<(), CommandError> {
+        match list.ids().find(|id| self.index(*id).is_none()) {
+            Some(server) => Err(CommandError::NoSuchServer { server, servers: self.processes.len() }),
+            None if list.voters.is_empty() => Err(CommandError::TooLittle { least: 1 }),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn operate(&mut self, index: usize, what: &Operation) {
+        self.expect_operator();
+        let process = &mut self.processes[index];
+        let server = process.id;
+        match what {
+            Operation::Configure(list) => process.configure(Setup::Listed, list.ensemble(&self.spec)),
+            Operation::Standalone => {
+                let alone = MemberList { voters: Vec::from([server]), ..MemberList::default() };
+                process.configure(Setup::Standalone, alone.ensemble(&self.spec));
+            }
+            Operation::Reconfig(list) => self.request_members(server, list),
+            Operation::ForeignDirectory { epoch, writes } => match self.foreign_directory(index, *epoch, *writes) {
+                Some(media) => self.processes[index].disk.replace(media),
+                None => self.violate(Rule::Progress, "another ensemble, without faults, answers no writes".into()),
+            },
+            Operation::LeaveBehind => {
+                process.disk.media.foreign = true;
+                self.begin_history(Zxid::ZERO);
+            }
+            Operation::CopyDirectory => process.copy = Some(Box::new(process.disk.media.clone())),
+            Operation::PutCopyBack => {
+                if let Some(copy) = process.copy.clone() {
+                    process.disk.replace(*copy);
+                }
+            }
+            Operation::DeleteLog(epoch) => process.disk.delete_log(*epoch),
+            Operation::DeleteSnapshot => process.disk.delete_snapshot(),
+            Operation::DeleteLineage => process.disk.media.lineage = Lineage::default(),
+            Operation::Backup => self.backup = restored_directory(process).map(Box::new),
+            Operation::Restore => {
+                let Some(backup) = self.backup.clone() else { return };
+                let base = backup.base();
+                process.disk.replace(*backup);
+                self.begin_history(base);
+            }
+        }
+    }
+
+    fn request_members(&mut self, server: ServerId, list: &MemberList) {
+        if self.client_is_over(OPERATOR) {
+            self.connect(OPERATOR, server);
+        }
+        let members = Some(list.ensemble(&self.spec).lines().trim_end().replace('\n', ","));
+        self.ask_as_superuser(OPERATOR, Request::Reconfig { joining: None, leaving: None, members, config: -1 });
+    }
+
+    /// A new history begins with the snapshot at `base`. Clients end, since they remember the old one.
+    fn begin_history(&mut self, base: Zxid) {
+        for client in self.clients.keys().copied().collect::<Vec<_>>() {
+            self.kill_client(client);
+        }
+        self.checks.begin_again(self.spec.ensemble(), base);
+    }
+
+    /// Runs another ensemble with the member list of this server, and returns the directory of its counterpart.
+    fn foreign_directory(&mut self, index: usize, epoch: u16, writes: u8) -> Option<Media> {
+        let (seed, servers) = (self.rng.next_u64(), self.processes.len() as u32);
+        let WorldSpec { reconfig, snap_count, first_vote, .. } = self.spec;
+        let usual = WorldSpec { start: StartMode::None, trace: false, ..WorldSpec::default() };
+        let mut other = World::new(WorldSpec { seed, servers, reconfig, snap_count, first_vote, ..usual });
+
+        other.expect_operator();
+        let began =
+            self.processes[index].clock.now(self.now).wall_ms - self.rng.between(DAY_MS / 2, DAY_MS).cast_signed();
+        let members = self.config_of(index).ensemble.with_version(0);
+        for process in &mut other.processes {
+            process.configure(Setup::Listed, members.clone());
+            process.clock.begin_after(began);
+        }
+        other.serve_once(&members, index, if epoch == 1 { writes } else { 0 })?;
+
+        if epoch > 1 {
+            for process in &mut other.processes {
+                process.disk.media.accepted = process.disk.media.accepted.max(Epoch(i64::from(epoch) - 1));
+            }
+            other.serve_once(&members, index, writes)?;
+        }
+
+        let mut media = other.processes.swap_remove(index).disk.media;
+        media.foreign = true;
+        Some(media)
+    }
+
+    /// Starts the members, writes through one of them, and stops them.
+    fn serve_once(&mut self, members: &Ensemble, index: usize, writes: u8) -> Option<()> {
+        let end = self.now + bound(&self.spec);
+        for (server, _) in members.members() {
+            self.command(&Command::Restart { server }).ok()?;
+        }
+        while self.processes.iter().any(|process| process.is_running() && !process.serves()) {
+            self.step_within(Some(end))?;
+        }
+
+        self.connect(OPERATOR, self.processes[index].id);
+        for line in iter::once("create /foreign".into()).chain((0..writes).map(|n| format!("set /foreign {n}"))) {
+            self.command(&Command::Ask { client: OPERATOR, line, via: None }).ok()?;
+        }
+        while self.open_requests(OPERATOR) > 0 || self.processes[index].disk.waiting().1 > 0 {
+            self.step_within(Some(end))?;
+        }
+
+        self.kill_client(OPERATOR);
+        members.members().try_for_each(|(server, _)| self.command(&Command::Kill { server }).ok())
+    }
+
+    /// Whether `to` listens on the ports that `from` has for it. A server that isn't listed has told its ports.
+    pub(in crate::sim) fn knows_ports(&self, from: ServerId, to: ServerId) -> bool {
+        let process = |id| self.index(id).map(|index| &self.processes[index]);
+        let address = |id| {
+            let members: &Membership = process(id)?.server.as_ref()?.peer().members();
+            members.in_force().find_map(|ensemble| ensemble.member(to)).map(|member| &member.address)
+        };
+        process(to).is_some_and(|process| process.setup != Setup::Standalone)
+            && address(from).zip(address(to)).is_none_or(|(dialled, bound)| dialled == bound)
+    }
+}
+
+/// The directory that `zebu restore` makes from a backup of this server: epoch 0, and a zxid from the content.
+fn restored_directory(process: &Process) -> Option<Media> {
+    let mut tree = process.server.as_ref()?.store().0.tree.clone();
+    tree.install_config(Bytes::new(), 0, 0);
+
+    let mut media = Media::default();
+    media.accepted = Epoch(tree.applied().epoch().0 + SKIPPED_EPOCHS);
+    media.snapshot = Some((Zxid::new(Epoch(0), (tree.digest() as u32).max(1)), tree.write_body()));
+    Some(media)
+}

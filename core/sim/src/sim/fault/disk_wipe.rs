@@ -1,0 +1,84 @@
+//! Wiped disks in a sweep: a server restarts with an empty disk, without its promises and acknowledgements.
+//!
+//! The voters whose disks are complete always stay a quorum; otherwise nobody could know what is lost. And no disk is
+//! wiped before every voter has a history: among servers with empty disks it would look like a first start.
+
+use crate::sim::World;
+use crate::sim::command::{Command, DiskDamage};
+use crate::sim::spec::Span;
+use alloc::vec::Vec;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+
+/// The wiped disks of one seed.
+#[derive(Clone)]
+pub(crate) struct DiskWipes {
+    rng: Rng,
+    gap: Span,
+    next: Instant,
+    /// Voters whose disk was wiped and isn't complete again.
+    incomplete: BTreeSet<ServerId>,
+}
+
+impl DiskWipes {
+    /// Draws them. A quarter of the seeds have some.
+    pub fn draw(seed: u64) -> Option<DiskWipes> {
+        let mut rng = Rng::new(seed).fork(85);
+        if rng.below(4) > 0 {
+            return None;
+        }
+        let pace = rng.between(1, 8);
+        let gap = Span::millis(100 * pace, 800 * pace);
+        let next = Instant::ZERO + gap.draw(&mut rng);
+        Some(DiskWipes { rng, gap, next, incomplete: BTreeSet::new() })
+    }
+
+    /// When the next disk is wiped, or wiped servers restart.
+    pub fn next_at(&self) -> Instant {
+        self.next
+    }
+
+    /// Wipes a disk, or restarts the servers with wiped disks. Does nothing if that doesn't fit the state of the world.
+    pub fn act(&mut self, world: &mut World) {
+        self.next = world.now() + self.gap.draw(&mut self.rng);
+        self.incomplete.retain(|id| !is_complete(world, *id));
+        if !self.incomplete.is_empty() && self.rng.below(2) == 0 {
+            for server in self.incomplete.clone() {
+                let _ = world.command(&Command::Restart { server });
+            }
+            return;
+        }
+        let servers: Vec<ServerId> = world.server_ids().collect();
+        let Some(server) = self.rng.pick(&servers).copied() else { return };
+        if !self.may_wipe(world, server) {
+            return;
+        }
+        let _ = world.command(&Command::Kill { server });
+        if world.command(&Command::Damage { server, what: DiskDamage::Everything }).is_ok() {
+            if world.spec().ensemble().is_voter(server) {
+                self.incomplete.insert(server);
+            }
+            if self.rng.below(2) == 0 {
+                let _ = world.command(&Command::Restart { server });
+            }
+        }
+    }
+
+    /// Whether the voters with complete disks are a quorum without this one.
+    fn may_wipe(&self, world: &World, server: ServerId) -> bool {
+        let ensemble = world.spec().ensemble();
+        let rest: BTreeSet<ServerId> =
+            ensemble.voters().filter(|id| *id != server && !self.incomplete.contains(id)).collect();
+        ensemble.has_quorum(&rest) && rest.iter().all(|id| world.has_history(*id))
+    }
+}
+
+/// Whether its disk has everything that it may have acknowledged. Only a running server knows.
+fn is_complete(world: &World, server: ServerId) -> bool {
+    let running = world.index(server).and_then(|i| world.processes[i].server.as_ref());
+    running.is_some_and(|running| running.peer().state().integrity == DiskIntegrity::Intact)
+        && world.has_history(server)
+}

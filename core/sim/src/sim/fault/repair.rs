@@ -1,0 +1,80 @@
+//! Ends faults, everywhere or for a quorum only.
+
+use crate::sim::World;
+use crate::sim::command::{ClientId, Command};
+use alloc::vec::Vec;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::id::{Epoch, ServerId};
+use zebu_protocol::rng::Rng;
+
+impl World {
+    /// Whether a server's disk has everything that the server may have acknowledged.
+    pub(in crate::sim) fn is_complete(&self, server: ServerId) -> bool {
+        self.index(server).is_some_and(|index| {
+            let media = &self.processes[index].disk.media;
+            !media.lost_data && DiskIntegrity::of_disk(media.current, media.last()) == DiskIntegrity::Intact
+        })
+    }
+
+    /// Whether a server has ever been in an epoch, according to its disk.
+    pub(in crate::sim) fn has_history(&self, server: ServerId) -> bool {
+        self.index(server).is_some_and(|index| self.processes[index].disk.media.current > Epoch(0))
+    }
+
+    /// Repairs a server's disk and restarts its process.
+    pub(in crate::sim) fn mend_server(&mut self, server: ServerId) {
+        let _ = self.command(&Command::DiskDelay { server, millis: 0 });
+        self.hang_disk(server, false);
+        let _ = self.command(&Command::Resume { server });
+        self.clear_disk_fault(server);
+        self.update_config(server);
+        let _ = self.command(&Command::Restart { server });
+    }
+
+    /// Makes a client use only these servers.
+    pub(in crate::sim) fn keep_client_at(&mut self, client: ClientId, servers: &BTreeSet<ServerId>) {
+        let Some(home) = self.clients.get(&client).map(|actor| actor.home) else { return };
+        let next = servers.range(home..).next().or(servers.first());
+        if let Some(server) = next.filter(|server| **server != home) {
+            self.move_client(client, *server);
+        }
+    }
+
+    /// Repairs these servers and the links between them. Each of the others stays as it is, or fails partly: the
+    /// repaired servers still hear it, or it hears them.
+    pub(in crate::sim) fn mend_only(&mut self, quorum: &BTreeSet<ServerId>, rng: &mut Rng) {
+        let all: Vec<ServerId> = self.server_ids().collect();
+        for (from, to) in all.iter().flat_map(|from| all.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to)
+        {
+            let repaired = [from, to].into_iter().filter(|end| quorum.contains(end)).count();
+            if repaired == 2 {
+                let _ = self.command(&Command::Heal { from, to, both: false });
+            }
+            // A leader that is not repaired may remain. If its links were slow, some sessions would always expire before
+            // a write is answered.
+            if repaired > 0 {
+                let _ = self.command(&Command::Delay { from, to, millis: 0 });
+            }
+        }
+        quorum.iter().for_each(|server| self.mend_server(*server));
+        let others: Vec<ServerId> = self.server_ids().filter(|server| !quorum.contains(server)).collect();
+        for server in others {
+            match rng.below(5) {
+                0 => {
+                    let _ = self.command(&Command::Kill { server });
+                }
+                1 => {
+                    let _ = self.command(&Command::Pause { server });
+                }
+                2 => self.hang_disk(server, true),
+                way => {
+                    for well in quorum {
+                        let (from, to) = if way == 3 { (server, *well) } else { (*well, server) };
+                        let _ = self.command(&Command::Cut { from, to, both: false });
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Draws the failure modes of a seed, and when they happen.
+
+use crate::sim::World;
+use crate::sim::command::Command;
+use crate::sim::fault::network::DeadConnections;
+use crate::sim::fault::{FailureMode, FailureModes};
+use crate::sim::spec::{Hazards, Span, WorldSpec};
+use crate::sim::trace::TraceEvent;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+
+/// The failure modes of a seed. Each of the allowed ones is in a third of the seeds, independently of the others.
+pub(crate) fn draw(seed: u64, of: FailureModes) -> FailureModes {
+    let drawn = |mode: &FailureMode| of.has(*mode) && Rng::new(seed).fork(100 + *mode as u64).below(3) == 0;
+    FailureMode::ALL.iter().copied().filter(drawn).collect()
+}
+
+/// How these failure modes change the machines and the network of a seed's world.
+pub(crate) fn hazards(seed: u64, modes: FailureModes, spec: &WorldSpec) -> Hazards {
+    if modes == FailureModes::NONE {
+        return Hazards::default();
+    }
+    let mut rng = Rng::new(seed).fork(92);
+    let sector = if rng.below(2) == 0 { 512 } else { 4096 };
+    let most = rng.between(1, sync_ms(spec));
+    Hazards {
+        sector: if modes.has(FailureMode::PowerCut) { sector } else { 0 },
+        work: if modes.has(FailureMode::BusyServer) { Span::millis(0, most) } else { Span::millis(0, 0) },
+        // The same as in the native server, for its election connections.
+        dead_after_ms: 5_000,
+    }
+}
+
+/// How long a leader and its followers wait for each other, milliseconds.
+fn sync_ms(spec: &WorldSpec) -> u64 {
+    u64::from(spec.tick_ms) * u64::from(spec.sync_limit)
+}
+
+/// What ends a failure.
+#[derive(Clone, Copy, Debug)]
+enum End {
+    Restart(ServerId),
+    Resume(ServerId),
+    DiskGoesOn(ServerId),
+}
+
+/// The scheduled failures of one seed.
+#[derive(Clone)]
+pub(crate) struct FaultSchedule {
+    rng: Rng,
+    kinds: Vec<FailureMode>,
+    gap: Span,
+    next: Instant,
+    ends: BTreeMap<(Instant, u32), End>,
+    count: u32,
+}
+
+impl FaultSchedule {
+    /// Draws the schedule; `None` if no failure mode of the seed needs one.
+    pub fn draw(seed: u64, modes: FailureModes) -> Option<FaultSchedule> {
+        use FailureMode::{BusyServer, DeadConnection, HungDisk, MixedLists, PowerCut};
+        let mut rng = Rng::new(seed).fork(87);
+        let strikes = [PowerCut, DeadConnection, BusyServer, HungDisk, MixedLists];
+        let kinds: Vec<FailureMode> = strikes.into_iter().filter(|mode| modes.has(*mode)).collect();
+        if kinds.is_empty() {
+            return None;
+        }
+        let pace = rng.between(1, 8);
+        let gap = Span::millis(100 * pace, 600 * pace);
+        let next = Instant::ZERO + gap.draw(&mut rng);
+        Some(FaultSchedule { rng, kinds, gap, next, ends: BTreeMap::new(), count: 0 })
+    }
+
+    /// When the next failure starts or ends.
+    pub fn next_at(&self) -> Instant {
+        self.ends.keys().next().map_or(self.next, |(at, _)| (*at).min(self.next))
+    }
+
+    /// Starts and ends the failures that are due.
+    pub fn act(&mut self, world: &mut World) {
+        let now = world.now();
+        while let Some(entry) = self.ends.first_entry()
+            && entry.key().0 <= now
+        {
+            end(world, entry.remove());
+        }
+        if self.next <= now {
+            self.begin(world);
+            self.next = now + self.gap.draw(&mut self.rng);
+        }
+    }
+
+    fn ends_within(&mut self, now: Instant, most_ms: u64, what: End) {
+        self.count += 1;
+        let at = now + Duration::from_millis(self.rng.between(1, most_ms));
+        self.ends.insert((at, self.count), what);
+    }
+
+    fn begin(&mut self, world: &mut World) {
+        let (now, sync_timeout) = (world.now(), sync_ms(world.spec()));
+        let servers: Vec<ServerId> = world.server_ids().collect();
+        let Some(kind) = self.rng.pick(&self.kinds).copied() else { return };
+        let Some(mut a) = self.rng.pick(&servers).copied() else { return };
+        if self.rng.below(2) == 0 {
+            a = world.leader().unwrap_or(a);
+        }
+        match kind {
+            FailureMode::PowerCut => {
+                world.cut_power(&servers);
+                // The machines restart together, or one by one.
+                let spread = if self.rng.below(2) == 0 { 1 } else { sync_timeout };
+                servers.into_iter().for_each(|server| self.ends_within(now, spread, End::Restart(server)));
+            }
+            FailureMode::DeadConnection => {
+                let which = if self.rng.below(3) == 0 { DeadConnections::All } else { DeadConnections::Idle };
+                let both = self.rng.below(2) == 0;
+                let everybody = self.rng.below(2) == 0;
+                let others: Vec<ServerId> = servers.into_iter().filter(|server| *server != a).collect();
+                let Some(b) = self.rng.pick(&others).copied() else { return };
+                for b in others.into_iter().filter(|other| everybody || *other == b) {
+                    world.kill_connections(a, b, both, which);
+                }
+            }
+            FailureMode::BusyServer => {
+                if world.command(&Command::Pause { server: a }).is_ok() {
+                    self.ends_within(now, sync_timeout, End::Resume(a));
+                }
+            }
+            FailureMode::HungDisk => {
+                world.hang_disk(a, true);
+                self.ends_within(now, sync_timeout * 4, End::DiskGoesOn(a));
+            }
+            FailureMode::MixedLists => {
+                world.update_config(a);
+                self.ends_within(now, sync_timeout, End::Restart(a));
+            }
+            FailureMode::LateClients | FailureMode::PartialRepair => {}
+        }
+    }
+}
+
+fn end(world: &mut World, what: End) {
+    match what {
+        End::Restart(server) => {
+            let _ = world.command(&Command::Restart { server });
+        }
+        End::Resume(server) => {
+            let _ = world.command(&Command::Resume { server });
+        }
+        End::DiskGoesOn(server) => world.hang_disk(server, false),
+    }
+}
+
+/// When the first client of a seed connects.
+pub(crate) fn first_client(seed: u64, modes: FailureModes) -> Instant {
+    let wait = if modes.has(FailureMode::LateClients) { Rng::new(seed).fork(88).between(500, 6_000) } else { 0 };
+    Instant::ZERO + Duration::from_millis(wait)
+}
+
+impl World {
+    /// Cuts the power of these servers at once. Servers that don't run are skipped.
+    fn cut_power(&mut self, servers: &[ServerId]) {
+        let names: Vec<String> = servers.iter().map(ToString::to_string).collect();
+        self.record(|| TraceEvent::Failure { what: format!("power fails at servers {}", names.join(", ")) });
+        for server in servers {
+            if let Some(index) = self.index(*server).filter(|index| self.processes[*index].is_running()) {
+                self.kill(index, true);
+            }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Servers that are busy for a while, and disks that hang.
+
+use crate::sim::World;
+use crate::sim::queue::Due;
+use crate::sim::trace::TraceEvent;
+use crate::sim::view::Place;
+use alloc::format;
+use core::time::Duration;
+use zebu_protocol::id::ServerId;
+
+impl World {
+    /// Keeps a server busy: messages to it and its timers wait.
+    fn keep_busy(&mut self, index: usize, time: Duration) {
+        let process = &mut self.processes[index];
+        if process.paused || !process.is_running() || time.is_zero() {
+            return;
+        }
+        process.paused = true;
+        let (server, run, until) = (process.id, process.run, self.now + time);
+        process.busy_until = Some(until);
+        self.queue.push(until, Due::Ready { server, run });
+        self.record(|| TraceEvent::Failure { what: format!("server {server} is busy for {} ms", time.as_millis()) });
+    }
+
+    /// A server does some work that takes time, if work takes time in this world: as much as a whole snapshot, or a
+    /// fraction of it.
+    pub(in crate::sim) fn add_work(&mut self, index: usize, part: u32) {
+        let work = self.spec.hazards.work;
+        if work.max_us > 0 {
+            let process = &mut self.processes[index];
+            process.work += work.draw(&mut process.rng) / part;
+        }
+    }
+
+    /// A server has finished its step. Now it is busy for as long as the work of the step takes.
+    pub(in crate::sim) fn be_busy_for_work(&mut self, index: usize) {
+        let work = core::mem::take(&mut self.processes[index].work);
+        self.keep_busy(index, work);
+    }
+
+    /// A busy server is ready again, unless it was resumed before.
+    pub(in crate::sim) fn on_ready(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {
+        let index = self.index(server).filter(|index| self.is_ready(*index, run))?;
+        self.resume(index);
+        Some((Place::Server(server), false))
+    }
+
+    pub(in crate::sim) fn is_ready(&self, index: usize, run: u32) -> bool {
+        let process = &self.processes[index];
+        process.run == run && process.is_running() && process.busy_until.is_some_and(|until| until <= self.now)
+    }
+
+    /// Makes a server's disk hang, or continue.
+    pub(in crate::sim) fn hang_disk(&mut self, server: ServerId, hangs: bool) {
+        let Some(index) = self.index(server) else { return };
+        let process = &mut self.processes[index];
+        if process.disk.hangs == hangs {
+            return;
+        }
+        process.disk.hangs = hangs;
+        let run = process.run;
+        if core::mem::take(&mut process.disk.is_late) {
+            self.queue.push(self.now, Due::DiskDone { server, run });
+        }
+        let what = if hangs { "hangs" } else { "works again" };
+        self.record(|| TraceEvent::Failure { what: format!("server {server}'s disk {what}") });
+    }
+}

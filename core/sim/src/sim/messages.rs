@@ -1,0 +1,112 @@
+//! Sends messages, and records them in the trace.
+
+use crate::sim::World;
+use crate::sim::label::{self, Described};
+use crate::sim::net::{Packet, Payload};
+use crate::sim::rule::Rule;
+use crate::sim::spec::Fidelity;
+use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::view::Place;
+use alloc::format;
+use bytes::BytesMut;
+use zebu_client::client::command_line;
+use zebu_protocol::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
+
+impl World {
+    /// Sends a message on a connection, from the end at `place`.
+    pub(super) fn send(&mut self, conn: u64, place: Place, payload: Payload) {
+        let Some(towards) = self.net.conns.get(&conn).map(|c| u8::from(c.ends[0] == place)) else { return };
+        if self.spec.fidelity == Fidelity::Bytes {
+            self.check_packet(conn, towards, &payload);
+        }
+        let sent = self.net.send(self.now, conn, towards, payload, &mut self.queue);
+        if self.spec.trace && sent.is_some() {
+            self.record_sent(conn, towards);
+        }
+        if let Some(id) = sent
+            && !self.rules.is_empty()
+        {
+            self.apply_rules(conn, towards, id);
+        }
+    }
+
+    /// Describes a message in words.
+    pub(super) fn describe(&self, conn: u64, towards: u8, packet: &Packet) -> Described {
+        let Some(c) = self.net.conns.get(&conn) else { return Described::default() };
+        let to = c.ends[usize::from(towards)];
+        match (&packet.payload, to) {
+            (Payload::Frame(frame), Place::Server(_)) => label::from_client(frame, packet.first),
+            (Payload::Frame(frame), Place::Client(id)) => label::to_client(frame, packet.first, |xid| {
+                let actor = self.clients.get(&id)?;
+                actor
+                    .client
+                    .pending()
+                    .find(|(number, _)| *number == xid)
+                    .map(|(_, request)| command_line::name(request))
+            }),
+            (payload, _) => label::between_servers(payload),
+        }
+    }
+
+    fn record_sent(&mut self, conn: u64, towards: u8) {
+        let Some(c) = self.net.conns.get(&conn) else { return };
+        let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
+        let Some(packet) = c.channels[usize::from(towards)].queue.iter().rfind(|p| !p.copy) else { return };
+        let Described { kind, label, .. } = self.describe(conn, towards, packet);
+        let id = packet.id;
+        self.record(|| TraceEvent::Sent { id, from, to, kind, label });
+    }
+
+    pub(super) fn record_delivery(&mut self, conn: u64, towards: u8, packet: &Packet) {
+        if matches!(packet.payload, Payload::Syn | Payload::Fin) {
+            return;
+        }
+        let Some(c) = self.net.conns.get(&conn) else { return };
+        let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
+        let Described { kind, label, .. } = self.describe(conn, towards, packet);
+        let id = packet.id;
+        self.record(|| TraceEvent::Delivered { id, from, to, kind, label });
+    }
+
+    pub(super) fn record_loss(&mut self, packet: &Packet, from: Place, to: Place, why: LossReason) {
+        if !self.spec.trace || matches!(packet.payload, Payload::Syn | Payload::Fin) {
+            return;
+        }
+        let kind = match &packet.payload {
+            Payload::Frame(_) => "frame".into(),
+            payload => label::between_servers(payload).kind,
+        };
+        let id = packet.id;
+        self.record(|| TraceEvent::Lost { id, from, to, kind, why });
+    }
+
+    /// Encodes and decodes a packet, and checks that it stays the same.
+    pub(super) fn check_packet(&mut self, conn: u64, towards: u8, payload: &Payload) {
+        let Payload::Packet(msg) = payload else { return };
+        // Learners connect to the leader, so packets towards the connecting end come from the leader.
+        let sender = if towards == 0 { Sender::Leader } else { Sender::Learner };
+        let mut bytes = BytesMut::new();
+        msg.encode(&mut bytes);
+        let mut decoder = PacketDecoder::new(sender, Limits::default());
+        let read = decoder.next(&mut bytes);
+        if read.as_ref() != Ok(&Some(msg.clone())) || !bytes.is_empty() {
+            let result = match read {
+                Ok(Some(read)) => format!("was decoded as {read:?}, leaving {} bytes", bytes.len()),
+                Ok(None) => "is incomplete after encoding".into(),
+                Err(e) => format!("can't be decoded: {e}"),
+            };
+            self.checks.violate(Rule::CodecRoundTrip, format!("packet {msg:?} on connection {conn} {result}"));
+        }
+    }
+}
+
+pub(super) fn is_heartbeat(payload: &Payload) -> bool {
+    match payload {
+        Payload::Packet(PeerMsg::Ping { .. } | PeerMsg::Pong { .. }) | Payload::Syn | Payload::Fin => true,
+        Payload::Frame(frame) => {
+            // A ping consists of its xid and its opcode. A pong starts with the xid of pings.
+            frame.first_chunk::<4>().is_some_and(|b| i32::from_be_bytes(*b) == zebu_protocol::wire::client::xid::PING)
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,276 @@
+//! A reference model of the service, written only from the description of the client protocol. It sees the frames
+//! between clients and servers and the order of committed transactions, and knows nothing else of the servers.
+//!
+//! ```text
+//!  frames that clients send ──► who asked what ──┐
+//!  committed: zxid, session, number, time ───────┴─► plain tree, one request after the other ─► outcomes, changes
+//!  frames that clients get ──► answer to a write: the outcome at its zxid
+//!                              answer to a read:  the tree's state at its zxid
+//!                              event:             the next one that the connection's watches and the changes give
+//! ```
+//!
+//! Of a transaction it uses only the kind. It computes the result of each request by itself.
+
+mod access;
+mod check;
+mod client;
+mod tree;
+pub(crate) mod users;
+mod watch;
+
+#[cfg(test)]
+mod tests;
+
+use crate::sim::command::ClientId;
+use crate::sim::rule::Rule;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use client::ClientModel;
+use tree::{Change, RequestContext, Tree};
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::Config;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::wire::client::{Outcome, Request, Response};
+use zebu_protocol::wire::record::Id;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
+
+/// A violation that the model has found: the invariant, and how it was violated.
+pub(crate) type Finding = (Rule, String);
+
+fn wrong_answer<T>(why: String) -> Result<T, Finding> {
+    Err((Rule::AnswersAreRight, why))
+}
+
+/// A write without a response.
+#[derive(Clone, Debug)]
+struct PendingWrite {
+    request: Request,
+    auth: Vec<Id>,
+    /// The connection it was sent on.
+    conn: u64,
+}
+
+/// A committed transaction.
+#[derive(Clone, Debug)]
+struct CommittedTxn {
+    zxid: i64,
+    session: SessionId,
+    cxid: i32,
+    outcome: Outcome,
+    /// The changes in the order in which watches fire; in any order if it closed a session.
+    changes: Vec<Change>,
+    unordered: bool,
+}
+
+/// The committed history as far as the model knows it.
+#[derive(Clone, Debug)]
+struct CommittedState {
+    tree: Tree,
+    order: Vec<CommittedTxn>,
+    /// Writes that were sent and aren't committed (yet, or ever).
+    asked: BTreeMap<(SessionId, i32), PendingWrite>,
+    /// The connections on which each session was opened or resumed. Only the leader knows which one reached it last,
+    /// since a handshake may have waited at a paused server.
+    conns: BTreeMap<SessionId, BTreeSet<u64>>,
+    /// The shortest and the longest session timeout that servers grant.
+    timeouts: (i32, i32),
+}
+
+/// The reference model.
+#[derive(Clone, Debug)]
+pub(crate) struct Model {
+    committed: CommittedState,
+    clients: BTreeMap<ClientId, ClientModel>,
+    counts: Counts,
+}
+
+/// How much the model has checked.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Responses to writes.
+    pub writes: u64,
+    /// Responses to reads.
+    pub reads: u64,
+    /// Errors among both.
+    pub errors: u64,
+    /// Watch events.
+    pub events: u64,
+    /// How often clients set their watches again.
+    pub set_again: u64,
+    /// Sessions that got another timeout when they were resumed.
+    pub retimed: u64,
+}
+
+impl core::ops::AddAssign for Counts {
+    fn add_assign(&mut self, more: Counts) {
+        let Counts { writes, reads, errors, events, set_again, retimed } = more;
+        self.writes += writes;
+        self.reads += reads;
+        self.errors += errors;
+        self.events += events;
+        self.set_again += set_again;
+        self.retimed += retimed;
+    }
+}
+
+impl Model {
+    /// A model of an empty ensemble whose servers have this configuration.
+    pub fn new(config: &Config) -> Model {
+        let committed = CommittedState {
+            tree: Tree::new(&config.service),
+            order: Vec::new(),
+            asked: BTreeMap::new(),
+            conns: BTreeMap::new(),
+            timeouts: (config.min_session_ms, config.max_session_ms),
+        };
+        Model { committed, clients: BTreeMap::new(), counts: Counts::default() }
+    }
+
+    /// How much it has checked.
+    pub fn counts(&self) -> Counts {
+        self.counts
+    }
+
+    /// The last transaction that it has applied.
+    pub fn last(&self) -> i64 {
+        self.committed.last()
+    }
+
+    /// The number of transactions that it has applied.
+    pub fn placed(&self) -> usize {
+        self.committed.order.len()
+    }
+
+    /// A client sends a frame (without its length).
+    pub fn sent(&mut self, client: ClientId, conn: u64, frame: Bytes) -> Result<(), Finding> {
+        let model = self.clients.entry(client).or_default();
+        model.sent(conn, frame, &mut self.committed).map_err(|(rule, why)| (rule, format!("client {client}: {why}")))
+    }
+
+    /// A client gets a frame (without its length).
+    pub fn received(&mut self, client: ClientId, conn: u64, frame: Bytes) -> Result<(), Finding> {
+        let Some(model) = self.clients.get_mut(&client) else { return Ok(()) };
+        let heard = model.received(conn, frame, &mut self.committed, &mut self.counts);
+        heard.map_err(|(rule, why)| (rule, format!("client {client}: {why}")))
+    }
+
+    /// Applies the next committed transaction.
+    pub fn committed(&mut self, txn: &Bytes) -> Result<(), Finding> {
+        match Txn::decode(txn.clone()) {
+            Ok(txn) => self.committed.place(&txn),
+            Err(e) => wrong_answer(format!("a committed transaction can't be read: {e}")),
+        }
+    }
+
+    /// Compares the tree of a server that has applied everything committed.
+    pub fn compare(&self, tree: &zebu_protocol::tree::Tree) -> Result<(), Finding> {
+        self.committed.compare(tree)
+    }
+}
+
+impl CommittedState {
+    fn last(&self) -> i64 {
+        self.order.last().map_or(0, |placed| placed.zxid)
+    }
+
+    /// The transaction with this zxid.
+    fn at(&self, zxid: i64) -> Option<&CommittedTxn> {
+        self.order.binary_search_by_key(&zxid, |placed| placed.zxid).ok().map(|at| &self.order[at])
+    }
+
+    fn place(&mut self, txn: &Txn) -> Result<(), Finding> {
+        let (session, cxid) = (txn.header.session, txn.header.cxid);
+        let (zxid, time) = (txn.header.zxid.0, txn.header.time_ms);
+        let mut unordered = false;
+        let (outcome, changes) = match &txn.body {
+            TxnBody::CreateSession { .. } => {
+                self.tree.sessions.insert(session);
+                (Ok(Response::Empty), Vec::new())
+            }
+            TxnBody::CloseSession { .. } => {
+                self.asked.remove(&(session, cxid));
+                unordered = true;
+                (Ok(Response::Empty), self.tree.close_session(zxid, session))
+            }
+            TxnBody::Delete { container: true, path } => match self.tree.take_away(zxid, time, path) {
+                Ok(changes) => (Ok(Response::Empty), changes),
+                Err(why) => {
+                    return wrong_answer(format!("{} deletes a container or TTL znode, but {why}", txn.header.zxid));
+                }
+            },
+            // A container was to be deleted, but it is no longer empty or gone.
+            TxnBody::Error { code } if session == SessionId(0) => match ZkError::from_code(*code) {
+                Some(error @ (ZkError::NotEmpty | ZkError::NoNode)) => (Err(error), Vec::new()),
+                _ => {
+                    return wrong_answer(format!(
+                        "{} fails to delete a container or TTL znode with error {code}",
+                        txn.header.zxid
+                    ));
+                }
+            },
+            body => self.ask(txn, body)?,
+        };
+        self.order.push(CommittedTxn { zxid, session, cxid, outcome, changes, unordered });
+        Ok(())
+    }
+
+    /// A client's request was committed.
+    fn ask(&mut self, txn: &Txn, body: &TxnBody) -> Result<(Outcome, Vec<Change>), Finding> {
+        let (header, key) = (txn.header, (txn.header.session, txn.header.cxid));
+        let Some(PendingWrite { request, auth, conn }) = self.asked.remove(&key) else {
+            let why = format!("{} is request {} of session {}, which was never sent", header.zxid, key.1, key.0);
+            return wrong_answer(why);
+        };
+        if *body == (TxnBody::Error { code: ZkError::SessionMoved.code() }) {
+            // Only if the session has moved to another connection.
+            return match self.conns.get(&key.0) {
+                Some(conns) if conns.iter().any(|other| *other != conn) => Ok((Err(ZkError::SessionMoved), Vec::new())),
+                _ => wrong_answer(format!(
+                    "{} rejects {request:?} with SessionMoved, but the session has not moved",
+                    header.zxid
+                )),
+            };
+        }
+        if *body == (TxnBody::Error { code: ZkError::SessionExpired.code() }) && !self.tree.sessions.contains(&key.0) {
+            // The session has expired: nothing else is checked.
+            return Ok((Err(ZkError::SessionExpired), Vec::new()));
+        }
+        let context = RequestContext { session: key.0, auth: &auth, zxid: header.zxid.0, time: header.time_ms };
+        let (outcome, changes) = self.tree.write(context, &request);
+        let code = if let TxnBody::Error { code } = body { *code } else { 0 };
+        let own = outcome.as_ref().err().map_or(0, |error| error.code());
+        if code != own {
+            let why = format!("{} executes {request:?} with result {code}, expected {own}", header.zxid);
+            return wrong_answer(why);
+        }
+        Ok((outcome, changes))
+    }
+
+    fn compare(&self, tree: &zebu_protocol::tree::Tree) -> Result<(), Finding> {
+        let last = self.last();
+        let mut count = 0;
+        for path in self.tree.paths_at(last) {
+            count += 1;
+            let Some(node) = self.tree.at(last, path) else { continue };
+            if path == "/zookeeper/config" {
+                continue;
+            }
+            let found = tree.get(path).map(|found| (found.data_now(), found.stat(), tree.acl_of(found)));
+            let should = (node.data.clone(), node.stat(), Some(&node.acl[..]));
+            match found {
+                Some((data, stat, acl)) if (data.clone(), stat, acl.as_ref().map(|acl| &acl[..])) == should => {}
+                None => return wrong_answer(format!("at {}, {path} is missing", Zxid(last))),
+                Some(found) => {
+                    return wrong_answer(format!("at {}, {path} is {found:?}, expected {should:?}", Zxid(last)));
+                }
+            }
+        }
+        if tree.len() != count {
+            return wrong_answer(format!("at {}, there are {} znodes, expected {count}", Zxid(last), tree.len()));
+        }
+        Ok(())
+    }
+}

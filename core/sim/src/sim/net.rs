@@ -1,0 +1,631 @@
+//! The network: connections that keep their messages in order, and links between servers that can be slow or cut.
+//!
+//! A connection has two channels, one towards each end. A message waits in its channel until it arrives. A channel is a
+//! queue, so no message overtakes another. A cut link holds messages back, as if the sender's kernel kept them. The
+//! ends notice by their own timeouts. If the link heals only after a long time, the connection is reset.
+
+use crate::sim::queue::{Due, Queue};
+use crate::sim::spec::{Span, WorldSpec};
+use crate::sim::view::Place;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use serde::Serialize;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::notification::Notification;
+use zebu_protocol::wire::peer::PeerMsg;
+
+/// What a connection is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) enum ConnKind {
+    /// The election port.
+    Election,
+    /// The quorum port.
+    Quorum,
+    /// The client port.
+    Client,
+}
+
+/// The content of a message.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) enum Payload {
+    /// Opens the connection. It is the first message towards the accepting end.
+    Syn,
+    /// Closes the connection.
+    Fin,
+    /// A notification on an election connection.
+    Notification(Notification),
+    /// A packet on a quorum connection.
+    Packet(PeerMsg),
+    /// A frame on a client connection, without its length.
+    Frame(Bytes),
+}
+
+/// A message in flight.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Packet {
+    pub id: u64,
+    pub payload: Payload,
+    pub sent: Instant,
+    pub due: Instant,
+    /// The first frame in its channel is the handshake.
+    pub first: bool,
+    /// Held back by a fault until it is released.
+    pub held: bool,
+    /// A duplicate: the receiver's TCP discards it.
+    pub copy: bool,
+}
+
+/// One direction of a connection.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Channel {
+    pub queue: VecDeque<Packet>,
+    last_due: Instant,
+    /// Arrivals that were due while the link was cut or the receiver paused.
+    stalled: u32,
+    /// The first frame was sent.
+    greeted: bool,
+    /// The receiving end is open.
+    pub open: bool,
+}
+
+/// A connection. `ends[0]` has connected to `ends[1]`; `channels[i]` leads to `ends[i]`.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Conn {
+    pub kind: ConnKind,
+    pub ends: [Place; 2],
+    /// False while it is being made.
+    pub up: bool,
+    pub channels: [Channel; 2],
+    /// Everything that is sent to this end is lost silently.
+    #[serde(skip_serializing_if = "is_neither")]
+    pub lossy: [bool; 2],
+    /// This end waits for an acknowledgement that can't come, and will close the connection.
+    #[serde(skip_serializing_if = "is_neither")]
+    gives_up: [bool; 2],
+}
+
+fn is_neither(ends: &[bool; 2]) -> bool {
+    *ends == [false; 2]
+}
+
+impl Conn {
+    /// Whether this end is open.
+    pub fn listens(&self, end: u8) -> bool {
+        self.up && self.channels[usize::from(end)].open
+    }
+}
+
+/// The state of a link in one direction, if it is not normal.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct LinkState {
+    pub cut_since: Option<Instant>,
+    pub extra: Duration,
+    /// The largest random delay of a message.
+    pub jitter: Duration,
+    /// Lost transmissions, in percent.
+    pub loss: u32,
+    /// Duplicated messages, in percent.
+    pub copies: u32,
+    /// Transmissions that were lost and repeated so far.
+    pub resent: u32,
+    /// Messages that were duplicated so far.
+    pub copied: u32,
+}
+
+impl LinkState {
+    /// Whether it has random faults.
+    pub fn is_unsteady(&self) -> bool {
+        !self.jitter.is_zero() || self.loss > 0 || self.copies > 0
+    }
+
+    fn is_usual(&self) -> bool {
+        self.cut_since.is_none() && self.extra.is_zero() && !self.is_unsteady()
+    }
+}
+
+/// All connections and links.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Net {
+    pub conns: BTreeMap<u64, Conn>,
+    pub links: BTreeMap<(ServerId, ServerId), LinkState>,
+    next_conn: u64,
+    next_packet: u64,
+    rng: Rng,
+    /// Only for unsteady links. Without one, no random number is drawn from it.
+    chance: Rng,
+    latency: Span,
+    client_latency: Span,
+    reset_after: Duration,
+    /// How long a machine waits for an acknowledgement before it closes the connection; for ever if `None`.
+    #[serde(skip)]
+    ack_timeout: Option<Duration>,
+}
+
+/// How long it takes until a connection over a cut link fails.
+const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
+
+/// How long TCP waits for an acknowledgement before it sends again. The time doubles with each attempt.
+const SEND_AGAIN: Duration = Duration::from_millis(200);
+
+/// The largest number of repetitions.
+const SEND_AGAIN_MAX: u32 = 6;
+
+/// The result of an arrival.
+pub(crate) enum Arrival {
+    /// Nothing arrives: the connection is gone, or the link is cut.
+    Nothing,
+    /// This message arrives.
+    Packet(Packet),
+}
+
+impl Net {
+    pub fn new(spec: &WorldSpec, rng: Rng) -> Net {
+        Net {
+            conns: BTreeMap::new(),
+            links: BTreeMap::new(),
+            next_conn: 1,
+            next_packet: 1,
+            chance: rng.fork(1),
+            rng,
+            latency: spec.latency,
+            client_latency: spec.client_latency,
+            reset_after: Duration::from_millis(spec.reset_after_ms.into()),
+            ack_timeout: Some(spec.hazards.dead_after_ms)
+                .filter(|ms| *ms > 0)
+                .map(|ms| Duration::from_millis(ms.into())),
+        }
+    }
+
+    fn link(&self, from: Place, to: Place) -> LinkState {
+        match (from, to) {
+            (Place::Server(a), Place::Server(b)) => self.links.get(&(a, b)).copied().unwrap_or_default(),
+            _ => LinkState::default(),
+        }
+    }
+
+    /// Whether the link from `from` to `to` is cut.
+    pub fn is_cut(&self, from: Place, to: Place) -> bool {
+        self.link(from, to).cut_since.is_some()
+    }
+
+    fn latency(&mut self, from: Place, to: Place) -> Duration {
+        let both_servers = matches!((from, to), (Place::Server(_), Place::Server(_)));
+        let span = if both_servers { self.latency } else { self.client_latency };
+        let extra = if self.links.is_empty() { Duration::ZERO } else { self.link(from, to).extra };
+        span.draw(&mut self.rng) + extra
+    }
+
+    /// Starts to connect. [`Due::Dialled`] completes it.
+    pub fn dial(&mut self, now: Instant, kind: ConnKind, from: Place, to: Place, queue: &mut Queue) -> u64 {
+        let id = self.next_conn;
+        self.next_conn += 1;
+        let wait = if self.is_cut(from, to) || self.is_cut(to, from) {
+            DIAL_TIMEOUT
+        } else {
+            self.latency(from, to) + self.latency(to, from)
+        };
+        let (lossy, gives_up) = ([false; 2], [false; 2]);
+        self.conns
+            .insert(id, Conn { kind, ends: [from, to], up: false, channels: Default::default(), lossy, gives_up });
+        queue.push(now + wait, Due::Dialled { conn: id });
+        id
+    }
+
+    /// Completes a connection attempt. `listening` says whether the other process runs.
+    pub fn decide_dial(&mut self, now: Instant, id: u64, listening: bool, queue: &mut Queue) -> bool {
+        let Some(conn) = self.conns.get(&id) else { return false };
+        let [from, to] = conn.ends;
+        if !listening || self.is_cut(from, to) || self.is_cut(to, from) {
+            self.conns.remove(&id);
+            return false;
+        }
+        if let Some(conn) = self.conns.get_mut(&id) {
+            conn.up = true;
+            conn.channels[0].open = true;
+            conn.channels[1].open = true;
+        }
+        self.push(now, id, 1, Payload::Syn, queue);
+        true
+    }
+
+    /// Whether messages on a connection, and their acknowledgements, arrive.
+    fn is_acknowledged(&self, id: u64) -> bool {
+        self.conns.get(&id).is_none_or(|conn| {
+            let [a, b] = conn.ends;
+            is_neither(&conn.lossy) && !self.is_cut(a, b) && !self.is_cut(b, a)
+        })
+    }
+
+    /// One end has waited for an acknowledgement as long as it does. Returns whether it gives the connection up.
+    pub fn gives_up(&mut self, id: u64, end: u8) -> bool {
+        let acknowledged = self.is_acknowledged(id);
+        let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.listens(end)) else { return false };
+        conn.gives_up[usize::from(end)] = false;
+        !acknowledged
+    }
+
+    /// Sends a message to `ends[towards]`. Returns its number, or `None` if the connection is closed.
+    pub fn send(&mut self, now: Instant, id: u64, towards: u8, payload: Payload, queue: &mut Queue) -> Option<u64> {
+        let unacknowledged = self.ack_timeout.is_some() && !self.is_acknowledged(id);
+        let conn = self.conns.get_mut(&id)?;
+        if unacknowledged && conn.listens(1 - towards) {
+            let end = 1 - towards;
+            let waits = core::mem::replace(&mut conn.gives_up[usize::from(end)], true);
+            if let Some(ack_timeout) = self.ack_timeout.filter(|_| !waits) {
+                queue.push(now + ack_timeout, Due::GiveUp { conn: id, end });
+            }
+        }
+        if conn.lossy[usize::from(towards)] {
+            return None;
+        }
+        if !conn.listens(towards) || !conn.listens(1 - towards) {
+            return None;
+        }
+        Some(self.push(now, id, towards, payload, queue))
+    }
+
+    fn push(&mut self, now: Instant, id: u64, towards: u8, payload: Payload, queue: &mut Queue) -> u64 {
+        let packet = self.next_packet;
+        let Some(ends) = self.conns.get(&id).map(|c| c.ends) else { return packet };
+        self.next_packet += 1;
+        let (from, to) = (ends[usize::from(1 - towards)], ends[usize::from(towards)]);
+        let arrives = now + self.latency(from, to) + self.unsteadiness(from, to);
+        let copied = self.draw_copy(from, to, &payload);
+        if let Some(conn) = self.conns.get_mut(&id) {
+            let channel = &mut conn.channels[usize::from(towards)];
+            let due = arrives.max(channel.last_due);
+            channel.last_due = due;
+            let frame = matches!(payload, Payload::Frame(_));
+            let first = frame && !channel.greeted;
+            channel.greeted |= frame;
+            channel.queue.push_back(Packet { id: packet, payload, sent: now, due, first, held: false, copy: false });
+            queue.push(due, Due::Arrive { conn: id, towards });
+        }
+        if copied {
+            let last =
+                self.conns.get(&id).map_or(0, |c| c.channels[usize::from(towards)].queue.len().saturating_sub(1));
+            self.copy(id, towards, last);
+            let due = self.conns.get(&id).map_or(arrives, |c| c.channels[usize::from(towards)].last_due);
+            queue.push(due, Due::Arrive { conn: id, towards });
+        }
+        packet
+    }
+
+    /// The delay that an unsteady link adds: jitter, and the time of lost transmissions.
+    fn unsteadiness(&mut self, from: Place, to: Place) -> Duration {
+        let (Place::Server(a), Place::Server(b)) = (from, to) else { return Duration::ZERO };
+        let Some(link) = self.links.get_mut(&(a, b)).filter(|p| p.is_unsteady()) else { return Duration::ZERO };
+        let mut more = Duration::ZERO;
+        if !link.jitter.is_zero() {
+            more += Duration::from_micros(self.chance.between(0, link.jitter.as_micros() as u64));
+        }
+        let mut times = 0;
+        while link.loss > 0 && times < SEND_AGAIN_MAX && self.chance.below(100) < link.loss.into() {
+            more += SEND_AGAIN * (1 << times);
+            times += 1;
+        }
+        link.resent = link.resent.saturating_add(times);
+        more
+    }
+
+    fn draw_copy(&mut self, from: Place, to: Place, payload: &Payload) -> bool {
+        let (Place::Server(a), Place::Server(b)) = (from, to) else { return false };
+        if matches!(payload, Payload::Syn | Payload::Fin) {
+            return false;
+        }
+        let Some(link) = self.links.get_mut(&(a, b)).filter(|p| p.copies > 0) else { return false };
+        let copied = self.chance.below(100) < link.copies.into();
+        link.copied = link.copied.saturating_add(copied.into());
+        copied
+    }
+
+    /// Duplicates a message in a channel. The caller has to schedule the arrival.
+    pub fn copy(&mut self, id: u64, towards: u8, at: usize) {
+        let Some(conn) = self.conns.get_mut(&id) else { return };
+        let channel = &mut conn.channels[usize::from(towards)];
+        let Some(packet) = channel.queue.get(at) else { return };
+        let copy = Packet { id: self.next_packet, copy: true, held: false, ..packet.clone() };
+        self.next_packet += 1;
+        channel.queue.insert(at + 1, copy);
+    }
+
+    /// Schedules all arrivals of a channel again.
+    pub fn reschedule(&mut self, now: Instant, id: u64, towards: u8, queue: &mut Queue) {
+        let Some(conn) = self.conns.get_mut(&id) else { return };
+        let channel = &mut conn.channels[usize::from(towards)];
+        queue.remove_arrivals(id, towards);
+        channel.stalled = 0;
+        let mut due = Instant::ZERO;
+        for packet in channel.queue.iter_mut() {
+            due = due.max(packet.due);
+            packet.due = due;
+            queue.push(due.max(now), Due::Arrive { conn: id, towards });
+        }
+        channel.last_due = due;
+    }
+
+    /// Whether a message can arrive now.
+    pub fn can_arrive(&self, id: u64, towards: u8, paused: impl Fn(Place) -> bool) -> bool {
+        let Some(conn) = self.conns.get(&id) else { return false };
+        let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
+        let channel = &conn.channels[usize::from(towards)];
+        channel.open && channel.queue.front().is_some_and(|p| !p.held) && !paused(to) && !self.is_cut(from, to)
+    }
+
+    /// A message is due; `paused` says whether the receiver is paused.
+    pub fn arrive(&mut self, id: u64, towards: u8, paused: impl Fn(Place) -> bool) -> Arrival {
+        let Some(conn) = self.conns.get(&id) else { return Arrival::Nothing };
+        let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
+        let held = paused(to) || (!self.links.is_empty() && self.is_cut(from, to));
+        let Some(conn) = self.conns.get_mut(&id) else { return Arrival::Nothing };
+        let channel = &mut conn.channels[usize::from(towards)];
+        if !channel.open {
+            return Arrival::Nothing;
+        }
+        if held || channel.queue.front().is_some_and(|p| p.held) {
+            channel.stalled += 1;
+            return Arrival::Nothing;
+        }
+        match channel.queue.pop_front() {
+            Some(packet) => Arrival::Packet(packet),
+            None => Arrival::Nothing,
+        }
+    }
+
+    /// Closes one end. Messages to it are lost and returned. The other end learns of it after the messages that were
+    /// sent before, or not at all if `silent` (the machine lost power).
+    pub fn close_end(&mut self, now: Instant, id: u64, end: u8, silent: bool, queue: &mut Queue) -> Vec<Packet> {
+        let Some(conn) = self.conns.get_mut(&id) else { return Vec::new() };
+        if !conn.up && end == 1 {
+            // The connection isn't made yet. That is decided when it is due.
+            return Vec::new();
+        }
+        let channel = &mut conn.channels[usize::from(end)];
+        channel.open = false;
+        channel.stalled = 0;
+        let lost = core::mem::take(&mut channel.queue).into();
+        if !conn.up || !conn.channels[usize::from(1 - end)].open {
+            self.conns.remove(&id);
+        } else if !silent && !conn.lossy[usize::from(1 - end)] {
+            self.push(now, id, 1 - end, Payload::Fin, queue);
+        }
+        lost
+    }
+
+    /// The machine of `ends[end]` stops: messages that it could not send over a cut link are lost.
+    pub fn forget_unsent(&mut self, id: u64, end: u8) -> Vec<Packet> {
+        let Some(ends) = self.conns.get(&id).map(|c| c.ends) else { return Vec::new() };
+        let towards = usize::from(1 - end);
+        if !self.is_cut(ends[usize::from(end)], ends[towards]) {
+            return Vec::new();
+        }
+        let Some(conn) = self.conns.get_mut(&id) else { return Vec::new() };
+        let channel = &mut conn.channels[towards];
+        channel.stalled = 0;
+        core::mem::take(&mut channel.queue).into()
+    }
+
+    /// The machine of `ends[end]` loses power: a random part of the last messages never left it.
+    pub fn cut_short(&mut self, id: u64, end: u8) -> Vec<Packet> {
+        let Some(conn) = self.conns.get_mut(&id) else { return Vec::new() };
+        let channel = &mut conn.channels[usize::from(1 - end)];
+        let left = self.rng.below(channel.queue.len() as u64 + 1) as usize;
+        channel.stalled = channel.stalled.min(u32::try_from(left).unwrap_or(u32::MAX));
+        channel.queue.split_off(left).into()
+    }
+
+    /// The machine of `place` runs again, and refuses packets of its old connections, so their other ends learn that
+    /// they are gone.
+    pub fn refuse_old(&mut self, now: Instant, place: Place, queue: &mut Queue) {
+        let dead = |conn: &Conn, end: usize| {
+            conn.up && conn.ends[end] == place && !conn.channels[end].open && is_neither(&conn.lossy)
+        };
+        let hanging: Vec<(u64, u8)> = self
+            .conns
+            .iter()
+            .flat_map(|(id, conn)| [(*id, 0u8), (*id, 1)].into_iter().filter(|(_, e)| dead(conn, usize::from(*e))))
+            .collect();
+        for (id, end) in hanging {
+            let queued = self
+                .conns
+                .get(&id)
+                .is_some_and(|c| c.channels[usize::from(1 - end)].queue.iter().any(|p| p.payload == Payload::Fin));
+            if !queued {
+                self.push(now, id, 1 - end, Payload::Fin, queue);
+            }
+        }
+    }
+
+    /// Messages to `place` that could not arrive continue: all of them, or those from `from`.
+    pub fn unstall(&mut self, now: Instant, from: Option<Place>, place: Place, queue: &mut Queue) {
+        let channels: Vec<(u64, u8)> = self
+            .conns
+            .iter()
+            .flat_map(|(id, conn)| {
+                [0u8, 1].into_iter().filter_map(move |towards| {
+                    let (sender, receiver) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
+                    let ours = receiver == place && from.is_none_or(|from| from == sender);
+                    (ours && conn.channels[usize::from(towards)].stalled > 0).then_some((*id, towards))
+                })
+            })
+            .collect();
+        for (id, towards) in channels {
+            let Some(ends) = self.conns.get(&id).map(|c| c.ends) else { continue };
+            let wait = self.latency(ends[usize::from(1 - towards)], ends[usize::from(towards)]);
+            let Some(conn) = self.conns.get_mut(&id) else { continue };
+            let channel = &mut conn.channels[usize::from(towards)];
+            let mut due = now + wait;
+            for packet in channel.queue.iter_mut() {
+                due = due.max(packet.due);
+                packet.due = due;
+            }
+            channel.last_due = channel.last_due.max(due);
+            for _ in 0..core::mem::take(&mut channel.stalled) {
+                queue.push(now + wait, Due::Arrive { conn: id, towards });
+            }
+        }
+    }
+
+    /// Cuts one direction.
+    pub fn cut(&mut self, now: Instant, from: ServerId, to: ServerId) {
+        self.links.entry((from, to)).or_default().cut_since.get_or_insert(now);
+    }
+
+    /// Heals one direction. Returns the connections that were cut for too long and have to be reset.
+    pub fn heal(&mut self, now: Instant, from: ServerId, to: ServerId, queue: &mut Queue) -> Vec<u64> {
+        let Some(link) = self.links.get_mut(&(from, to)) else { return Vec::new() };
+        let Some(since) = link.cut_since.take() else { return Vec::new() };
+        if link.is_usual() {
+            self.links.remove(&(from, to));
+        }
+        let (a, b) = (Place::Server(from), Place::Server(to));
+        if now.since(since) >= self.reset_after {
+            return self.between(a, b);
+        }
+        self.unstall(now, Some(a), b, queue);
+        Vec::new()
+    }
+
+    /// Sets the extra latency of one direction.
+    pub fn delay(&mut self, from: ServerId, to: ServerId, extra: Duration) {
+        self.links.entry((from, to)).or_default().extra = extra;
+        self.links.retain(|_, link| !link.is_usual());
+    }
+
+    /// Sets the random faults of one direction.
+    pub fn unsteady(&mut self, from: ServerId, to: ServerId, jitter: Duration, loss: u32, copies: u32) {
+        let link = self.links.entry((from, to)).or_default();
+        *link = LinkState { jitter, loss, copies, ..*link };
+        self.links.retain(|_, link| !link.is_usual());
+    }
+
+    /// The open connections between two places.
+    pub fn between(&self, a: Place, b: Place) -> Vec<u64> {
+        self.conns.iter().filter(|(_, c)| c.up && (c.ends == [a, b] || c.ends == [b, a])).map(|(id, _)| *id).collect()
+    }
+
+    /// The connections that end at `place`, with the index of that end.
+    pub fn at(&self, place: Place) -> Vec<(u64, u8)> {
+        self.conns
+            .iter()
+            .filter_map(|(id, c)| {
+                c.ends.iter().position(|e| *e == place).map(|end| (*id, if end == 0 { 0 } else { 1 }))
+            })
+            .collect()
+    }
+
+    /// Removes a connection and returns it.
+    pub fn remove(&mut self, id: u64) -> Option<Conn> {
+        self.conns.remove(&id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: Place = Place::Server(ServerId(1));
+    const B: Place = Place::Server(ServerId(2));
+
+    fn frame(n: u8) -> Payload {
+        Payload::Frame(Bytes::copy_from_slice(&[n]))
+    }
+
+    /// A connection from A to B.
+    fn connected() -> (Net, Queue, u64) {
+        let spec = WorldSpec { latency: Span::millis(1, 50), ..WorldSpec::default() };
+        let (mut net, mut queue) = (Net::new(&spec, Rng::new(3)), Queue::default());
+        let conn = net.dial(Instant::ZERO, ConnKind::Quorum, A, B, &mut queue);
+        let (now, _) = queue.pop().unwrap();
+        assert!(net.decide_dial(now, conn, true, &mut queue));
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(B, Payload::Syn)]);
+        (net, queue, conn)
+    }
+
+    /// Delivers everything that can arrive.
+    fn run(net: &mut Net, queue: &mut Queue, paused: fn(Place) -> bool) -> Vec<(Place, Payload)> {
+        let mut arrived = Vec::new();
+        while let Some((_, due)) = queue.pop() {
+            let Due::Arrive { conn, towards } = due else { continue };
+            let place = net.conns.get(&conn).map(|c| c.ends[usize::from(towards)]);
+            if let (Some(place), Arrival::Packet(packet)) = (place, net.arrive(conn, towards, paused)) {
+                arrived.push((place, packet.payload));
+            }
+        }
+        arrived
+    }
+
+    #[test]
+    fn no_message_overtakes_another_in_a_channel() {
+        let (mut net, mut queue, conn) = connected();
+        for n in 0..40 {
+            net.send(Instant(u64::from(n) * 100), conn, 1, frame(n), &mut queue);
+        }
+        let arrived: Vec<_> = run(&mut net, &mut queue, |_| false).into_iter().map(|(_, payload)| payload).collect();
+        assert_eq!(arrived, (0..40).map(frame).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn a_cut_holds_one_direction_until_it_heals() {
+        let (mut net, mut queue, conn) = connected();
+        net.cut(Instant::ZERO, ServerId(1), ServerId(2));
+        net.send(Instant::ZERO, conn, 1, frame(1), &mut queue);
+        net.send(Instant::ZERO, conn, 0, frame(2), &mut queue);
+        net.send(Instant::ZERO, conn, 1, frame(3), &mut queue);
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(A, frame(2))]);
+        assert!(net.heal(Instant(1_000_000), ServerId(1), ServerId(2), &mut queue).is_empty());
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(B, frame(1)), (B, frame(3))]);
+        // After a long cut the connection is reset instead.
+        net.cut(Instant(1_000_000), ServerId(1), ServerId(2));
+        assert_eq!(net.heal(Instant(60_000_000), ServerId(1), ServerId(2), &mut queue), [conn]);
+    }
+
+    #[test]
+    fn messages_wait_for_a_frozen_receiver() {
+        let (mut net, mut queue, conn) = connected();
+        net.send(Instant::ZERO, conn, 1, frame(1), &mut queue);
+        assert!(run(&mut net, &mut queue, |place| place == B).is_empty());
+        net.unstall(Instant(5), None, B, &mut queue);
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(B, frame(1))]);
+    }
+
+    #[test]
+    fn the_other_end_learns_of_a_close_after_earlier_messages() {
+        let (mut net, mut queue, conn) = connected();
+        net.send(Instant::ZERO, conn, 1, frame(1), &mut queue);
+        net.send(Instant::ZERO, conn, 0, frame(2), &mut queue);
+        let lost = net.close_end(Instant(1), conn, 0, false, &mut queue);
+        assert_eq!(lost.len(), 1, "what was on its way to the closed end");
+        assert_eq!(net.send(Instant(2), conn, 0, frame(3), &mut queue), None);
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(B, frame(1)), (B, Payload::Fin)]);
+    }
+
+    #[test]
+    fn after_a_power_failure_the_other_end_learns_of_it_when_the_machine_is_back() {
+        let (mut net, mut queue, conn) = connected();
+        net.close_end(Instant(1), conn, 1, true, &mut queue);
+        assert!(run(&mut net, &mut queue, |_| false).is_empty());
+        net.refuse_old(Instant(9), B, &mut queue);
+        net.refuse_old(Instant(9), B, &mut queue);
+        assert_eq!(run(&mut net, &mut queue, |_| false), [(A, Payload::Fin)]);
+    }
+
+    #[test]
+    fn connecting_fails_without_a_listener_or_over_a_cut_link() {
+        let (mut net, mut queue, _) = connected();
+        for (listening, cut, up) in [(true, false, true), (false, false, false), (true, true, false)] {
+            if cut {
+                net.cut(Instant::ZERO, ServerId(2), ServerId(1));
+            }
+            let conn = net.dial(Instant::ZERO, ConnKind::Quorum, A, B, &mut queue);
+            // The other process may start and stop meanwhile.
+            net.close_end(Instant::ZERO, conn, 1, false, &mut queue);
+            assert_eq!(net.decide_dial(Instant(9), conn, listening, &mut queue), up);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Makes consistent disks from the states of real servers, which may be filtered and taken at different times.
+//!
+//! The servers share one snapshot: the newest tree, under a zxid some transactions earlier. Those transactions are in
+//! the logs, so a server that lacks a few of them gets a DIFF. Applying them again gives the same tree, as it does with
+//! the snapshots that Apache's server writes while its tree changes.
+
+use super::state::{OriginError, OriginServer, decode};
+use crate::sim::disk::Media;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::collections::{BTreeMap, order};
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::txn::TxnBody;
+
+type Entry = (Zxid, Bytes);
+
+/// The most committed transactions in the logs: the default of `commitLogCount`.
+const COMMITTED_MAX: usize = 500;
+
+/// Their largest size together. Every digest of the world reads them.
+const COMMITTED_BYTES: usize = 1 << 20;
+
+/// The disks of an ensemble.
+pub(super) struct Disks {
+    /// The shared snapshot.
+    pub body: Bytes,
+    /// Its tree.
+    pub tree: Tree,
+    /// The transactions after it that are known to be committed.
+    pub committed: Vec<Entry>,
+    /// The disk of each server.
+    pub media: Vec<Media>,
+    /// The time of the latest change, milliseconds since 1970.
+    pub latest_ms: i64,
+}
+
+impl Disks {
+    /// The disks of `servers`, of which the first `voters` vote.
+    pub fn of(servers: &[&OriginServer], voters: usize) -> Result<Disks, OriginError> {
+        let newest = servers.iter().max_by_key(|s| (s.snapshot, s.body.len())).ok_or(OriginError::NoVoter)?;
+        let upto = newest.snapshot;
+        let longest = servers.iter().max_by_key(|s| log_upto(s, upto).1.len()).unwrap_or(newest);
+        let (base, committed) = log_upto(longest, upto);
+        let tree = read_tree(newest, base)?;
+        let latest_ms = tree.walk().map(|(_, node)| node.stored_stat().mtime).max().unwrap_or(0);
+        let mut txns = Transactions { known: BTreeMap::new(), latest_ms };
+        let committed = txns.unify(longest.id, base, committed)?;
+
+        // What is committed was on a quorum, and a quorum has accepted every epoch that a server is in. If the states
+        // say otherwise, some of them were taken too early.
+        let mut quorum = servers[..voters].to_vec();
+        order::sort_by_key(&mut quorum, |s| core::cmp::Reverse((last(s).min(upto), !s.is_down, s.accepted)));
+        quorum.truncate(voters / 2 + 1);
+        let epoch = servers.iter().map(|s| s.current.max(last(s).epoch())).max().unwrap_or_default();
+
+        let mut all = Vec::new();
+        for server in servers {
+            let is_in_quorum = quorum.iter().any(|member| member.id == server.id);
+            let is_complete = is_in_quorum || server.current > upto.epoch();
+            let end = if is_complete { upto } else { last(server) };
+            let mut media = Media::default();
+            if end >= upto || (end >= base && end > Zxid::ZERO) {
+                // A log has every committed transaction up to its end.
+                media.snapshot = Some((base, newest.body.clone()));
+                media.entries.extend(committed.iter().take_while(|(zxid, _)| *zxid <= end).cloned());
+            } else {
+                // It will get a snapshot from the leader, so its own tree needn't match.
+                read_tree(server, server.snapshot)?;
+                media.snapshot = Some((server.snapshot, server.body.clone()));
+            }
+            if last(server) > media.last() {
+                let rest = txns.unify(server.id, media.last(), log_after(server, media.last()))?;
+                media.entries.extend(rest);
+            }
+            media.current = server.current.max(media.last().epoch());
+            media.accepted = server.accepted.max(if is_in_quorum { epoch } else { media.current });
+            all.push(media);
+        }
+        Ok(Disks { body: newest.body.clone(), tree, committed, media: all, latest_ms: txns.latest_ms })
+    }
+}
+
+/// One version of each transaction for all servers.
+struct Transactions {
+    /// Each with the zxid before it.
+    known: BTreeMap<Zxid, (Zxid, Bytes)>,
+    latest_ms: i64,
+}
+
+impl Transactions {
+    fn unify(&mut self, server: ServerId, mut after: Zxid, entries: &[Entry]) -> Result<Vec<Entry>, OriginError> {
+        let mut unified = Vec::new();
+        for entry in entries {
+            let mut txn = decode(server, entry)?;
+            // It names real servers, but the members of the world are fixed.
+            if let TxnBody::SetData { reconfig, .. } = &mut txn.body {
+                *reconfig = false;
+            }
+            self.latest_ms = self.latest_ms.max(txn.header.time_ms);
+            let (before, bytes) = self.known.entry(entry.0).or_insert_with(|| (after, txn.encode()));
+            // One of two logs has a gap at the end of an epoch, where the zxids don't show it.
+            if *before != after {
+                break;
+            }
+            unified.push((entry.0, bytes.clone()));
+            after = entry.0;
+        }
+        Ok(unified)
+    }
+}
+
+fn read_tree(server: &OriginServer, zxid: Zxid) -> Result<Tree, OriginError> {
+    Tree::read_body(server.body.clone(), zxid).map_err(|error| OriginError::Snapshot(server.id, error))
+}
+
+/// The end of a server's history.
+fn last(server: &OriginServer) -> Zxid {
+    log_after(server, server.snapshot).last().map_or(server.snapshot, |(zxid, _)| *zxid)
+}
+
+/// A server's transactions after `after`, up to the first gap.
+fn log_after(server: &OriginServer, mut after: Zxid) -> &[Entry] {
+    let rest = &server.entries[server.entries.partition_point(|(zxid, _)| *zxid <= after)..];
+    &rest[..rest.iter().take_while(|(zxid, _)| zxid.follows(core::mem::replace(&mut after, *zxid))).count()]
+}
+
+/// A server's last transactions up to `upto`, without a gap, and the zxid before them.
+fn log_upto(server: &OriginServer, upto: Zxid) -> (Zxid, &[Entry]) {
+    let log = &server.entries;
+    let Some(end) = log.iter().position(|(zxid, _)| *zxid == upto) else { return (upto, &[]) };
+    let (mut first, mut bytes) = (end, 0);
+    while first > 0
+        && log[first].0.follows(log[first - 1].0)
+        && end - first + 1 < COMMITTED_MAX
+        && bytes < COMMITTED_BYTES
+    {
+        bytes += log[first].1.len();
+        first -= 1;
+    }
+    let zxid = log[first].0;
+    match (zxid.epoch().0, zxid.counter()) {
+        (_, 2..) => (Zxid(zxid.0 - 1), &log[first..=end]),
+        (0 | 1, 1) if first == 0 => (Zxid::ZERO, &log[..=end]),
+        // It isn't known where the epoch before ended.
+        _ => (zxid, &log[first + 1..=end]),
+    }
+}

@@ -1,0 +1,264 @@
+//! A server's process: the real server with its connections, its disk and its clock.
+
+use crate::sim::client_port::lag::ClientLag;
+use crate::sim::clock::Clock;
+use crate::sim::disk::{Disk, Media};
+use crate::sim::snapshots::RunningSnapshot;
+use crate::sim::view::ReadView;
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::fmt::{self, Write};
+use core::time::Duration;
+use serde::Serialize;
+use zebu_protocol::client_conn::ClientConn;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::{BrokenRule, Ensemble};
+use zebu_protocol::id::{ClientConnId, ServerId, SessionId, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::state_hash::StateHash;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::notification::Notification;
+
+/// A machine, with the process of its server if that runs.
+#[derive(Clone)]
+pub(crate) struct Process {
+    pub id: ServerId,
+    pub clock: Clock,
+    pub rng: Rng,
+    pub disk: Disk,
+    /// The server, while the process runs.
+    pub server: Option<Server<Unshared>>,
+    /// Paused: nothing reaches the server, and its timers wait.
+    pub paused: bool,
+    /// When it was last resumed after a pause.
+    pub resumed_at: Instant,
+    /// The end of its work, if it is paused because it is busy.
+    pub busy_until: Option<Instant>,
+    /// The time that the work of this step takes.
+    pub work: Duration,
+    /// It stopped itself.
+    pub halted: bool,
+    /// Counts starts, to recognise queued events of an earlier run.
+    pub run: u32,
+    /// Inputs that came while the process was paused.
+    pub deferred: Vec<Input>,
+    pub election_conns: BTreeMap<ServerId, ElectionConn>,
+    pub client_conns: BTreeMap<ClientConnId, ClientConn>,
+    pub client_lag: ClientLag,
+    pub snapshots: Vec<RunningSnapshot>,
+    /// Pending reads. They are answered at the end of the step.
+    pub reads: VecDeque<(ClientConnId, i32, Request)>,
+    /// Sessions whose clients were heard from since the last report.
+    pub touched: BTreeSet<SessionId>,
+    /// The server's next deadline, in the world's time.
+    deadline: Option<Instant>,
+    /// What the last start read from the disk, for the view.
+    pub read: Option<ReadView>,
+    /// The last transaction that it knew to be committed when it stopped, for the view.
+    pub committed: Zxid,
+    /// The configuration that it starts with, if it differs from the world's.
+    pub own_config: Option<Ensemble>,
+    pub setup: Setup,
+    /// The version of the lineage that this run has last stored.
+    stored_lineage: u64,
+    /// An operator's copy of its data directory.
+    pub copy: Option<Box<Media>>,
+    /// A deadline (in the server's own time) that is noticed late, and how late.
+    stretched: Option<(Instant, Duration)>,
+}
+
+/// How a server was configured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Setup {
+    /// By the world.
+    World,
+    /// By an operator, with a member list and `standaloneEnabled=false`.
+    Listed,
+    /// By an operator, without quorum and election ports.
+    Standalone,
+}
+
+/// The election connection to another server, with the newest notification that waits for it.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct ElectionConn {
+    pub conn: Option<u64>,
+    pub dialling: bool,
+    pub waiting: Option<Notification>,
+    /// The last notification, to be repeated on a new connection if none waits.
+    pub last: Option<Notification>,
+}
+
+impl Process {
+    pub fn new(id: ServerId, ppm: i32, rng: Rng) -> Process {
+        Process {
+            id,
+            clock: Clock::new(ppm),
+            rng,
+            disk: Disk::new(),
+            server: None,
+            paused: false,
+            resumed_at: Instant::ZERO,
+            busy_until: None,
+            work: Duration::ZERO,
+            halted: false,
+            run: 0,
+            deferred: Vec::new(),
+            election_conns: BTreeMap::new(),
+            client_conns: BTreeMap::new(),
+            client_lag: ClientLag::default(),
+            snapshots: Vec::new(),
+            reads: VecDeque::new(),
+            touched: BTreeSet::new(),
+            deadline: None,
+            read: None,
+            committed: Zxid::ZERO,
+            own_config: None,
+            setup: Setup::World,
+            stored_lineage: 0,
+            copy: None,
+            stretched: None,
+        }
+    }
+
+    /// Whether the process runs (paused or not).
+    pub fn is_running(&self) -> bool {
+        self.server.is_some()
+    }
+
+    /// Whether its server serves clients.
+    pub fn serves(&self) -> bool {
+        self.server.as_ref().is_some_and(|server| server.service().serving().is_some())
+    }
+
+    /// Replaces its configuration files, including those that the server has written.
+    pub fn configure(&mut self, setup: Setup, members: Ensemble) {
+        self.setup = setup;
+        self.own_config = Some(members);
+        self.disk.media.members = None;
+    }
+
+    /// When its server wants a tick.
+    pub fn timer(&self) -> Option<Instant> {
+        if self.paused { None } else { self.deadline }
+    }
+
+    /// Updates the timer. To be called after every step.
+    pub fn set_timer(&mut self) {
+        let deadline = self.own_deadline();
+        self.stretched = self.stretched.filter(|(of, _)| Some(*of) == deadline);
+        self.deadline = deadline.map(|at| self.clock.world(at) + self.stretched());
+    }
+
+    fn own_deadline(&self) -> Option<Instant> {
+        self.server.as_ref().and_then(Server::next_deadline).map(|(at, _)| at)
+    }
+
+    /// How late its next deadline is noticed.
+    pub fn stretched(&self) -> Duration {
+        self.stretched.map_or(Duration::ZERO, |(_, by)| by)
+    }
+
+    /// Makes the next deadline be noticed later.
+    pub fn stretch(&mut self, by: Duration) {
+        self.stretched = self.own_deadline().map(|at| (at, self.stretched() + by));
+        self.set_timer();
+    }
+
+    /// Sets the clock ahead, so that the next deadline passes at `due`.
+    pub fn bring_forward(&mut self, now: Instant, due: Instant) {
+        let Some(deadline) = self.own_deadline() else { return };
+        self.stretched = None;
+        let (shows, then) = (self.clock.local(now), self.clock.local(due));
+        // The clock still has to run until `due`.
+        let show = deadline - then.since(shows);
+        self.clock.show(now, show.max(shows));
+        self.set_timer();
+    }
+
+    /// Stores the lineage if its version has changed. A real server does that in the background, so it is late here too:
+    /// this is called after a sync or a timer.
+    pub fn store_changed_lineage(&mut self) {
+        if self.lineage_version() != self.stored_lineage {
+            self.store_lineage();
+        }
+    }
+
+    fn lineage_version(&self) -> u64 {
+        self.server.as_ref().map_or(0, |server| server.peer().lineage_version())
+    }
+
+    fn store_lineage(&mut self) {
+        if let Some(lineage) = self.server.as_ref().and_then(|server| server.peer().lineage()) {
+            self.stored_lineage = self.lineage_version();
+            self.disk.media.lineage = lineage;
+        }
+    }
+
+    /// The process ends and loses its memory.
+    pub fn forget(&mut self) {
+        // A real server also stores its lineage every few seconds, and when it is stopped.
+        if self.lineage_version() != 0 && self.rng.below(2) == 0 {
+            self.store_lineage();
+        }
+        self.stored_lineage = 0;
+
+        if let Some(server) = self.server.take() {
+            self.committed = server.peer().state().history.committed();
+        }
+        self.paused = false;
+        self.busy_until = None;
+        self.work = Duration::ZERO;
+        self.deadline = None;
+        self.stretched = None;
+        self.deferred.clear();
+        self.election_conns.clear();
+        self.client_conns.clear();
+        self.client_lag = ClientLag::default();
+        self.snapshots.clear();
+        self.reads.clear();
+        self.touched.clear();
+    }
+
+    pub fn break_rule(&mut self, rule: Option<BrokenRule>) {
+        if let Some(server) = &mut self.server {
+            server.break_rule(rule);
+        }
+    }
+
+    /// Adds everything except the internal state of the protocol.
+    pub fn digest_into(&self, d: &mut StateHash) {
+        d.value(&(self.id, self.clock, &self.rng, &self.disk, self.paused, self.halted, self.run, self.deadline));
+        d.value(&self.stretched);
+        d.value(&(&self.election_conns, &self.touched, &self.deferred));
+        if let Some(server) = &self.server {
+            d.value(&server.store().0.tree.digest());
+            d.value(server.store().0.tree.sessions());
+        }
+    }
+
+    /// Adds the internal state of the protocol.
+    pub fn digest_machines_into(&self, d: &mut StateHash) {
+        let mut out = DisplayState(d);
+        for link in self.client_conns.values() {
+            // Writing into a digest never fails.
+            let _ = write!(out, "{link:?}");
+        }
+        if let Some(server) = &self.server {
+            let _ = write!(out, "{:?}{:?}{:?}", server.peer(), server.service(), server.store());
+        }
+    }
+}
+
+/// Hashes text: the debug output is the only complete form of the protocol's state.
+struct DisplayState<'a>(&'a mut StateHash);
+
+impl fmt::Write for DisplayState<'_> {
+    fn write_str(&mut self, s: &str) -> fmt::Result {
+        self.0.bytes(s.as_bytes());
+        Ok(())
+    }
+}

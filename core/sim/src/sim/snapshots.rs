@@ -1,0 +1,151 @@
+//! Snapshots of simulated servers. A server writes one znode after each of its steps, and the result is compared with
+//! the tree as it was at the beginning.
+
+use crate::sim::World;
+use crate::sim::process::Process;
+use crate::sim::queue::Due;
+use crate::sim::rule::Rule;
+use crate::sim::trace::TraceEvent;
+use crate::sim::view::Place;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use zebu_protocol::id::{ConnId, ServerId, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::tree::{SnapshotStream, SnapshotStreamError, Tree};
+use zebu_protocol::wire::txn::Txn;
+
+/// How often a snapshot checks whether the log has caught up with it.
+const WAIT_FOR_LOG: Duration = Duration::from_millis(100);
+
+/// Where a snapshot goes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Destination {
+    Disk,
+    Learner(ConnId),
+}
+
+/// A snapshot that is being written.
+#[derive(Clone)]
+pub(crate) struct RunningSnapshot {
+    to: Destination,
+    stream: SnapshotStream,
+    body: Result<Vec<u8>, SnapshotStreamError>,
+    expected: Bytes,
+}
+
+impl RunningSnapshot {
+    fn write(&mut self, tree: &mut Tree, size: usize) {
+        let Ok(body) = &mut self.body else { return };
+        match self.stream.next_piece(tree, size) {
+            Ok(piece) => body.extend_from_slice(&piece.unwrap_or_default()),
+            Err(error) => self.body = Err(error),
+        }
+        self.stream.release(tree);
+    }
+}
+
+impl Process {
+    pub(super) fn begin_snapshot(&mut self, to: Destination) {
+        let Some(server) = &mut self.server else { return };
+        let tree = &mut server.store_mut().0.tree;
+        let (expected, stream) = (tree.write_body(), SnapshotStream::begin(tree, usize::MAX));
+        self.snapshots.push(RunningSnapshot { to, stream, body: Ok(Vec::new()), expected });
+    }
+
+    pub(super) fn continue_snapshots(&mut self) {
+        let Some(server) = &mut self.server else { return };
+        self.snapshots.iter_mut().for_each(|snapshot| snapshot.write(&mut server.store_mut().0.tree, 1));
+    }
+
+    fn is_snapshot_ahead_of_log(&self) -> bool {
+        let mut running = self.snapshots.iter().filter(|snapshot| snapshot.body.is_ok());
+        running.any(|snapshot| snapshot.to == Destination::Disk && snapshot.stream.zxid() > self.disk.media.last())
+    }
+}
+
+impl World {
+    /// Saved runs of other worlds must repeat exactly, and have snapshots that were made from the files.
+    fn snapshots_from_memory(&self) -> bool {
+        self.spec.history_from_disk || self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare)
+    }
+
+    /// Writes the rest of a snapshot and checks it. `None` if a leader's state has replaced the tree.
+    pub(super) fn finish_snapshot(&mut self, index: usize, to: Destination) -> Option<(Zxid, Bytes)> {
+        let Process { id, server, snapshots, .. } = &mut self.processes[index];
+        let mut snapshot = snapshots.remove(snapshots.iter().position(|snapshot| snapshot.to == to)?);
+        let tree = &mut server.as_mut()?.store_mut().0.tree;
+        snapshot.write(tree, usize::MAX);
+        snapshot.stream.end(tree);
+
+        let RunningSnapshot { stream, body, expected, .. } = snapshot;
+        let zxid = stream.zxid();
+        match body {
+            Ok(body) if body == expected && body.len() as u64 == stream.size() => {}
+            Err(SnapshotStreamError::Replaced) => return None,
+            Ok(_) | Err(_) => {
+                let why = format!("the snapshot of server {id} at {zxid} differs from its tree at that zxid");
+                self.checks.violate(Rule::CommittedStays, why);
+            }
+        }
+        if to == Destination::Disk {
+            self.checks.on_snapshot(index, zxid, stream.digest().tree);
+        }
+        Some((zxid, expected))
+    }
+
+    pub(super) fn begin_compact(&mut self, index: usize, upto: Zxid) {
+        if self.snapshots_from_memory() {
+            self.processes[index].begin_snapshot(Destination::Disk);
+        }
+
+        let process = &mut self.processes[index];
+        let wait = self.spec.disk_sync.draw(&mut process.rng) * 4;
+        self.queue.push(self.now + wait, Due::CompactDone { server: process.id, run: process.run, upto });
+    }
+
+    pub(super) fn on_compact_done(&mut self, server: ServerId, run: u32, mut upto: Zxid) -> Option<(Place, bool)> {
+        let index = self.current_run(server, run)?;
+        if self.processes[index].is_snapshot_ahead_of_log() {
+            self.queue.push(self.now + WAIT_FOR_LOG, Due::CompactDone { server, run, upto });
+            return None;
+        }
+
+        if self.snapshots_from_memory() {
+            let base = self.processes[index].disk.media.base();
+            if let Some((zxid, body)) = self.finish_snapshot(index, Destination::Disk).filter(|(zxid, _)| *zxid > base)
+            {
+                self.processes[index].disk.compacted(zxid, body);
+                upto = zxid;
+            }
+        } else if let Err(why) = self.compact_files(index, upto) {
+            let why = format!("server {server} can't make a snapshot of {upto}: {why}");
+            self.checks.violate(Rule::CommittedStays, why);
+            self.report_violations();
+        }
+
+        self.record(|| TraceEvent::Compacted { server, upto });
+        self.drive(index, Input::Compacted { upto });
+        Some((Place::Server(server), true))
+    }
+
+    /// Makes a new snapshot from the old one and the log up to `upto`, with the same code that applies transactions.
+    fn compact_files(&mut self, index: usize, upto: Zxid) -> Result<(), String> {
+        let media = &self.processes[index].disk.media;
+        if upto <= media.base() {
+            return Ok(());
+        }
+        if media.entry(upto).is_none() {
+            return Err(format!("its log on disk only covers {} to {}", media.base(), media.last()));
+        }
+        let mut tree = self.snapshot_tree(media)?;
+        for (_, txn) in media.entries.iter().take_while(|(zxid, _)| *zxid <= upto) {
+            tree.apply(&Txn::decode(txn.clone()).map_err(|e| e.to_string())?);
+        }
+        self.checks.on_snapshot(index, upto, tree.digest());
+        self.processes[index].disk.compacted(upto, tree.write_body());
+        Ok(())
+    }
+}

@@ -1,0 +1,404 @@
+//! Drives the world of a seed: faults and clients first, then repairs and the final checks. It is a part of the world,
+//! so the lab can step through a seed and clone it like any other run.
+
+use crate::sim::World;
+use crate::sim::command::{ClientId, Command};
+use crate::sim::fault::disk_wipe::DiskWipes;
+use crate::sim::fault::schedule::{self, FaultSchedule};
+use crate::sim::fault::{FailureMode, FailureModes, RandomFaults, bound};
+use crate::sim::rule::Rule;
+use crate::sim::spec::{SweepSpec, WorldSpec};
+use crate::sim::sweep::operator::{MACHINES, Operator};
+use crate::sim::sweep::reconfig::RandomReconfig;
+use crate::sim::workload::model::ModelWorkload;
+use crate::sim::workload::plain::PlainWorkload;
+use crate::sim::workload::{ClientPool, objects};
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::id::{ServerId, SessionId};
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::client::Request;
+
+/// With this many bytes, a value fills several sectors of a disk.
+const LONG_VALUE: u64 = 1500;
+
+/// The client that checks whether the world has recovered.
+const PROBE: ClientId = ClientId(1_000_000);
+
+/// The time between two looks at a world that recovers.
+const POLL: Duration = Duration::from_millis(50);
+
+/// What the driver waits for.
+#[derive(Clone)]
+enum Phase {
+    /// The start of the server by which the ensemble will grow, to stop it.
+    NewServer,
+    /// A history on all other servers.
+    OldServers,
+    /// The operator's next step, or the next request.
+    Operator(Box<Operator>),
+    /// The next fault or request.
+    Faults,
+    /// A write after only this quorum was repaired.
+    PartialRecovery(BTreeSet<ServerId>),
+    /// A write after everything was repaired, and agreement.
+    Recovery,
+    /// The last reads of these clients.
+    LastReads(Vec<ClientId>),
+    /// The expiry of these sessions under this leader.
+    Expiry(BTreeSet<SessionId>, Option<ServerId>),
+    /// One more write, with which old transactions are removed from memory.
+    LastWrite,
+    /// Nothing.
+    Done,
+}
+
+/// The driver of one seed.
+#[derive(Clone)]
+pub(in crate::sim) struct SweepDriver {
+    seed: u64,
+    faults: RandomFaults,
+    load: ClientPool,
+    changes: Option<RandomReconfig>,
+    wipes: Option<DiskWipes>,
+    schedule: Option<FaultSchedule>,
+    modes: FailureModes,
+    has_model: bool,
+    has_ledger: bool,
+    checks_limits: bool,
+    phase: Phase,
+    /// When it acts next, after all events that are due by then.
+    next: Option<Instant>,
+    /// When the phase ends at the latest.
+    end: Instant,
+    /// The number of the probe's write.
+    probe: u32,
+    /// The steps of the world so far.
+    steps: u64,
+}
+
+impl World {
+    /// Starts the driver if the world is a seed of a sweep.
+    pub(in crate::sim) fn begin_sweep(&mut self) {
+        let Some(sweep) = &self.spec.sweep else { return };
+        let mut driver = Box::new(SweepDriver::new(&self.spec, sweep));
+        if FailureModes::from_bits(sweep.failures) == FailureModes::OPERATOR && self.spec.servers == MACHINES {
+            driver.load = PlainWorkload::draw(self.spec.seed, 0);
+            driver.phase = Phase::Operator(Box::new(Operator::draw(&self.spec)));
+            driver.next = Some(Instant::ZERO);
+        } else if driver.modes.has(FailureMode::MixedLists)
+            && !self.spec.reconfig
+            && self.spec.servers.is_multiple_of(2)
+        {
+            self.begin_to_grow();
+        } else {
+            driver.begin_faults(self);
+        }
+        self.sweep = Some(driver);
+    }
+
+    /// The driver's time has come.
+    pub(in crate::sim) fn on_sweep_timer(&mut self) {
+        let Some(mut driver) = self.sweep.take() else { return };
+        driver.act(self);
+        self.sweep = Some(driver);
+    }
+
+    /// To be called after every step.
+    pub(in crate::sim) fn after_sweep_step(&mut self) {
+        let Some(mut driver) = self.sweep.take() else { return };
+        driver.steps += 1;
+        if let Some(sweep) = self.spec.sweep.as_ref().filter(|sweep| sweep.found_at == driver.steps)
+            && let Some(rule) = Rule::named(&sweep.found_rule)
+        {
+            self.checks.violate(rule, sweep.found_why.clone());
+        }
+        if driver.next.is_none() && !self.is_broken() {
+            driver.act(self);
+        }
+        if self.is_broken() || matches!(driver.phase, Phase::Done) {
+            self.report_violations();
+            self.checks.end_sweep();
+        } else {
+            self.sweep = Some(driver);
+        }
+    }
+
+    fn is_broken(&self) -> bool {
+        self.checks.first().is_some()
+    }
+}
+
+impl SweepDriver {
+    fn new(spec: &WorldSpec, sweep: &SweepSpec) -> SweepDriver {
+        let (seed, failures) = (spec.seed, FailureModes::from_bits(sweep.failures));
+        let modes = schedule::draw(seed, failures);
+        let checks_limits = failures != FailureModes::NONE;
+        let has_ledger = !sweep.model && checks_limits && seed.is_multiple_of(4);
+        let load = if sweep.model {
+            ModelWorkload::draw(seed)
+        } else if has_ledger {
+            objects::draw(seed)
+        } else {
+            PlainWorkload::draw(seed, if modes.has(FailureMode::PowerCut) { LONG_VALUE } else { 0 })
+        };
+        SweepDriver {
+            seed,
+            faults: RandomFaults::draw(seed),
+            load: load.from(schedule::first_client(seed, modes)),
+            changes: spec.reconfig.then(|| RandomReconfig::draw(seed, (spec.servers + spec.observers) as usize)),
+            // While the configuration changes, it isn't known which disks may be wiped.
+            wipes: if sweep.bare || spec.reconfig { None } else { DiskWipes::draw(seed) },
+            schedule: FaultSchedule::draw(seed, modes),
+            modes,
+            has_model: sweep.model,
+            has_ledger,
+            checks_limits,
+            phase: Phase::NewServer,
+            next: None,
+            end: Instant::ZERO,
+            probe: 0,
+            steps: 0,
+        }
+    }
+
+    /// Whether the time of faults has begun and not ended.
+    pub fn makes_faults(&self) -> bool {
+        matches!(self.phase, Phase::Faults)
+    }
+
+    /// When it acts next; `None` while it acts after every event.
+    pub fn next_at(&self) -> Option<Instant> {
+        self.next
+    }
+
+    fn act(&mut self, world: &mut World) {
+        let new = ServerId(world.spec.servers.into());
+        match &mut self.phase {
+            Phase::Operator(operator) => {
+                let now = world.now();
+                if self.load.next_at() <= now {
+                    self.load.act(world);
+                }
+                if operator.next_at() <= Some(now) {
+                    operator.act(world);
+                }
+                match operator.next_at() {
+                    Some(at) => self.next = Some(at.min(self.load.next_at()).max(now)),
+                    None => self.phase = Phase::Done,
+                }
+            }
+            Phase::NewServer => {
+                if world.command(&Command::Kill { server: new }).is_ok() {
+                    self.phase = Phase::OldServers;
+                }
+            }
+            Phase::OldServers => {
+                if world.may_grow() {
+                    let _ = world.command(&Command::Restart { server: new });
+                    self.begin_faults(world);
+                }
+            }
+            Phase::Faults => self.inject_faults(world),
+            Phase::PartialRecovery(_) => {
+                if self.has_recovered(world) {
+                    self.repair(world);
+                }
+            }
+            Phase::Recovery => {
+                if self.has_recovered(world) {
+                    world.check_ledger();
+                    self.begin_last_reads(world);
+                }
+            }
+            Phase::LastReads(clients) => {
+                if world.now() < self.end && clients.iter().any(|client| world.open_requests(*client) > 0) {
+                    self.next = Some(world.now() + POLL);
+                } else {
+                    if world.has_model() {
+                        world.compare_with_model();
+                    }
+                    self.begin_limit_checks(world);
+                }
+            }
+            Phase::Expiry(abandoned, leader) => {
+                let (left, _) = world.abandoned_sessions();
+                if let Some(session) = left.intersection(abandoned).next().filter(|_| world.leader() == *leader) {
+                    let why = format!("session {session} has not expired, though its client is gone");
+                    world.violate(Rule::SessionsEnd, why);
+                }
+                self.phase = Phase::Done;
+            }
+            Phase::LastWrite => {
+                if self.has_recovered(world) {
+                    world.check_log_sizes();
+                    self.phase = Phase::Done;
+                }
+            }
+            Phase::Done => {}
+        }
+    }
+
+    fn begin_faults(&mut self, world: &mut World) {
+        if self.has_model {
+            world.enable_model();
+        }
+        if self.has_ledger {
+            world.enable_ledger();
+        }
+        if self.checks_limits {
+            world.enable_limit_checks();
+        }
+        self.phase = Phase::Faults;
+        self.end = world.now() + Duration::from_millis(Rng::new(self.seed).fork(80).between(2_000, 15_000));
+        self.wait_for_fault(world);
+    }
+
+    fn wait_for_fault(&mut self, world: &World) {
+        let change_at = self.changes.as_ref().map_or(self.end, RandomReconfig::next_at);
+        let wipe_at = self.wipes.as_ref().map_or(self.end, DiskWipes::next_at);
+        let scheduled_at = self.schedule.as_ref().map_or(self.end, FaultSchedule::next_at);
+        let next = self.faults.next_at().min(self.load.next_at()).min(change_at).min(wipe_at).min(scheduled_at);
+        self.next = Some(next.min(self.end).max(world.now()));
+    }
+
+    fn inject_faults(&mut self, world: &mut World) {
+        let now = world.now();
+        if self.faults.next_at() <= now {
+            self.faults.act(world);
+        }
+        if self.load.next_at() <= now {
+            self.load.act(world);
+        }
+        if let Some(changes) = self.changes.as_mut().filter(|changes| changes.next_at() <= now) {
+            changes.act(world);
+        }
+        if let Some(wipes) = self.wipes.as_mut().filter(|wipes| wipes.next_at() <= now) {
+            wipes.act(world);
+        }
+        if let Some(schedule) = self.schedule.as_mut().filter(|schedule| schedule.next_at() <= now) {
+            schedule.act(world);
+        }
+        if now < self.end || world.is_broken() {
+            self.wait_for_fault(world);
+        } else if let Some(quorum) = self.repair_quorum(world) {
+            self.begin_recovery(world, Phase::PartialRecovery(quorum));
+        } else {
+            self.repair(world);
+        }
+    }
+
+    /// Repairs only a quorum and leaves all other faults in place, if the seed has this failure mode.
+    fn repair_quorum(&self, world: &mut World) -> Option<BTreeSet<ServerId>> {
+        // While the configuration changes, it isn't known what a quorum is.
+        if !self.modes.has(FailureMode::PartialRepair) || world.spec.reconfig {
+            return None;
+        }
+        let mut rng = Rng::new(self.seed).fork(90);
+        let ensemble = world.spec.ensemble();
+        let mut left: Vec<ServerId> = ensemble.voters().filter(|id| world.is_complete(*id)).collect();
+        let mut quorum = BTreeSet::new();
+        while !ensemble.has_quorum(&quorum) {
+            if left.is_empty() {
+                return None;
+            }
+            quorum.insert(left.swap_remove(rng.below(left.len() as u64) as usize));
+        }
+        world.mend_only(&quorum, &mut rng);
+        Some(quorum)
+    }
+
+    fn repair(&mut self, world: &mut World) {
+        RandomFaults::mend(world);
+        self.begin_recovery(world, Phase::Recovery);
+    }
+
+    /// The repaired servers, while they are only a quorum.
+    fn repaired(&self) -> Option<&BTreeSet<ServerId>> {
+        if let Phase::PartialRecovery(quorum) = &self.phase { Some(quorum) } else { None }
+    }
+
+    fn begin_recovery(&mut self, world: &mut World, phase: Phase) {
+        self.phase = phase;
+        self.end = world.now() + bound(world.spec());
+        self.next = Some(world.now() + POLL);
+        let any = ServerId(1 + (self.seed % u64::from(world.spec.servers.max(1))) as i64);
+        let server = self.repaired().and_then(|quorum| quorum.first().copied()).unwrap_or(any);
+        let _ = world.command(&Command::Connect { client: PROBE, server });
+        self.probe = 0;
+        self.ask_probe(world);
+    }
+
+    /// A new client's write must succeed in time, and all servers must agree. If only a quorum was repaired, the write
+    /// is enough.
+    fn has_recovered(&mut self, world: &mut World) -> bool {
+        if let Some(quorum) = self.repaired() {
+            world.keep_client_at(PROBE, quorum);
+        }
+        match world.last_answer(PROBE) {
+            Some(true) if self.repaired().is_some() || world.is_agreed() => return true,
+            // The server may have lost its leader: repeat a write that failed.
+            Some(false) => {
+                self.probe += 1;
+                self.ask_probe(world);
+            }
+            Some(true) | None => {}
+        }
+        self.next = Some(world.now() + POLL);
+        if world.now() >= self.end {
+            let answered = match world.last_answer(PROBE) {
+                Some(true) => "a write was answered, but the servers do not agree",
+                Some(false) | None => "no write was answered",
+            };
+            let what =
+                self.repaired().map_or_else(|| String::from("everything"), |quorum| format!("a quorum ({quorum:?})"));
+            let (within, state) = (bound(world.spec()).as_millis(), world.summary());
+            world.violate(Rule::Progress, format!("{within} ms after {what} was repaired, {answered}: {state}"));
+        }
+        false
+    }
+
+    /// Every client of the model makes one more read, before which it must get all pending events. Then all trees are
+    /// compared.
+    fn begin_last_reads(&mut self, world: &mut World) {
+        let clients: Vec<ClientId> =
+            self.load.clients().filter(|id| self.has_model && !world.client_is_over(*id)).collect();
+        for client in &clients {
+            world.request(*client, Request::Exists { path: "/".into(), watch: false }, None);
+        }
+        self.end = world.now() + bound(world.spec());
+        self.phase = Phase::LastReads(clients);
+        self.act(world);
+    }
+
+    fn begin_limit_checks(&mut self, world: &mut World) {
+        self.phase = Phase::Done;
+        if !self.checks_limits || world.is_broken() {
+            return;
+        }
+        match self.seed % 4 {
+            1 => {
+                let (abandoned, end) = world.abandoned_sessions();
+                if !abandoned.is_empty() {
+                    (self.phase, self.next) = (Phase::Expiry(abandoned, world.leader()), Some(end));
+                }
+            }
+            2 => self.begin_recovery(world, Phase::LastWrite),
+            _ => {}
+        }
+    }
+
+    fn ask_probe(&self, world: &mut World) {
+        let ask = Command::Ask { client: PROBE, line: format!("create /recovered-{} yes", self.probe), via: None };
+        if world.command(&ask).is_err() {
+            // Its session has expired, or was a local one of another server: connect a new client.
+            let _ = world.command(&Command::Connect { client: PROBE, server: ServerId(1) });
+            let _ = world.command(&ask);
+        }
+    }
+}

@@ -1,0 +1,230 @@
+//! Runs one seed of a sweep: a world has faults under load for some time, then all faults end, and the world has to
+//! recover.
+
+pub(super) mod driver;
+mod operator;
+mod reconfig;
+
+use crate::sim::World;
+use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
+use crate::sim::model::Counts;
+use crate::sim::rule::Rule;
+use crate::sim::spec::{FirstVote, StartMode, SweepSpec, WorldSpec};
+use crate::sim::trace::TraceRecord;
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::config::{BrokenRule, ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
+use zebu_protocol::state_hash::StateHash;
+use zebu_protocol::time::Instant;
+
+/// The options of a sweep.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SweepOptions {
+    /// The number of voters; random if not given.
+    pub servers: Option<u32>,
+    /// A rule that all servers break on purpose.
+    pub broken: Option<BrokenRule>,
+    /// Checks all responses against a reference model (see [`crate::sim::model`]), with clients that use every kind of
+    /// request.
+    pub model: bool,
+    /// New sessions are local. They become global when they create an ephemeral znode.
+    pub local_sessions: bool,
+    /// The configuration changes during the run.
+    pub reconfig: bool,
+    /// Without features that were added later: elections that end early, wiped disks, lineages, and current votes on new
+    /// election connections. Old seeds that have found an error need this to stay what they were.
+    pub bare: bool,
+}
+
+/// A sweep with failure modes. Without any, seeds run exactly like those of [`run_seed`], [`watch_seed`] and
+/// [`trace_seed`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sweep {
+    /// The other options.
+    pub options: SweepOptions,
+    /// The allowed failure modes. Each seed draws its own from them.
+    pub failures: FailureModes,
+}
+
+impl Sweep {
+    fn without_failures(options: &SweepOptions) -> Sweep {
+        Sweep { options: *options, failures: FailureModes::NONE }
+    }
+
+    /// The options that determine a seed's world. [`draw`] adds the others.
+    pub fn spec(&self, seed: u64) -> WorldSpec {
+        let SweepOptions { servers, broken, model, local_sessions, reconfig, bare } = self.options;
+        let (fixed_size, failures) = (servers.is_some(), self.failures.bits());
+        let sweep = SweepSpec { fixed_size, model, local_sessions, bare, failures, ..SweepSpec::default() };
+        let usual = WorldSpec::default();
+        let servers = servers.unwrap_or(usual.servers);
+        WorldSpec { seed, servers, broken, reconfig, sweep: Some(Box::new(sweep)), ..usual }
+    }
+
+    fn finish(&self, seed: u64, trace: bool, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+        let mut world = World::new(draw(WorldSpec { trace, ..self.spec(seed) }));
+        while world.is_sweeping() && world.step().is_some() {
+            world.records.iter().for_each(&mut *show);
+            world.records.clear();
+        }
+        let checks = world.checks();
+        Outcome {
+            seed,
+            violation: checks.first().map(|(rule, why)| (rule, why.into())),
+            events: world.events(),
+            simulated: world.now().since(Instant::ZERO),
+            committed: checks.committed(),
+            answered_writes: checks.answered_writes(),
+            model: world.model_counts(),
+        }
+    }
+
+    /// Runs a seed without a trace.
+    pub fn run(&self, seed: u64) -> Outcome {
+        self.finish(seed, false, &mut |_| {})
+    }
+
+    /// Runs a seed like [`Sweep::run`] and passes every trace record to `show`.
+    pub fn watch(&self, seed: u64, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+        self.finish(seed, true, show)
+    }
+
+    /// Runs a seed and takes the digest of its event log, as people read it.
+    pub fn log_digest(&self, seed: u64) -> LogDigest {
+        let mut log = LogDigest { seed, lines: 0, bytes: 0, digest: 0 };
+        let mut digest = StateHash::new();
+        self.watch(seed, &mut |record| {
+            let line = format!("{record}");
+            log.lines += 1;
+            log.bytes += line.len() as u64;
+            digest.bytes(line.as_bytes());
+        });
+        LogDigest { digest: digest.finish(), ..log }
+    }
+
+    /// Runs a seed and returns its trace, for tests.
+    pub fn trace(&self, seed: u64) -> (Outcome, Vec<TraceRecord>) {
+        let mut records = Vec::new();
+        let outcome = self.watch(seed, &mut |record| records.push(record.clone()));
+        (outcome, records)
+    }
+}
+
+/// The result of a seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// The seed.
+    pub seed: u64,
+    /// The first violated invariant, and how it was violated.
+    pub violation: Option<(Rule, String)>,
+    /// The number of events.
+    pub events: u64,
+    /// Simulated time.
+    pub simulated: Duration,
+    /// The number of committed transactions.
+    pub committed: usize,
+    /// The number of writes that clients know to be successful.
+    pub answered_writes: u64,
+    /// What the model has checked.
+    pub model: Counts,
+}
+
+/// Runs a seed without a trace.
+pub fn run_seed(seed: u64, options: &SweepOptions) -> Outcome {
+    Sweep::without_failures(options).run(seed)
+}
+
+/// Runs a seed like [`run_seed`] and passes every trace record to `show`.
+pub fn watch_seed(seed: u64, options: &SweepOptions, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+    Sweep::without_failures(options).watch(seed, show)
+}
+
+/// Collects the trace of a seed, for tests.
+pub fn trace_seed(seed: u64, options: &SweepOptions) -> (Outcome, Vec<TraceRecord>) {
+    Sweep::without_failures(options).trace(seed)
+}
+
+/// Containers are deleted soon, and half of the seeds have TTL znodes.
+fn draw_rules(seed: u64) -> ServiceRules {
+    let mut rng = zebu_protocol::rng::Rng::new(seed).fork(82);
+    let millis = |rng: &mut zebu_protocol::rng::Rng, low, high| Duration::from_millis(rng.between(low, high));
+    ServiceRules {
+        owner_kinds: if rng.below(2) == 0 { OwnerKinds::Extended } else { OwnerKinds::Plain },
+        containers: ContainerRules {
+            check_interval: millis(&mut rng, 100, 3_000),
+            max_per_minute: 10_000,
+            never_used: millis(&mut rng, 0, 5_000),
+        },
+        ..ServiceRules::default()
+    }
+}
+
+/// Completes a [`Sweep::spec`] with the options that its seed draws. Those of any other world stay as they are.
+pub fn draw(given: WorldSpec) -> WorldSpec {
+    let Some(options) = given.sweep else { return given };
+    let seed = given.seed;
+    let modes = schedule::draw(seed, FailureModes::from_bits(options.failures));
+    let mut spec = draw_spec(seed, options.fixed_size.then_some(given.servers));
+    spec.broken = given.broken;
+    spec.trace = given.trace;
+    spec.reconfig = given.reconfig;
+    spec.settles_early = !options.bare && zebu_protocol::rng::Rng::new(seed).fork(84).below(2) == 0;
+    if !options.bare {
+        spec.first_vote = if zebu_protocol::rng::Rng::new(seed).fork(86).below(2) == 0 {
+            FirstVote::Present
+        } else {
+            FirstVote::Both
+        };
+    }
+    spec.history_from_disk = !options.bare && zebu_protocol::rng::Rng::new(seed).fork(90).below(2) == 0;
+    if options.local_sessions {
+        spec.service.local_sessions = LocalSessions::Upgrading;
+    }
+    spec.hazards = schedule::hazards(seed, modes, &spec);
+    if options.model {
+        // Observers serve clients like followers do: half of the seeds have some.
+        spec.observers = (seed % 4).saturating_sub(1) as u32;
+        spec.service = ServiceRules { local_sessions: spec.service.local_sessions, ..draw_rules(seed) };
+        if !options.bare {
+            // The model checks every response, so it finds a read that is answered too early or too late.
+            spec.submitted_reads = *zebu_protocol::rng::Rng::new(seed).fork(94).pick(&[0, 1, 16, 16]).unwrap_or(&0);
+        }
+    }
+    // An ensemble grows from an odd number of voters (see `begin_to_grow`).
+    if modes.has(FailureMode::MixedLists) && !spec.reconfig && !options.fixed_size {
+        spec.servers = 4;
+    }
+    if FailureModes::from_bits(options.failures) == FailureModes::OPERATOR {
+        (spec.servers, spec.observers, spec.start) = (operator::MACHINES, 0, StartMode::None);
+        spec.reconfig = zebu_protocol::rng::Rng::new(seed).fork(95).below(3) == 0;
+    }
+    spec.sweep = Some(options);
+    spec
+}
+
+/// A digest of a seed's event log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogDigest {
+    /// The seed.
+    pub seed: u64,
+    /// The number of lines.
+    pub lines: u64,
+    /// The number of bytes without line ends.
+    pub bytes: u64,
+    /// A hash of all of them.
+    pub digest: u64,
+}
+
+impl core::fmt::Display for LogDigest {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        write!(f, "{} {} {} {:016x}", self.seed, self.lines, self.bytes, self.digest)
+    }
+}
+
+/// Runs a seed of a normal sweep and returns the digest of its event log in text form.
+pub fn log_digest(seed: u64) -> LogDigest {
+    Sweep::without_failures(&SweepOptions::default()).log_digest(seed)
+}

@@ -1,0 +1,228 @@
+//! The operator of a seed: follows a plan of procedures and mistakes, while clients write.
+
+mod plan;
+
+pub(super) use plan::MACHINES;
+
+use crate::sim::command::{ClientId, Command, MemberList, Operation};
+use crate::sim::disk::Media;
+use crate::sim::execute::operation::OPERATOR;
+use crate::sim::fault::{RandomFaults, bound};
+use crate::sim::process::Process;
+use crate::sim::rule::Rule;
+use crate::sim::{CommandError, World, WorldSpec};
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use plan::Step;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
+
+/// The client whose writes show that the ensemble works.
+const PROBE: ClientId = ClientId(1_000_000);
+
+/// The beginning of the paths that it creates.
+const PROBE_PATH: &str = "/probe-";
+
+/// The time between two looks at a step that isn't done.
+const POLL: Duration = Duration::from_millis(25);
+
+/// The operator of one seed.
+#[derive(Clone)]
+pub(super) struct Operator {
+    rng: Rng,
+    /// The current step and those after it.
+    steps: VecDeque<Step>,
+    /// When the current step began.
+    began: Instant,
+    /// What was committed then.
+    committed: Zxid,
+    /// Whether the probe has sent a write in this step.
+    has_asked: bool,
+    faults: Option<RandomFaults>,
+    next: Instant,
+}
+
+impl Operator {
+    pub fn draw(spec: &WorldSpec) -> Operator {
+        Operator {
+            rng: Rng::new(spec.seed).fork(97),
+            steps: plan::draw(spec.seed, spec.reconfig).into(),
+            began: Instant::ZERO,
+            committed: Zxid::ZERO,
+            has_asked: false,
+            faults: None,
+            next: Instant::ZERO,
+        }
+    }
+
+    /// When it acts next; `None` after the last step.
+    pub fn next_at(&self) -> Option<Instant> {
+        self.steps.front().map(|_| self.next)
+    }
+
+    /// Works on the current step.
+    pub fn act(&mut self, world: &mut World) {
+        let Some(step) = self.steps.pop_front() else { return };
+        let (now, limit) = (world.now(), bound(world.spec()));
+
+        match self.advance(&step, world) {
+            Ok(true) => {
+                (self.began, self.next) = (now, now);
+                (self.committed, self.has_asked) = (world.checks.last_committed(), false);
+            }
+            Ok(false) if now < self.began + limit => {
+                self.steps.push_front(step);
+                self.next = now + POLL;
+            }
+            // The next step starts a server or changes a list. The write must succeed after it.
+            Ok(false) if matches!(step, Step::Write) && is_longest_log_unlisted(world) => {
+                (self.began, self.next, self.has_asked) = (now, now, false);
+            }
+            Ok(false) => {
+                let (within, goal, state) = (limit.as_millis(), goal(&step), world.summary());
+                world.violate(Rule::Progress, format!("the operator has waited {within} ms for {goal}: {state}"));
+            }
+            Err(error) => world.violate(Rule::Progress, format!("the operator can't continue: {error}")),
+        }
+    }
+
+    /// Returns whether the step is done.
+    fn advance(&mut self, step: &Step, world: &mut World) -> Result<bool, CommandError> {
+        match step {
+            Step::Wait(time) => return Ok(world.now() >= self.began + *time),
+            Step::Faults(time) => return Ok(self.inject_faults(world, *time)),
+            Step::Write => return self.write(world),
+            Step::InSync(servers) => return Ok(servers.iter().all(|id| self.is_in_sync(process(world, *id)))),
+            Step::Reconfig(list) => return reconfigure(world, list),
+            Step::Give(Command::Operate { server, what: Operation::Backup }) if !process(world, *server).serves() => {
+                return Ok(false);
+            }
+            Step::Give(command) => world.command(command)?,
+            Step::RestartLeader => {
+                let Some(server) = world.leader() else { return Ok(false) };
+                world.command(&Command::Kill { server })?;
+                self.steps.push_front(Step::Give(Command::Restart { server }));
+                self.steps.push_front(Step::Wait(Duration::from_millis(self.rng.below(1_000))));
+            }
+            &Step::Foreign(server, ahead) => {
+                let epoch = u16::try_from((self.committed.epoch().0 + ahead).max(1)).unwrap_or(u16::MAX);
+                let what = Operation::ForeignDirectory { epoch, writes: self.rng.below(100) as u8 };
+                world.command(&Command::Operate { server, what })?;
+            }
+            &Step::DeleteFile(server) => {
+                if let Some(what) = self.rng.pick(&deletions(&process(world, server).disk.media)).cloned() {
+                    world.command(&Command::Operate { server, what })?;
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    fn inject_faults(&mut self, world: &mut World, time: Duration) -> bool {
+        let now = world.now();
+        let draw = || RandomFaults::draw_at(self.rng.next_u64(), now).without_failing_disks();
+        let mut faults = self.faults.take().unwrap_or_else(draw);
+        if now >= self.began + time {
+            faults.end(world);
+            return true;
+        }
+
+        faults.act(world);
+        self.faults = Some(faults);
+        false
+    }
+
+    fn write(&mut self, world: &mut World) -> Result<bool, CommandError> {
+        if self.has_asked && world.last_answer(PROBE) == Some(true) {
+            return Ok(true);
+        }
+
+        let serving = serving(world);
+        let Some(&server) = serving.first() else { return Ok(false) };
+        if world.client_is_over(PROBE) {
+            world.command(&Command::Connect { client: PROBE, server })?;
+        }
+        world.keep_client_at(PROBE, &serving);
+
+        if world.open_requests(PROBE) == 0 {
+            world.command(&Command::Ask { client: PROBE, line: format!("create -s {PROBE_PATH} x"), via: None })?;
+            self.has_asked = true;
+        }
+        Ok(false)
+    }
+
+    fn is_in_sync(&self, process: &Process) -> bool {
+        let media = &process.disk.media;
+        let has_applied = process.server.as_ref().is_some_and(|s| s.store().0.tree.applied() >= self.committed);
+        process.serves() && has_applied && media.last() >= self.committed && !media.lost_data
+    }
+}
+
+/// Requests these members until they are in force. Returns whether they are.
+fn reconfigure(world: &mut World, list: &MemberList) -> Result<bool, CommandError> {
+    let Some(server) = world.leader() else { return Ok(false) };
+    if world.members().committed.is_like(&list.ensemble(world.spec())) {
+        // A request that it still has must not undo a later change.
+        world.kill_client(OPERATOR);
+        return Ok(true);
+    }
+
+    if world.client_is_over(OPERATOR) || world.open_requests(OPERATOR) == 0 {
+        world.command(&Command::Operate { server, what: Operation::Reconfig(list.clone()) })?;
+    }
+    Ok(false)
+}
+
+/// Whether a voter is stopped, and only new voters have the longest log. A server with the old list can't follow them,
+/// and they don't vote for a shorter log.
+fn is_longest_log_unlisted(world: &World) -> bool {
+    let running = || world.processes.iter().filter_map(|process| Some(process.server.as_ref()?.peer().state()));
+    let is_listed = |id| running().all(|state| state.members.is_voter(id));
+    let longest = |listed| {
+        let voters = running().filter(|state| state.members.is_voter(state.config.id));
+        voters.filter(|state| is_listed(state.config.id) == listed).map(|state| state.history.last()).max()
+    };
+
+    let is_one_stopped = world.processes.iter().any(|process| !process.is_running() && is_listed(process.id));
+    !world.spec().reconfig && is_one_stopped && longest(false) > longest(true)
+}
+
+/// The files that may be deleted. Digests cover only znodes, so a log counts only if it has changed them for good.
+fn deletions(media: &Media) -> Vec<Operation> {
+    let is_probe = |txn: &Bytes| {
+        Txn::decode(txn.clone())
+            .is_ok_and(|txn| matches!(txn.body, TxnBody::Create { path, .. } if path.starts_with(PROBE_PATH)))
+    };
+    let logs: BTreeSet<Epoch> = media.entries.iter().filter(|(_, txn)| is_probe(txn)).map(|(z, _)| z.epoch()).collect();
+    let snapshot = media.snapshot.as_ref().map(|_| Operation::DeleteSnapshot);
+    logs.into_iter().map(Operation::DeleteLog).chain(snapshot).chain([Operation::DeleteLineage]).collect()
+}
+
+/// What a step waits for.
+fn goal(step: &Step) -> String {
+    match step {
+        Step::Write => "a write".into(),
+        Step::InSync(ids) => {
+            format!("servers {} to be in sync", ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
+        }
+        Step::Reconfig(list) => format!("a reconfig to {list}"),
+        Step::RestartLeader => "a leader".into(),
+        Step::Give(_) | Step::Wait(_) | Step::Faults(_) | Step::Foreign(..) | Step::DeleteFile(_) => "a server".into(),
+    }
+}
+
+fn serving(world: &World) -> BTreeSet<ServerId> {
+    world.processes.iter().filter(|process| process.serves()).map(|process| process.id).collect()
+}
+
+/// A plan names only servers up to [`MACHINES`], and its world has them all.
+fn process(world: &World, server: ServerId) -> &Process {
+    &world.processes[server.0 as usize - 1]
+}

@@ -1,0 +1,360 @@
+//! Draws what the operator of a seed does, and what the ensemble must achieve after each step.
+//!
+//! A plan demands only what a correct protocol can give. Each procedure begins and ends with all members in sync.
+
+use crate::sim::command::{Command, DiskDamage, MemberList, Operation};
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+
+/// The number of machines. Those that aren't members are stopped.
+pub(in crate::sim::sweep) const MACHINES: u32 = 5;
+
+/// One step of a plan.
+#[derive(Clone, Debug)]
+pub(super) enum Step {
+    Give(Command),
+    Wait(Duration),
+    /// Random faults of the running servers for this time.
+    Faults(Duration),
+    /// A write must be answered.
+    Write,
+    /// These servers must serve, with everything on their disks that was committed when the step began.
+    InSync(Vec<ServerId>),
+    /// A `reconfig` to these members must succeed.
+    Reconfig(MemberList),
+    RestartLeader,
+    /// The server gets the directory of an ensemble whose epoch is ahead of its own by this much.
+    Foreign(ServerId, i64),
+    /// One of the server's files is deleted.
+    DeleteFile(ServerId),
+}
+
+/// Draws the steps of a seed. With `reconfig`, members change by that request, otherwise by rolling restarts.
+pub(super) fn draw(seed: u64, reconfig: bool) -> Vec<Step> {
+    let (rng, members) = (Rng::new(seed).fork(96), MemberList::default());
+    let mut plan = Plan { rng, reconfig, members, lists: BTreeMap::new(), running: BTreeSet::new(), steps: Vec::new() };
+    plan.found();
+
+    for _ in 0..plan.rng.between(1, 3) {
+        match plan.rng.below(10) {
+            0 => plan.restore(),
+            _ if plan.members.voters.len() < 3 => plan.change_members(),
+            1 | 2 => plan.foreign_directory(),
+            3 => plan.old_copy(),
+            4 => plan.deleted_file(),
+            5 => plan.replace_disk(),
+            _ => plan.change_members(),
+        }
+        plan.expect_all();
+        if plan.rng.below(2) == 0 {
+            plan.disturb();
+            plan.expect_all();
+        }
+    }
+    plan.steps
+}
+
+/// The steps so far, and the state that they lead to.
+struct Plan {
+    rng: Rng,
+    reconfig: bool,
+    members: MemberList,
+    /// What the operator last wrote into each server's configuration.
+    lists: BTreeMap<ServerId, MemberList>,
+    running: BTreeSet<ServerId>,
+    steps: Vec<Step>,
+}
+
+impl Plan {
+    fn found(&mut self) {
+        let sizes = [(1, 0), (1, 0), (3, 0), (3, 0), (3, 0), (3, 0), (3, 1), (5, 0)];
+        let (voters, observers) = sizes[self.rng.below(sizes.len() as u64) as usize];
+        let mut spare = self.spare().into_iter();
+        self.members.voters.extend(spare.by_ref().take(voters));
+        self.members.observers.extend(spare.take(observers));
+
+        for server in self.shuffled_members() {
+            self.configure(server, self.members.clone());
+            self.start(server);
+        }
+        self.expect_all();
+    }
+
+    fn change_members(&mut self) {
+        let next = self.next_members();
+        let old = core::mem::replace(&mut self.members, next);
+        for server in self.shuffled_members().into_iter().filter(|id| !old.contains(*id)) {
+            self.wipe(server);
+        }
+
+        match old.voters[..] {
+            _ if self.reconfig => self.reconfigure(&old),
+            [only] => self.grow_from(only),
+            _ => self.roll(&old),
+        }
+    }
+
+    fn next_members(&mut self) -> MemberList {
+        let mut next = self.members.clone();
+        next.voters = self.shuffled(next.voters);
+        let spare = self.spare().into_iter();
+
+        match (next.voters.len(), self.rng.below(6)) {
+            _ if !next.observers.is_empty() => next.voters.append(&mut next.observers),
+            (1, _) | (3, 0 | 1) => next.voters.extend(spare.take(2)),
+            (3, 2) => next.voters.extend(spare.take(1)),
+            (3, 3) => next.voters.truncate(1),
+            (3, 4) => next.voters = next.voters.into_iter().skip(1).chain(spare.take(1)).collect(),
+            (voters, 5) => {
+                let count = if self.reconfig { self.rng.between(1, voters as u64) } else { 1 };
+                next.moved.extend(next.voters.iter().take(count as usize));
+            }
+            _ => next.voters.truncate(3),
+        }
+        next
+    }
+
+    fn reconfigure(&mut self, old: &MemberList) {
+        for server in self.shuffled_members().into_iter().filter(|id| !old.contains(*id)) {
+            let mut list = old.clone();
+            list.voters.push(server);
+            self.configure(server, list);
+            self.start(server);
+        }
+        self.expect_all();
+
+        self.steps.push(Step::Reconfig(self.members.clone()));
+        self.steps.push(Step::InSync(self.members.ids().collect()));
+        for server in self.leaving(old) {
+            self.stop(server);
+        }
+    }
+
+    /// A rolling restart. Servers that leave stop first: otherwise the old and the new list could each have a quorum.
+    fn roll(&mut self, old: &MemberList) {
+        for server in self.leaving(old) {
+            self.stop(server);
+            if self.has_quorum(old) {
+                self.expect_all();
+            }
+        }
+
+        for server in self.shuffled_members() {
+            if self.running.contains(&server) {
+                self.stop(server);
+                if self.has_quorum(old) && self.rng.below(3) > 0 {
+                    self.steps.push(Step::Write);
+                }
+            }
+            self.configure(server, self.members.clone());
+            self.start(server);
+            if self.has_quorum(old) {
+                self.steps.push(Step::Write);
+            }
+            if self.has_both_quorums(old) {
+                // A server with the old list may not know the leader.
+                let updated = self.running.iter().filter(|id| self.lists.get(id) == Some(&self.members));
+                self.steps.push(Step::InSync(updated.copied().collect()));
+            }
+        }
+    }
+
+    /// Whether the running servers can elect a leader, while some of them still have the `old` list.
+    fn has_quorum(&self, old: &MemberList) -> bool {
+        let agrees = |list| is_majority(list, |id| self.running.contains(id) && self.lists.get(id) == Some(list));
+        // A stopped server with the old list, and those that have left, may have committed more.
+        let is_rolled = self.members.ids().all(|id| self.lists.get(&id) != Some(old));
+        let is_shrinking = self.members.ids().all(|id| old.contains(id));
+        let knows_all = is_rolled || is_shrinking || !is_majority(old, |id| !self.running.contains(id));
+        agrees(old) || (agrees(&self.members) && knows_all) || self.has_both_quorums(old)
+    }
+
+    /// Whether the running servers reach each other, and are a quorum of both lists.
+    fn has_both_quorums(&self, old: &MemberList) -> bool {
+        let votes =
+            |id: &ServerId| self.running.contains(id) && self.lists.get(id).is_some_and(|own| own.voters.contains(id));
+        old.moved == self.members.moved && is_majority(old, votes) && is_majority(&self.members, votes)
+    }
+
+    /// One server becomes three. If the empty ones start first, they can't know that it isn't a first start.
+    fn grow_from(&mut self, only: ServerId) {
+        self.stop(only);
+        let order = self.shuffled_members();
+        let is_late = order.last() == Some(&only);
+        if is_late {
+            self.operate(only, Operation::LeaveBehind);
+        }
+
+        for server in order {
+            self.configure(server, self.members.clone());
+            self.start(server);
+            if self.running.len() == 2 {
+                self.expect_all();
+            }
+        }
+        if is_late {
+            self.go_on_without(only);
+        }
+    }
+
+    fn replace_disk(&mut self) {
+        let server = self.any_member();
+        self.start_empty(server);
+    }
+
+    fn foreign_directory(&mut self) {
+        for _ in 0..self.rng.below(2) {
+            self.elect();
+        }
+        let server = self.any_member();
+        self.take_out(server);
+        self.steps.push(Step::Foreign(server, [-1, 0, 0, 1, 5][self.rng.below(5) as usize]));
+        self.bring_back(server);
+        self.go_on_without(server);
+    }
+
+    /// The others serve through further elections while a server with foreign data runs. Then it is emptied.
+    fn go_on_without(&mut self, foreign: ServerId) {
+        self.running.remove(&foreign);
+        self.expect_all();
+        for _ in 0..self.rng.between(1, 2) {
+            self.disturb();
+            self.expect_all();
+        }
+        self.start_empty(foreign);
+    }
+
+    fn old_copy(&mut self) {
+        let server = self.any_member();
+        self.stop(server);
+        self.operate(server, Operation::CopyDirectory);
+        self.start(server);
+        self.expect_all();
+        if self.rng.below(2) == 0 {
+            self.elect();
+        }
+
+        self.take_out(server);
+        self.operate(server, Operation::PutCopyBack);
+        self.bring_back(server);
+    }
+
+    fn deleted_file(&mut self) {
+        for _ in 0..self.rng.between(1, 2) {
+            self.elect();
+        }
+        let server = self.any_member();
+        self.take_out(server);
+        self.steps.push(Step::DeleteFile(server));
+        self.bring_back(server);
+    }
+
+    fn restore(&mut self) {
+        let source = self.any_member();
+        self.operate(source, Operation::Backup);
+        self.steps.push(Step::Write);
+
+        self.shuffled_members().into_iter().for_each(|server| self.stop(server));
+        for server in self.shuffled_members() {
+            self.operate(server, Operation::Restore);
+            self.configure(server, self.members.clone());
+        }
+        self.shuffled_members().into_iter().for_each(|server| self.start(server));
+    }
+
+    /// Stops a server, and waits until all others have what it has acknowledged. Without that, nobody may be able to
+    /// notice that its directory has lost the newest writes.
+    fn take_out(&mut self, server: ServerId) {
+        self.stop(server);
+        self.expect_all();
+    }
+
+    /// Starts a server: beside a working quorum, or in a restart of all members.
+    fn bring_back(&mut self, server: ServerId) {
+        if self.rng.below(2) == 0 {
+            return self.start(server);
+        }
+        self.shuffled_members().into_iter().filter(|id| *id != server).for_each(|id| self.stop(id));
+        self.shuffled_members().into_iter().for_each(|id| self.start(id));
+    }
+
+    fn start_empty(&mut self, server: ServerId) {
+        self.stop(server);
+        self.wipe(server);
+        self.configure(server, self.members.clone());
+        self.start(server);
+    }
+
+    fn elect(&mut self) {
+        self.steps.push(Step::RestartLeader);
+        self.expect_all();
+    }
+
+    fn disturb(&mut self) {
+        let time = Duration::from_millis(self.rng.between(500, 4_000));
+        self.steps.push(if self.rng.below(2) == 0 { Step::RestartLeader } else { Step::Faults(time) });
+    }
+
+    fn expect_all(&mut self) {
+        self.steps.extend([Step::Write, Step::InSync(self.running.iter().copied().collect())]);
+    }
+
+    fn configure(&mut self, server: ServerId, list: MemberList) {
+        let standalone = list.ids().count() == 1 && !self.reconfig && self.rng.below(2) == 0;
+        self.operate(server, if standalone { Operation::Standalone } else { Operation::Configure(list.clone()) });
+        self.lists.insert(server, list);
+    }
+
+    fn operate(&mut self, server: ServerId, what: Operation) {
+        self.steps.push(Step::Give(Command::Operate { server, what }));
+    }
+
+    fn wipe(&mut self, server: ServerId) {
+        self.steps.push(Step::Give(Command::Damage { server, what: DiskDamage::Everything }));
+    }
+
+    fn start(&mut self, server: ServerId) {
+        self.running.insert(server);
+        self.give_and_wait(Command::Restart { server });
+    }
+
+    fn stop(&mut self, server: ServerId) {
+        self.running.remove(&server);
+        self.give_and_wait(Command::Kill { server });
+    }
+
+    fn give_and_wait(&mut self, command: Command) {
+        let most = [0, 100, 1_000][self.rng.below(3) as usize];
+        self.steps.extend([Step::Give(command), Step::Wait(Duration::from_millis(self.rng.between(0, most)))]);
+    }
+
+    fn leaving(&self, old: &MemberList) -> Vec<ServerId> {
+        old.ids().filter(|id| !self.members.contains(*id)).collect()
+    }
+
+    fn spare(&mut self) -> Vec<ServerId> {
+        self.shuffled((1..=MACHINES.into()).map(ServerId).filter(|id| !self.members.contains(*id)).collect())
+    }
+
+    fn any_member(&mut self) -> ServerId {
+        self.shuffled_members()[0]
+    }
+
+    fn shuffled_members(&mut self) -> Vec<ServerId> {
+        self.shuffled(self.members.ids().collect())
+    }
+
+    fn shuffled(&mut self, mut servers: Vec<ServerId>) -> Vec<ServerId> {
+        for last in 1..servers.len() {
+            servers.swap(last, self.rng.between(0, last as u64) as usize);
+        }
+        servers
+    }
+}
+
+fn is_majority(list: &MemberList, counts: impl Fn(&ServerId) -> bool) -> bool {
+    list.voters.iter().filter(|id| counts(id)).count() * 2 > list.voters.len()
+}

@@ -1,0 +1,123 @@
+//! The layout of each record. Saved captures depend on it: add new variants with new numbers, and change nothing else.
+
+use super::codec::{Codec, convert, enums, structs};
+use super::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
+use crate::sim::command::ClientId;
+use crate::sim::origin::{Origin, OriginServer};
+use crate::sim::view::{ClientView, TranscriptEntry};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::config::MemberKind;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
+use zebu_protocol::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
+use zebu_protocol::status::{Status, Timer, TimerKind};
+use zebu_protocol::time::Instant;
+use zebu_protocol::tree::quota::{Counted, Excess};
+use zebu_protocol::wire::notification::{ServerState as Role, Vote};
+
+convert! {
+    ServerId: i64 = |id| id.0, |n| Some(ServerId(n));
+    SessionId: i64 = |id| id.0, |n| Some(SessionId(n));
+    ClientId: u32 = |id| id.0, |n| Some(ClientId(n));
+    Epoch: i64 = |epoch| epoch.0, |n| Some(Epoch(n));
+    Zxid: i64 = |zxid| zxid.0, |n| Some(Zxid(n));
+    // The limit keeps sums and differences of times from overflowing.
+    Instant: u64 = |at| at.0, |n| (n < 1 << 60).then_some(Instant(n));
+}
+
+structs! {
+    Header { source, is_continued, next, began_ms, open_at, warnings }
+    Step { at, server, items }
+    ServerState { members, quorum, tick_ms, init_limit, sync_limit, applied, tree, base, log }
+    Summary { status, timers, znodes, tree_digest }
+    Status {
+        state, phase, epoch, accepted, current, leader, serving, round, vote, ballots, logged, synced, committed,
+        outstanding, learners, sessions
+    }
+    Timer { what, at, whole }
+    Vote { epoch, zxid, leader }
+    Traffic { sent, commits, commit_us, sync_us }
+    Message { peer, kind, label, epoch, reply, heartbeat }
+    Excess { of, would_be, limit, hard }
+    ClientView { id, server, connected, session, ended, waiting, transcript; paused, cut, recipe }
+    TranscriptEntry { line, answer, failed, event }
+    Origin { servers, tick_ms, init_limit, sync_limit }
+    OriginServer { id, kind, accepted, current, snapshot, body, entries, is_down }
+}
+
+enums! {
+    Record { 0 Header(header), 1 Step(step), 2 Origin(origin) }
+    Source { 0 Demo, 1 Servers, 2 Files }
+    Item {
+        0 State(state),
+        1 Summary(summary),
+        2 Started,
+        3 Stopped,
+        4 Halted(why),
+        5 Paused(is_paused),
+        6 Silent(is_silent),
+        7 Event(event),
+        8 Serving(epoch),
+        9 Sent(message),
+        10 Received(message),
+        11 Logged { zxid, txn },
+        12 Truncated(to),
+        13 Synced { upto, records },
+        14 Summarising(is_on),
+        15 Gap,
+        16 Traffic(traffic),
+        17 Links { cut, command },
+        18 Client(client),
+        19 Asked { client, server, line },
+        20 Answered { client, line, answer, error, zxid },
+    }
+    ProtocolEvent {
+        0 Recovered { last, snapshot, current, accepted },
+        1 IntegrityLost { integrity },
+        2 IntegrityRestored { was },
+        3 Phase { state, phase, epoch },
+        4 ElectionStarted { round, vote },
+        5 VoteAdopted { from, vote, over, by },
+        6 RoundJoined { from, round },
+        7 QuorumOfVotes { vote, voters },
+        8 Elected { leader, vote, voters, runner_up },
+        9 JoinsLeader { leader, voters },
+        10 EpochProposed { epoch, heard },
+        11 EpochAccepted { epoch },
+        12 EpochAgreed { epoch, by },
+        13 SyncPlanned { learner, kind, learner_last, oldest, committed, sent },
+        14 SyncsFromDisk { learner, kind, learner_last, oldest },
+        15 Syncing { kind, zxid },
+        16 Truncated { to, dropped },
+        17 Established { epoch, by },
+        18 Proposed { zxid },
+        19 Acked { zxid, by, have, need },
+        20 Committed { zxid },
+        21 StoodDown { why },
+        22 SessionOpened { session, timeout_ms },
+        23 SessionExpired { session },
+        24 SessionClosed { session },
+        25 ContainerRemoved { path },
+        26 QuotaExceeded { path, excess, refused },
+        27 DigestMismatchExplained { zxid },
+        28 ConfigProposed { version, voters, observers },
+        29 ConfigActivated { version, voters, observers },
+        30 LeadershipTransferred { to },
+        31 ConfigRejected { from, version },
+        32 CandidateGivenUp { over, vote },
+    }
+    StandDown {
+        0 NoQuorumInTime, 1 LostQuorum, 2 LeaderSilent, 3 LeaderGone, 4 LeaderUnreachable, 5 LeaderViolation,
+        6 StaleLeader, 7 CannotTruncate, 8 CounterUsedUp, 9 LeaderNotEstablished, 10 Reconfigured, 11 DiskHangs,
+        12 NotLeading, 13 OtherLeader,
+    }
+    Role { 0 Looking, 1 Following, 2 Leading, 3 Observing }
+    PhaseName { 0 Election, 1 Discovery, 2 Synchronization, 3 Broadcast }
+    VoteCriterion { 0 Epoch, 1 Zxid, 2 ServerId }
+    SyncKind { 0 Diff, 1 Trunc, 2 Snap }
+    TimerKind { 0 Votes, 1 Finalize, 2 Join, 3 Tick, 4 LeaderSilent, 5 QuorumSilent, 6 Redial }
+    MemberKind { 0 Participant, 1 Observer }
+    DiskIntegrity { 0 Intact, 1 Empty, 2 Damaged { last }, 3 Lost { known } }
+    Counted { 0 Znodes, 1 Bytes }
+}

@@ -1,0 +1,268 @@
+//! The state of a real ensemble, as far as its streams have reported it. The znodes follow from the reported
+//! transactions, by the same code that applies them in a server.
+
+use super::record::{Item, ServerState, Step, Summary, Traffic};
+use crate::sim::origin::{Origin, OriginServer};
+use crate::sim::view::ClientView;
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::config::MemberKind;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::time::Instant;
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::txn::Txn;
+
+/// The number of transactions that are kept of each log.
+pub const LOG_ENTRIES: usize = 2000;
+
+/// The most bytes of applied transactions in each log.
+const LOG_BYTES: usize = 16 << 20;
+
+/// The most servers, and the most clients.
+const MOST: usize = 32;
+
+/// One server.
+#[derive(Clone, Debug)]
+pub struct MirroredServer {
+    /// Its id.
+    pub id: ServerId,
+    /// Whether it votes.
+    pub kind: MemberKind,
+    /// Whether its stream is open.
+    pub is_running: bool,
+    /// Whether it is paused or silent.
+    pub is_paused: bool,
+    /// Whether its stream leaves out single writes. Its log and znodes are then those of its latest state.
+    pub is_summarising: bool,
+    /// Its latest summary with the time; `None` if it never reported.
+    pub summary: Option<(Instant, Box<Summary>)>,
+    /// Its latest rates and latencies.
+    pub traffic: Traffic,
+    /// Its znodes. Copies of the mirror share them until they change.
+    pub tree: Arc<Tree>,
+    applied: Zxid,
+    pub(super) base: Zxid,
+    pub(super) log: Arc<VecDeque<(Zxid, Bytes)>>,
+}
+
+/// An ensemble.
+#[derive(Clone, Debug, Default)]
+pub struct Mirror {
+    /// The time of the latest step.
+    pub now: Instant,
+    /// The servers in order of id.
+    pub servers: Vec<MirroredServer>,
+    /// The links that the demo has cut, by direction.
+    pub cut: Vec<(ServerId, ServerId)>,
+    pub(super) clients: Vec<ClientView>,
+    /// The settings of the latest state, without znodes and log.
+    pub(super) settings: ServerState,
+}
+
+impl Mirror {
+    /// The server with this id.
+    pub fn server(&self, id: ServerId) -> Option<&MirroredServer> {
+        self.servers.iter().find(|server| server.id == id)
+    }
+
+    fn server_or_new(&mut self, id: ServerId) -> Option<&mut MirroredServer> {
+        let index = self.servers.iter().take_while(|server| server.id < id).count();
+        if self.server(id).is_none() {
+            if id.0 < 0 || self.servers.len() >= MOST {
+                return None;
+            }
+            self.servers.insert(index, MirroredServer::new(id));
+        }
+        self.servers.get_mut(index)
+    }
+
+    /// Takes note of a step.
+    pub fn apply(&mut self, step: &Step) {
+        self.now = self.now.max(step.at);
+        for item in &step.items {
+            match item {
+                // A server that is behind may have an old configuration.
+                Item::State(state) if state.applied >= self.settings.applied => {
+                    self.servers
+                        .retain(|server| server.is_running || state.members.iter().any(|(id, _)| *id == server.id));
+                    for (id, kind) in &state.members {
+                        if let Some(server) = self.server_or_new(*id) {
+                            server.kind = *kind;
+                        }
+                    }
+                    let (members, quorum) = (state.members.clone(), state.quorum.min(MOST));
+                    self.settings = ServerState { members, quorum, tree: Bytes::new(), log: Vec::new(), ..**state };
+                }
+                Item::Links { cut, .. } => self.cut = cut.clone(),
+                Item::Client(client) => match self.clients.iter().position(|known| known.id == client.id) {
+                    Some(index) => self.clients[index] = (**client).clone(),
+                    None if self.clients.len() < MOST => self.clients.push((**client).clone()),
+                    None => {}
+                },
+                _ => {}
+            }
+            if let Some(server) = self.server_or_new(step.server) {
+                server.apply(step.at, item);
+            }
+        }
+    }
+
+    /// Steps that bring an empty mirror to this state. They replace the older part of a capture.
+    pub fn as_steps(&self) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for server in &self.servers {
+            let Some((_, summary)) = &server.summary else { continue };
+            let state = ServerState {
+                applied: server.applied,
+                tree: server.tree.write_body(),
+                base: server.base,
+                log: server.log.iter().cloned().collect(),
+                ..self.settings.clone()
+            };
+            let mut items = vec![Item::State(Box::new(state))];
+            for (applies, item) in [
+                (server.is_summarising, Item::Summarising(true)),
+                (true, Item::Summary(summary.clone())),
+                (summary.status.serving, Item::Serving(Some(summary.status.epoch))),
+                (server.is_paused, Item::Silent(true)),
+                (!server.is_running, Item::Stopped),
+            ] {
+                if applies {
+                    items.push(item);
+                }
+            }
+            steps.push(Step { at: self.now, server: server.id, items });
+        }
+        let mut items = vec![Item::Links { cut: self.cut.clone(), command: String::new() }];
+        for client in &self.clients {
+            items.push(Item::Client(Box::new(client.clone())));
+        }
+        steps.push(Step { at: self.now, server: ServerId::NONE, items });
+        steps
+    }
+
+    /// The state from which a simulation can start. A member that never reported gets a copy of another one's data.
+    /// It is down, and so is a silent one.
+    /// `None` if no server has reported.
+    pub fn origin(&self) -> Option<Origin> {
+        let reported = self.servers.iter().find(|server| server.summary.is_some())?;
+        let mut servers = Vec::new();
+        for (id, kind) in &self.settings.members {
+            let server = self.server(*id).filter(|server| server.summary.is_some()).unwrap_or(reported);
+            let status = &server.summary.as_ref()?.1.status;
+            servers.push(OriginServer {
+                id: *id,
+                kind: *kind,
+                accepted: status.accepted,
+                current: status.current,
+                snapshot: server.applied,
+                body: server.tree.write_body(),
+                entries: server.log.iter().cloned().collect(),
+                is_down: server.id != *id || !server.is_running || server.is_paused,
+            });
+        }
+        let ServerState { tick_ms, init_limit, sync_limit, .. } = self.settings;
+        Some(Origin { servers, tick_ms, init_limit, sync_limit })
+    }
+}
+
+impl MirroredServer {
+    /// Whether all its znodes are known and up to date.
+    pub fn has_whole_tree(&self) -> bool {
+        !self.is_summarising && self.summary.as_ref().is_none_or(|(_, summary)| summary.znodes == self.tree.len())
+    }
+
+    fn new(id: ServerId) -> MirroredServer {
+        MirroredServer {
+            id,
+            kind: MemberKind::Participant,
+            is_running: false,
+            is_paused: false,
+            is_summarising: false,
+            summary: None,
+            traffic: Traffic::default(),
+            tree: Arc::default(),
+            applied: Zxid::ZERO,
+            base: Zxid::ZERO,
+            log: Arc::default(),
+        }
+    }
+
+    fn apply(&mut self, at: Instant, item: &Item) {
+        match item {
+            Item::State(state) => {
+                self.is_running = true;
+                // After a damaged state, the lab says that it doesn't have all znodes.
+                self.tree = Arc::new(Tree::read_body(state.tree.clone(), state.applied).unwrap_or_default());
+                self.applied = state.applied;
+                // Older transactions stay if the new ones follow them.
+                self.truncate(state.base);
+                let log = Arc::make_mut(&mut self.log);
+                if log.back().is_none_or(|(last, _)| *last != state.base) {
+                    log.clear();
+                    self.base = state.base;
+                }
+                for entry in &state.log {
+                    log.push_back(entry.clone());
+                }
+            }
+            Item::Summary(summary) => {
+                self.commit(summary.status.committed);
+                self.summary = Some((at, summary.clone()));
+            }
+            Item::Logged { zxid, txn } => Arc::make_mut(&mut self.log).push_back((*zxid, txn.clone())),
+            Item::Truncated(to) => self.truncate(*to),
+            Item::Stopped | Item::Halted(_) => {
+                (self.is_running, self.is_paused, self.is_summarising) = (false, false, false);
+                self.traffic = Traffic::default();
+            }
+            Item::Paused(is_paused) | Item::Silent(is_paused) => {
+                self.is_paused = *is_paused;
+                self.traffic = Traffic::default();
+            }
+            Item::Summarising(is_on) => self.is_summarising = *is_on,
+            Item::Gap => self.is_summarising = false,
+            Item::Traffic(traffic) => self.traffic = traffic.clone(),
+            Item::Started
+            | Item::Event(_)
+            | Item::Serving(_)
+            | Item::Sent(_)
+            | Item::Received(_)
+            | Item::Synced { .. }
+            | Item::Links { .. }
+            | Item::Client(_)
+            | Item::Asked { .. }
+            | Item::Answered { .. } => {}
+        }
+    }
+
+    fn truncate(&mut self, to: Zxid) {
+        let log = Arc::make_mut(&mut self.log);
+        log.truncate(log.partition_point(|(zxid, _)| *zxid <= to));
+    }
+
+    fn commit(&mut self, upto: Zxid) {
+        let first = self.log.partition_point(|(zxid, _)| *zxid <= self.applied);
+        // Transactions are missing if the log begins after the tree.
+        let upto = if self.base > self.applied { self.applied } else { upto };
+        for (zxid, txn) in self.log.range(first..).take_while(|(zxid, _)| *zxid <= upto) {
+            // The log shows a transaction that can't be decoded as `?`.
+            if let Ok(txn) = Txn::decode(txn.clone()) {
+                Arc::make_mut(&mut self.tree).apply(&txn);
+            }
+            self.applied = *zxid;
+        }
+        let newest = self.log.back().map_or(0, |(_, txn)| txn.len());
+        let kept = LOG_ENTRIES.min(LOG_BYTES / newest.max(1));
+        for _ in 0..first.min(self.log.len().saturating_sub(kept)) {
+            if let Some((zxid, _)) = Arc::make_mut(&mut self.log).pop_front() {
+                self.base = zxid;
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The view of a real ensemble, in the same form as that of a simulated one.
+
+use super::mirror::{Mirror, MirroredServer};
+use crate::sim::label::Labels;
+use crate::sim::view::data::{self, ZnodeDetails};
+use crate::sim::view::{DisplayState, Flight, LinkView, LogCell, ServerDetails, ServerView, SessionView, WorldView};
+use alloc::vec::Vec;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::status::{Status, Timer};
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::notification::ServerState;
+
+impl Mirror {
+    /// The established leader of the highest epoch, with its status.
+    pub fn leader(&self) -> Option<(&MirroredServer, &Status)> {
+        let running = self.servers.iter().filter(|server| server.is_running);
+        running
+            .filter_map(|server| Some((server, &server.summary.as_ref()?.1.status)))
+            .filter(|(_, status)| status.state == ServerState::Leading && status.serving)
+            .max_by_key(|(_, status)| status.epoch)
+    }
+
+    /// The view after `events` steps. No invariants are checked, because streams may have gaps.
+    pub fn view(&self, events: u64, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
+        WorldView {
+            at: self.now,
+            events,
+            servers: self.servers.iter().map(|server| self.server_view(server, labels)).collect(),
+            links: self
+                .cut
+                .iter()
+                .map(|(from, to)| LinkView { from: *from, to: *to, cut: true, delay_ms: 0 })
+                .collect(),
+            flights,
+            clients: self.clients.clone(),
+            checks: Vec::new(),
+            next: None,
+        }
+    }
+
+    /// The znodes of a running server. Streams don't report watches.
+    pub fn znodes(&self, id: ServerId) -> Vec<ZnodeDetails> {
+        let running = self.server(id).filter(|server| server.is_running);
+        running.map(|server| data::details(&server.tree, &|_| Vec::new())).unwrap_or_default()
+    }
+
+    fn server_view(&self, server: &MirroredServer, labels: &mut Labels) -> ServerView {
+        let mut view = ServerView {
+            id: server.id,
+            kind: server.kind,
+            state: DisplayState::Down,
+            paused: server.is_paused,
+            phase: None,
+            epoch: Epoch(0),
+            accepted: Epoch(0),
+            current: Epoch(0),
+            leader: None,
+            serving: false,
+            round: 0,
+            vote: None,
+            ballots: Vec::new(),
+            logged: Zxid::ZERO,
+            synced: Zxid::ZERO,
+            committed: Zxid::ZERO,
+            snapshot: server.base,
+            log: Vec::new(),
+            outstanding: Vec::new(),
+            quorum: self.settings.quorum,
+            tree_digest: 0,
+            tree: Vec::new(),
+            sessions: Vec::new(),
+            deadline: None,
+            protocol: None,
+            details: ServerDetails::default(),
+        };
+        let Some((at, summary)) = &server.summary else { return view };
+        let status = summary.status.clone();
+        (view.epoch, view.accepted, view.current) = (status.current, status.accepted, status.current);
+        (view.logged, view.synced, view.committed) = (status.logged, status.synced, status.committed);
+        let acked =
+            self.leader().and_then(|(_, leader)| leader.outstanding.iter().rfind(|(_, by)| by.contains(&server.id)));
+        let acked = acked.map_or(status.committed, |(zxid, _)| status.committed.max(*zxid));
+        for (zxid, txn) in server.log.iter() {
+            view.log.push(LogCell {
+                zxid: *zxid,
+                label: labels.of(*zxid, txn),
+                synced: *zxid <= status.synced,
+                acked: *zxid <= acked,
+                committed: *zxid <= status.committed,
+            });
+        }
+        if !server.is_running {
+            return view;
+        }
+        view.state = match status.state {
+            ServerState::Looking => DisplayState::Looking,
+            ServerState::Following => DisplayState::Following,
+            ServerState::Leading => DisplayState::Leading,
+            ServerState::Observing => DisplayState::Observing,
+        };
+        (view.phase, view.epoch, view.leader) = (Some(status.phase), status.epoch, status.leader);
+        (view.serving, view.round, view.vote) = (status.serving, status.round, Some(status.vote));
+        (view.ballots, view.outstanding, view.details.learners) = (status.ballots, status.outstanding, status.learners);
+        for timer in &summary.timers {
+            view.details.timers.push(Timer { at: Instant(at.0 + timer.at.0), ..*timer });
+        }
+        view.tree_digest = summary.tree_digest;
+        view.tree = data::views(&server.tree, &|_| 0);
+        for (id, timeout_ms) in server.tree.sessions() {
+            view.sessions.push(SessionView { id: *id, timeout_ms: *timeout_ms, expires: None });
+        }
+        view
+    }
+}
