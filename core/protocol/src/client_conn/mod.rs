@@ -248,6 +248,7 @@ impl ClientConn {
             // Requests after a closeSession are not answered.
             return;
         }
+
         let (header, body) = match RequestHeader::decode(frame) {
             Ok(parts) => parts,
             Err(e) => {
@@ -255,6 +256,7 @@ impl ClientConn {
                 return self.close(CloseReason::BadRequest(why), out);
             }
         };
+
         let xid = header.xid;
         if self.rejects_unauthenticated(xid, header.op, out) {
             return;
@@ -262,6 +264,18 @@ impl ClientConn {
         let Some(op) = OpCode::from_code(header.op) else {
             return self.refuse_op(xid, header.op.to_string(), out);
         };
+        self.route_request(session, xid, op, body, out);
+    }
+
+    /// Submits a write to the server, queues a read, and answers everything else here.
+    fn route_request(
+        &mut self,
+        session: SessionId,
+        xid: i32,
+        op: OpCode,
+        body: Bytes,
+        out: &mut Vec<ClientConnEffect>,
+    ) {
         match op {
             // Answered at once, before all waiting requests.
             OpCode::Ping => {

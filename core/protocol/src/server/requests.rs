@@ -44,6 +44,7 @@ impl Service {
             close(fx, conn, CloseReason::NotServing);
             return;
         }
+
         match request {
             Submission::Connect(request) => self.on_connect(peer, store, now, conn, request, fx),
             Submission::Write { session, xid, op, body, auth } => {
@@ -51,6 +52,7 @@ impl Service {
                     close(fx, conn, CloseReason::SessionMoved);
                     return;
                 }
+
                 // Only if nothing waits before this request: replies leave in order, and an earlier write of this
                 // client may change the ACL.
                 if self.config.access.eager
@@ -61,6 +63,7 @@ impl Service {
                     fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
                     return;
                 }
+
                 match self.route_write(store, conn, session, (xid, op, &body), fx) {
                     WriteRoute::Done => return,
                     WriteRoute::Upgrade { timeout_ms } => {
@@ -68,6 +71,7 @@ impl Service {
                     }
                     WriteRoute::Forward => {}
                 }
+
                 let waiting = Waiting { closes: op == OpCode::CloseSession, ..Waiting::write(conn, xid) };
                 self.waiting.entry(session).or_default().push_back(waiting);
                 let request = Forwarded { session, cxid: xid, op: op.code(), body, auth };
@@ -82,18 +86,7 @@ impl Service {
                 fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
             }
             Submission::Sync { session, xid, path } => {
-                let waiting = Waiting { sync: true, ..Waiting::write(conn, xid) };
-                self.waiting.entry(session).or_default().push_back(waiting);
-                if self.lead.is_some() {
-                    self.on_sync(peer, now, SyncFor::Own(OwnSync { session, conn, xid, path }), fx);
-                } else {
-                    let mut body = BytesMut::new();
-                    Request::Sync { path: path.clone() }.encode(&mut body);
-                    let body = body.freeze();
-                    let request = Forwarded { session, cxid: xid, op: OpCode::Sync.code(), body, auth: Vec::new() };
-                    self.forwarded_syncs.push_back(OwnSync { session, conn, xid, path });
-                    peer.send_to_leader(fx, PeerMsg::Request(request));
-                }
+                self.submit_sync(peer, now, OwnSync { session, conn, xid, path }, fx)
             }
             Submission::Read { session, .. } if self.connections.get(&session) != Some(&conn) => {
                 close(fx, conn, CloseReason::SessionMoved);
@@ -103,6 +96,24 @@ impl Service {
             }
             Submission::Gone => {}
         }
+    }
+
+    /// Queues a client's sync behind its earlier requests, and passes it to the leader.
+    fn submit_sync(&mut self, peer: &mut Peer, now: Now, sync: OwnSync, fx: &mut Effects) {
+        let OwnSync { session, conn, xid, .. } = sync;
+        let waiting = Waiting { sync: true, ..Waiting::write(conn, xid) };
+        self.waiting.entry(session).or_default().push_back(waiting);
+        if self.lead.is_some() {
+            self.on_sync(peer, now, SyncFor::Own(sync), fx);
+            return;
+        }
+
+        let mut body = BytesMut::new();
+        Request::Sync { path: sync.path.clone() }.encode(&mut body);
+        let body = body.freeze();
+        let request = Forwarded { session, cxid: xid, op: OpCode::Sync.code(), body, auth: Vec::new() };
+        self.forwarded_syncs.push_back(sync);
+        peer.send_to_leader(fx, PeerMsg::Request(request));
     }
 
     pub(super) fn on_connect<R: ReadStore>(

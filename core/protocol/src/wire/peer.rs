@@ -279,21 +279,7 @@ impl PeerMsg {
                 }
                 plain(kind::PING, *zxid, Some(&data));
             }
-            PeerMsg::Request(forwarded) => {
-                out.put_i32(kind::REQUEST);
-                out.put_i64(NO_ZXID.0);
-                // The data has the form of a frame. This way the body is copied only once.
-                put_frame(out, |data| {
-                    data.put_i64(forwarded.session.0);
-                    data.put_i32(forwarded.cxid);
-                    data.put_i32(forwarded.op);
-                    data.put_slice(&forwarded.body);
-                });
-                match forwarded.auth.as_slice() {
-                    [] => out.put_i32(-1),
-                    ids => out.put_vector(ids, |out, id| id.encode(out)),
-                }
-            }
+            PeerMsg::Request(forwarded) => put_request(out, forwarded),
             PeerMsg::Revalidate { session, timeout_ms } => {
                 let mut data = [0; 12];
                 let mut fields = &mut data[..];
@@ -320,6 +306,23 @@ impl PeerMsg {
             }
             PeerMsg::Unknown { kind, zxid } => plain(*kind, *zxid, None),
         }
+    }
+}
+
+/// Appends a REQUEST, the only packet with identities.
+fn put_request(out: &mut BytesMut, forwarded: &Forwarded) {
+    out.put_i32(kind::REQUEST);
+    out.put_i64(NO_ZXID.0);
+    // The data has the form of a frame. This way the body is copied only once.
+    put_frame(out, |data| {
+        data.put_i64(forwarded.session.0);
+        data.put_i32(forwarded.cxid);
+        data.put_i32(forwarded.op);
+        data.put_slice(&forwarded.body);
+    });
+    match forwarded.auth.as_slice() {
+        [] => out.put_i32(-1),
+        ids => out.put_vector(ids, |out, id| id.encode(out)),
     }
 }
 
@@ -401,6 +404,7 @@ impl PacketDecoder {
             buf.advance(DATA_AT + 4);
             return Ok(Some(message));
         }
+
         loop {
             self.progress = match self.progress {
                 Progress::Head => match length(buf, 12, "packet's data", self.limits.field)? {
@@ -433,17 +437,7 @@ impl PacketDecoder {
                 Progress::Whole { end } if buf.len() < end => return Ok(None),
                 Progress::Whole { end } => {
                     self.progress = Progress::Head;
-                    if let Some(message) = buf.get(..end).and_then(ack_or_commit) {
-                        buf.advance(end);
-                        return Ok(Some(message));
-                    }
-                    if let Some((zxid, size)) = buf.get(..end).and_then(proposal) {
-                        buf.advance(DATA_AT);
-                        let txn = buf.split_to(size).freeze();
-                        buf.advance(end - DATA_AT - size);
-                        return Ok(Some(PeerMsg::Proposal { zxid, txn }));
-                    }
-                    match self.packet(buf.split_to(end).freeze())? {
+                    match self.take_packet(buf, end)? {
                         PeerMsg::Snap { zxid, .. } => {
                             Progress::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
                         }
@@ -466,6 +460,23 @@ impl PacketDecoder {
                 }
             };
         }
+    }
+
+    /// Takes the complete packet that ends at `end` out of `buf`. The frequent kinds need no general decoding.
+    fn take_packet(&self, buf: &mut BytesMut, end: usize) -> Result<PeerMsg, DecodeError> {
+        if let Some(message) = buf.get(..end).and_then(ack_or_commit) {
+            buf.advance(end);
+            return Ok(message);
+        }
+
+        if let Some((zxid, size)) = buf.get(..end).and_then(proposal) {
+            buf.advance(DATA_AT);
+            let txn = buf.split_to(size).freeze();
+            buf.advance(end - DATA_AT - size);
+            return Ok(PeerMsg::Proposal { zxid, txn });
+        }
+
+        self.packet(buf.split_to(end).freeze())
     }
 
     /// Decodes a complete packet other than ACK and COMMIT. A SNAP has no body here.

@@ -10,7 +10,7 @@
 //!
 //! A server writes a leader's history to disk before the epoch that belongs to it, and acknowledges both only after
 //! they are synced. Apache's server does not always keep this order. Here it follows from the single ordered stream of
-//! [`Record`]s and from waiting for `Synced`.
+//! [`Record`](crate::effect::Record)s and from waiting for `Synced`.
 
 mod data_loss;
 mod disk_lag;

@@ -1,7 +1,7 @@
 //! The state that all roles share, and what a step passes between them, the replicated state and the service.
 
 use crate::collections::BTreeMap;
-use crate::config::{BrokenRule, Config, Ensemble, Membership};
+use crate::config::{BrokenRule, Config, Ensemble, Membership, TextError};
 use crate::disk_integrity::DiskIntegrity;
 use crate::effect::{DropReason, Effect, Effects, Record};
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
@@ -14,7 +14,7 @@ use crate::zab::disk_lag::DiskLag;
 use crate::zab::history::{Entry, History};
 use crate::zab::peers::PeerInfo;
 use alloc::boxed::Box;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
@@ -274,12 +274,12 @@ pub(super) fn change_in(
     state_machine: &dyn StateMachine,
     zxid: Zxid,
     txn: &Bytes,
-) -> Result<Option<Box<Ensemble>>, String> {
+) -> Result<Option<Box<Ensemble>>, TextError> {
     if !state.config.reconfig.is_enabled() {
         return Ok(None);
     }
     let Some(text) = state_machine.membership_in(txn) else { return Ok(None) };
-    let next = Ensemble::parse(&text).map_err(|e| e.to_string())?;
+    let next = Ensemble::parse(&text)?;
     Ok(Some(Box::new(next.with_version(zxid.0))))
 }
 

@@ -35,15 +35,22 @@ pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> Plan {
     let whole = Plan { kind: SyncKind::Snap, zxid: newest, from: newest, oldest };
     let diff = Plan { kind: SyncKind::Diff, zxid: newest, from: peer, oldest };
     let new_epoch = peer.counter() == 0;
+
+    // A zxid names one transaction, and logs have no gaps. So logs with the same end are equal.
     if peer == newest {
         return diff;
     }
+
+    // The learner is ahead. The leader has all that is committed, so the rest may be removed.
     if peer > newest {
         return if new_epoch { whole } else { Plan { kind: SyncKind::Trunc, zxid: newest, from: newest, oldest } };
     }
+
+    // Memory doesn't reach back far enough to compare the histories.
     if peer < oldest {
         return whole;
     }
+
     // The learner's log ends at the start of an epoch. If our history has a transaction of that epoch, it also has
     // everything that came before the epoch. Otherwise the epoch's leader may have had transactions that no other
     // server kept.
@@ -51,6 +58,7 @@ pub fn plan(peer: Zxid, history: &History, committed: Zxid) -> Plan {
     if history.get(peer).is_some() || began() {
         return diff;
     }
+
     // The learner has a transaction that no other server kept. Truncating it is safe within one epoch. Across epochs,
     // the learner could not tell what else it lacks.
     let mut previous = oldest;

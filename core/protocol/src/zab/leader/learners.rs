@@ -66,6 +66,7 @@ impl Leader {
         let Some((_, committed)) = self.initial_history(state) else { return };
         let Some(learner) = self.learners.get_mut(&conn) else { return };
         let LearnerStep::EpochAcked { last, promised_before } = learner.step else { return };
+
         let plan = plan(last, &state.history, committed);
         if plan.kind != SyncKind::Snap {
             self.send_from_memory(state, conn, &plan, last, cx);
@@ -124,6 +125,7 @@ impl Leader {
                 cx.send(conn, PeerMsg::Snap { zxid: plan.zxid, body });
             }
         }
+
         let Some((server, sent)) = self.complete(state, conn, plan.from, cx) else { return };
         cx.fx.report(|| ProtocolEvent::SyncPlanned {
             learner: server,
@@ -146,6 +148,8 @@ impl Leader {
     ) -> Option<(ServerId, usize)> {
         let (epoch, committed) = self.initial_history(state)?;
         let learner = self.learners.get_mut(&conn)?;
+        debug_assert!(!learner.step.gets_proposals(), "the history comes before all proposals");
+
         let mut sent = 0;
         for entry in state.history.after(from) {
             let is_committed = entry.zxid <= committed;
@@ -159,6 +163,7 @@ impl Leader {
                 learner.oldest_unacked.get_or_insert((entry.zxid, cx.now.mono));
             }
         }
+
         cx.send(conn, PeerMsg::NewLeader { epoch, config: state.members.last_seen().text() });
         learner.step = LearnerStep::Syncing;
         Some((learner.server, sent))
@@ -235,6 +240,7 @@ impl Leader {
             // The next learner gets the state from memory.
             state.history.disk_failed();
         }
+
         match (why, self.initial_history(state)) {
             (HistoryFault::Interrupted, _) => {
                 cx.drop_conn(conn, DropReason::HistoryUnreadable);

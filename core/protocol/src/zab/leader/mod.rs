@@ -1,24 +1,38 @@
 //! The leader's side of the protocol: discovery, synchronisation, broadcast.
+//!
+//! ```text
+//!                  learner                       leader
+//! discovery        FOLLOWERINFO ───────────────► a quorum: chooses a higher epoch, stores it
+//!                  stores the promise ◄───────── LEADERINFO
+//!                  ACKEPOCH ───────────────────► a quorum: the epoch belongs to this leader
+//! synchronisation  stores history and epoch ◄─── DIFF, TRUNC or SNAP, transactions, NEWLEADER
+//!                  ACK ────────────────────────► a quorum: the history is committed
+//!                  serves clients ◄───────────── UPTODATE
+//! broadcast        stores the transaction ◄───── PROPOSAL
+//!                  ACK ────────────────────────► a quorum: the transaction is committed
+//!                  applies it ◄───────────────── COMMIT
+//! ```
+//!
+//! `establish.rs` has the first two phases, and `broadcast.rs` the third. A learner that joins later exchanges the same
+//! packets, without waiting for a quorum.
 
+mod broadcast;
+mod establish;
 mod learners;
 mod pings;
 mod supporters;
 
 use crate::collections::{BTreeMap, BTreeSet, order};
-use crate::config::{BrokenRule, MemberKind};
+use crate::config::BrokenRule;
 use crate::effect::DropReason;
-use crate::error::Violation;
 use crate::id::{ConnId, Epoch, Lsn, ServerId, Zxid};
-use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown};
+use crate::protocol_event::{PhaseName, StandDown};
 use crate::status::{Deadline, Timer, TimerKind};
 use crate::time::Instant;
 use crate::wire::notification::Notification;
-use crate::wire::peer::{LearnerInfo, PROTOCOL_VERSION, PeerMsg};
-use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext, change_in};
-use alloc::format;
+use crate::wire::peer::PeerMsg;
+use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use alloc::vec::Vec;
-use bytes::Bytes;
-use core::ops::Bound;
 use learners::{LearnerConn, LearnerStep, unexpected};
 use pings::Pings;
 use supporters::Supporters;
@@ -211,30 +225,7 @@ impl Leader {
         }
     }
 
-    pub(super) fn propose(
-        &mut self,
-        state: &mut PeerState,
-        zxid: Zxid,
-        txn: Bytes,
-        cx: &mut StepContext<'_>,
-    ) -> RoleOutcome {
-        self.last_proposed = zxid;
-        self.outstanding.insert(zxid, BTreeSet::new());
-        cx.fx.report(|| ProtocolEvent::Proposed { zxid });
-        for (conn, learner) in &mut self.learners {
-            if learner.votes && learner.step.gets_proposals() {
-                cx.send(*conn, PeerMsg::Proposal { zxid, txn: txn.clone() });
-                learner.oldest_unacked.get_or_insert((zxid, cx.now.mono));
-            }
-        }
-        let change = change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
-        state.append(zxid, txn, change, cx);
-        if state.breaks(BrokenRule::AckBeforeSync) {
-            self.acknowledge(state, state.config.id, zxid, cx);
-        }
-        Ok(())
-    }
-
+    /// Handles a learner's packet. A learner that violates the protocol is dropped, and the leader carries on.
     pub(super) fn on_packet(
         &mut self,
         state: &mut PeerState,
@@ -253,6 +244,7 @@ impl Leader {
             PeerMsg::Unknown { .. } => Ok(()),
             msg => self.on_learner_packet(state, conn, msg, cx),
         };
+
         match outcome {
             Ok(()) if promised.is_some_and(|promised| self.is_superseded_by(promised)) => {
                 // The next leader must know this epoch, even if it hears of it too late from the member itself.
@@ -267,6 +259,7 @@ impl Leader {
                 self.remove_learner(conn, cx);
             }
         }
+
         self.advance(state, cx)
     }
 
@@ -282,76 +275,6 @@ impl Leader {
         }
     }
 
-    fn on_learner_info(
-        &mut self,
-        state: &mut PeerState,
-        conn: ConnId,
-        accepted: Epoch,
-        info: &LearnerInfo,
-        follower: bool,
-        cx: &mut StepContext<'_>,
-    ) -> Result<(), DropReason> {
-        let server = info.server;
-        if let Some(learner) = self.learners.get(&conn) {
-            return Err(unexpected("FOLLOWERINFO", learner.step));
-        }
-        let foreign = |what| Err(DropReason::Violation(Violation::ForeignId(what)));
-        if server == state.config.id {
-            return foreign(format!(
-                "a learner uses id {server}, which is the id of this server; do two servers have the same myid?"
-            ));
-        }
-        if state.refuses_learner(server) {
-            return foreign(format!("server {server} has the data of another ensemble"));
-        }
-        // With reconfiguration, a server's role may be out of date on either side. During a rolling restart it may be
-        // too, and the server has then shown its own list on the election port. Its vote doesn't count.
-        if !state.config.reconfig.is_enabled() && !state.has_other_list(server) {
-            let Some(member) = state.members.member(server) else {
-                return foreign(format!("a learner claims server id {server}, which is not in the configuration"));
-            };
-            if follower != (member.kind == MemberKind::Participant) {
-                let (joins, is) = if follower { ("follower", "observer") } else { ("observer", "participant") };
-                return foreign(format!("server {server} joins as {joins}, but the configuration has it as {is}"));
-            }
-        }
-        if info.config_version > state.members.last_seen().version() {
-            return Err(DropReason::NewerConfig);
-        }
-        let end = state.epoch_limit();
-        if accepted >= end {
-            // No epoch could follow this one. A single wrong claim must not keep the ensemble without a leader.
-            let got = format!("FOLLOWERINFO with accepted epoch {accepted}");
-            let expected = format!("an epoch below {end}");
-            return Err(DropReason::Violation(Violation::Unexpected { got, expected }));
-        }
-        // The server has reconnected, so its old connection is dead, even if TCP has not noticed yet.
-        let older: Vec<_> = self.learners.iter().filter(|(_, l)| l.server == server).map(|(c, _)| *c).collect();
-        for old in older {
-            cx.drop_conn(old, DropReason::Replaced);
-            self.remove_learner(old, cx);
-        }
-        let votes = follower;
-        // Promises of servers outside the configuration don't count.
-        let counts = state.members.member(server).is_some();
-        let (step, heard) = (LearnerStep::InfoReceived, cx.now.mono);
-        let mut learner = LearnerConn { server, votes, step, heard, oldest_unacked: None, is_applying_history: false };
-        match &mut self.stage {
-            Stage::Discovery { heard } => {
-                if counts {
-                    heard.insert(server, accepted);
-                }
-            }
-            Stage::Promising { .. } => {}
-            Stage::Agreeing { epoch, .. } | Stage::Synchronization { epoch, .. } | Stage::Broadcast { epoch } => {
-                cx.send(conn, PeerMsg::LeaderInfo { epoch: *epoch, protocol: PROTOCOL_VERSION });
-                learner.step = LearnerStep::EpochSent;
-            }
-        }
-        self.learners.insert(conn, learner);
-        Ok(())
-    }
-
     fn on_learner_packet(
         &mut self,
         state: &mut PeerState,
@@ -361,72 +284,14 @@ impl Leader {
     ) -> Result<(), DropReason> {
         let Some(learner) = self.learners.get_mut(&conn) else { return Ok(()) };
         learner.heard = cx.now.mono;
-        let (server, votes) = (learner.server, learner.votes);
+
         match (learner.step, msg) {
             (LearnerStep::EpochSent, PeerMsg::AckEpoch { last, current }) => {
-                // A promise counts even if the server joins as an observer: it may not know yet that it is a voter.
-                let counts = state.members.is_voter(server);
-                if let Stage::Agreeing { promised, .. } = &mut self.stage
-                    && let Some(current) = current
-                    && (votes || counts)
-                {
-                    let ours = (state.current, state.claimed_last());
-                    if counts && (current, last) > ours && !state.breaks(BrokenRule::IgnoreEpoch) {
-                        // The others may still form a quorum without this server. If they don't soon, a new election
-                        // will find the better leader sooner than waiting for the whole `initLimit`, as Apache's server
-                        // does.
-                        if state.members.committed.may_lead(server) {
-                            self.deadline = self.deadline.min(cx.now.mono + state.config.tick);
-                        }
-                        return Err(DropReason::LearnerIsAhead);
-                    }
-                    promised.insert(server);
-                }
-                learner.step = LearnerStep::EpochAcked { last, promised_before: current.is_none() };
-                if matches!(self.stage, Stage::Synchronization { .. } | Stage::Broadcast { .. }) {
-                    self.synchronize(state, conn, cx);
-                }
-                Ok(())
+                self.on_epoch_ack(state, conn, last, current, cx)
             }
-            (LearnerStep::Syncing, PeerMsg::Ack { zxid }) => {
-                match &mut self.stage {
-                    Stage::Synchronization { epoch, synced_voters, .. } if zxid == epoch.start() => {
-                        learner.step = LearnerStep::NewLeaderAcked;
-                        if votes {
-                            synced_voters.insert(server);
-                        }
-                    }
-                    Stage::Broadcast { epoch } if zxid == epoch.start() => {
-                        learner.step = LearnerStep::Serving;
-                        // From now on the shorter timeout applies, so it starts now.
-                        learner.oldest_unacked = learner.oldest_unacked.map(|(zxid, _)| (zxid, cx.now.mono));
-                        cx.send(conn, PeerMsg::UpToDate);
-                        self.pings.join(conn, server, votes, cx.now.mono);
-                    }
-                    _ => return Err(unexpected("ACK with another zxid than NEWLEADER", learner.step)),
-                }
-                Ok(())
-            }
+            (LearnerStep::Syncing, PeerMsg::Ack { zxid }) => self.on_new_leader_ack(conn, zxid, cx),
             (LearnerStep::NewLeaderAcked | LearnerStep::Serving, PeerMsg::Ack { zxid }) => {
-                let last = self.last_proposed.max(state.history.last());
-                if zxid > last && zxid.counter() != 0 {
-                    return Err(DropReason::Violation(Violation::Unexpected {
-                        got: format!("ACK of {zxid}"),
-                        expected: format!("an ACK up to {last}, the last proposal"),
-                    }));
-                }
-                if learner.step == LearnerStep::Serving && zxid.counter() == 0 {
-                    self.pings.joined(conn);
-                    learner.is_applying_history = false;
-                }
-                if votes && zxid.counter() != 0 {
-                    if learner.oldest_unacked.is_some_and(|(owed, _)| owed <= zxid) {
-                        let next = self.outstanding.range((Bound::Excluded(zxid), Bound::Unbounded)).next();
-                        learner.oldest_unacked = next.map(|(z, _)| (*z, cx.now.mono));
-                    }
-                    self.acknowledge(state, server, zxid, cx);
-                }
-                Ok(())
+                self.on_ack(state, conn, zxid, cx)
             }
             (
                 LearnerStep::Syncing | LearnerStep::NewLeaderAcked | LearnerStep::Serving,
@@ -451,66 +316,7 @@ impl Leader {
         }
     }
 
-    /// Counts an acknowledgement and commits what now has a quorum.
-    fn acknowledge(&mut self, state: &mut PeerState, by: ServerId, zxid: Zxid, cx: &mut StepContext<'_>) {
-        let Some(acks) = self.outstanding.get_mut(&zxid) else { return };
-        if !acks.insert(by) {
-            return;
-        }
-        let have = acks.iter().filter(|s| state.members.is_voter(**s)).count();
-        let need = state.members.quorum_size();
-        cx.fx.report(|| ProtocolEvent::Acked { zxid, by, have, need });
-        self.commit_acknowledged(state, cx);
-    }
-
-    /// Commits, strictly in order, every proposal that has a quorum.
-    pub(super) fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
-        while let Some((next, acks)) = self.outstanding.first_key_value() {
-            let enough = (state.members.commits(*next, acks) && state.excludes_other_leaders(acks))
-                || (state.breaks(BrokenRule::OldQuorumOnly) && state.members.committed.has_quorum(acks))
-                || (state.breaks(BrokenRule::CommitWithoutQuorum) && !acks.is_empty());
-            if !enough || self.designated_leader.is_some() || state.is_disk_lagging() {
-                break;
-            }
-            let Some((next, acks)) = self.outstanding.pop_first() else { break };
-            self.commit(state, next, &acks, cx);
-        }
-    }
-
-    fn commit(&mut self, state: &mut PeerState, zxid: Zxid, acks: &BTreeSet<ServerId>, cx: &mut StepContext<'_>) {
-        cx.state_machine.confirm_before(zxid, cx.fx);
-        let designated = state
-            .is_open_change(zxid)
-            .then(|| state.designated_leader(acks.iter().copied(), self.outstanding.values()));
-        let txn = state.history.get(zxid).map(|e| &e.txn);
-        for (conn, learner) in &self.learners {
-            if !learner.step.gets_proposals() {
-                continue;
-            }
-            match (designated, txn) {
-                (None, _) if learner.votes => cx.send(*conn, PeerMsg::Commit { zxid }),
-                (None, Some(txn)) => cx.send(*conn, PeerMsg::Inform { zxid, txn: txn.clone() }),
-                (Some(designated), _) if learner.votes => {
-                    cx.send(*conn, PeerMsg::CommitAndActivate { zxid, designated });
-                }
-                (Some(designated), Some(txn)) => {
-                    cx.send(*conn, PeerMsg::InformAndActivate { zxid, designated, txn: txn.clone() });
-                }
-                (_, None) => {}
-            }
-        }
-        state.commit_upto(zxid, cx);
-        if let Some(to) = designated.filter(|to| *to != state.config.id) {
-            self.transfer_leadership(to, cx);
-        }
-    }
-
-    /// Stops leading, but keeps the connections until the learners know the next leader and clients have their answers.
-    fn transfer_leadership(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
-        cx.fx.report(|| ProtocolEvent::LeadershipTransferred { to });
-        self.designated_leader = Some(to);
-    }
-
+    /// The leader counts for a quorum like a follower: only with what is on its disk.
     pub(super) fn on_synced(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         let durable = state.durable();
         let me = state.config.id;
@@ -519,6 +325,7 @@ impl Leader {
         for zxid in ready {
             self.acknowledge(state, me, zxid, cx);
         }
+
         // This includes commits that were held back because the disk was lagging.
         self.commit_acknowledged(state, cx);
         self.advance(state, cx)
@@ -546,6 +353,7 @@ impl Leader {
         cx.events.push(PeerEvent::LearnerGone { conn });
     }
 
+    /// Stands down if this leader can't make progress, so that the others can elect one that can. Otherwise it pings.
     pub(super) fn on_tick(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         let now = cx.now.mono;
         if !matches!(self.stage, Stage::Broadcast { .. }) {
@@ -557,16 +365,34 @@ impl Leader {
         if self.designated_leader.is_some() {
             return Err(StandDown::Reconfigured);
         }
+
         // Another server can lead instead, even if the others could still commit without this disk: all that they
         // commit would stay in memory here. The followers need not be a quorum for that: a server that can't connect
         // to this leader may help to elect the next one. A server with a hung disk takes no part in the election.
         if state.is_disk_hung(now) && state.members.voters().len() > 1 {
             return Err(StandDown::DiskHangs);
         }
+
         self.ping_at = now + state.config.tick / 2;
         self.half_tick = !self.half_tick;
         self.send_awaited_snapshots(state, cx);
         self.update_history_hold(state);
+
+        self.drop_silent_learners(state, cx);
+        if !self.half_tick && !self.has_live_quorum(state) {
+            return Err(StandDown::LostQuorum);
+        }
+
+        self.pings.ask_all(now);
+        // Learners that are still joining take the ping as a sign of life.
+        let all = self.learners.iter().filter(|(_, l)| l.step.gets_proposals()).map(|(conn, _)| *conn).collect();
+        self.ping(cx.fx, all);
+        Ok(())
+    }
+
+    /// Drops learners that are silent or acknowledge nothing. Their packets would pile up in memory.
+    fn drop_silent_learners(&mut self, state: &PeerState, cx: &mut StepContext<'_>) {
+        let now = cx.now.mono;
         let patience = state.config.sync_time();
         let silent: Vec<_> = self
             .learners
@@ -578,112 +404,19 @@ impl Leader {
             })
             .map(|(c, _)| *c)
             .collect();
+
         for conn in silent {
             cx.drop_conn(conn, DropReason::Silent);
             self.remove_learner(conn, cx);
         }
-        if !self.half_tick {
-            // A new voter that has joined as an observer acknowledges nothing.
-            let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers());
-            let mut alive: BTreeSet<_> = self.learners.values().filter(counts).map(|l| l.server).collect();
-            alive.insert(state.config.id);
-            if !state.members.has_quorum(&alive) || !state.excludes_other_leaders(&alive) {
-                return Err(StandDown::LostQuorum);
-            }
-        }
-        self.pings.ask_all(now);
-        // Learners that are still joining take the ping as a sign of life.
-        let all = self.learners.iter().filter(|(_, l)| l.step.gets_proposals()).map(|(conn, _)| *conn).collect();
-        self.ping(cx.fx, all);
-        Ok(())
     }
 
-    /// Moves through the stages as far as possible.
-    pub(super) fn advance(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
-        let me = state.config.id;
-        loop {
-            match &mut self.stage {
-                Stage::Discovery { heard } => {
-                    let servers: BTreeSet<_> = heard.keys().copied().collect();
-                    if !state.members.has_quorum(&servers) {
-                        return Ok(());
-                    }
-                    let highest = heard.values().copied().max().unwrap_or(state.accepted).max(state.promised_elsewhere);
-                    let highest = if state.breaks(BrokenRule::IgnoreEpoch) { state.current } else { highest };
-                    if highest >= Epoch::LAST {
-                        return Err(StandDown::CounterUsedUp);
-                    }
-                    let epoch = highest.next();
-                    cx.fx.report(|| ProtocolEvent::EpochProposed { epoch, heard: servers.into_iter().collect() });
-                    let lsn = state.accept_epoch(epoch, cx.fx);
-                    self.stage = Stage::Promising { epoch, lsn };
-                }
-                Stage::Promising { epoch, lsn } => {
-                    if state.synced < *lsn {
-                        return Ok(());
-                    }
-                    let epoch = *epoch;
-                    for (conn, learner) in &mut self.learners {
-                        cx.send(*conn, PeerMsg::LeaderInfo { epoch, protocol: PROTOCOL_VERSION });
-                        learner.step = LearnerStep::EpochSent;
-                    }
-                    self.deadline = cx.now.mono + state.config.init_time();
-                    self.stage = Stage::Agreeing { epoch, promised: BTreeSet::from([me]) };
-                }
-                Stage::Agreeing { epoch, promised } => {
-                    if !state.members.has_quorum(promised) || !state.covers_shorter_lists(promised) {
-                        return Ok(());
-                    }
-                    let epoch = *epoch;
-                    cx.fx.report(|| ProtocolEvent::EpochAgreed { epoch, by: promised.iter().copied().collect() });
-                    state.discard_unconfirmed_config(cx);
-                    state.propose_initial_config(epoch, cx);
-                    let lsn = state.begin_epoch(epoch, cx.fx);
-                    self.deadline = cx.now.mono + state.config.init_time();
-                    self.stage = Stage::Synchronization { epoch, lsn, synced_voters: BTreeSet::new() };
-                    let ready: Vec<_> = self.connections().collect();
-                    for conn in ready {
-                        self.synchronize(state, conn, cx);
-                    }
-                }
-                Stage::Synchronization { epoch, lsn, synced_voters } => {
-                    if state.synced >= *lsn {
-                        synced_voters.insert(me);
-                    }
-                    if !state.members.has_quorum(synced_voters) || !state.excludes_other_leaders(synced_voters) {
-                        return Ok(());
-                    }
-                    let (epoch, by) = (*epoch, core::mem::take(synced_voters));
-                    self.stage = Stage::Broadcast { epoch };
-                    self.establish(state, epoch, by, cx);
-                }
-                Stage::Broadcast { .. } => return Ok(()),
-            }
-        }
-    }
-
-    /// A quorum has the initial history on disk, so it is committed, and clients may connect.
-    fn establish(&mut self, state: &mut PeerState, epoch: Epoch, by: BTreeSet<ServerId>, cx: &mut StepContext<'_>) {
-        self.last_proposed = epoch.start();
-        self.ping_at = cx.now.mono + state.config.tick / 2;
-        let holders: Vec<ServerId> = by.into_iter().collect();
-        cx.fx.report(|| ProtocolEvent::Established { epoch, by: holders.clone() });
-        state.mark_intact(cx.fx);
-        state.record_leadership(epoch);
-        state.commit_upto(state.history.last(), cx);
-        state.commit_config(state.history.last(), Some(epoch.start().0), cx);
-        let designated_leader = state.designated_leader(holders, []);
-        for (conn, learner) in &mut self.learners {
-            learner.heard = cx.now.mono;
-            if learner.step == LearnerStep::NewLeaderAcked {
-                learner.step = LearnerStep::Serving;
-                cx.send(*conn, PeerMsg::UpToDate);
-                self.pings.join(*conn, learner.server, learner.votes, cx.now.mono);
-            }
-        }
-        cx.events.push(PeerEvent::Established);
-        if designated_leader != state.config.id {
-            self.transfer_leadership(designated_leader, cx);
-        }
+    /// Whether the connected learners can still commit. Safety doesn't depend on this: each commit needs its own quorum.
+    fn has_live_quorum(&self, state: &PeerState) -> bool {
+        // A new voter that has joined as an observer acknowledges nothing.
+        let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers());
+        let mut alive: BTreeSet<_> = self.learners.values().filter(counts).map(|l| l.server).collect();
+        alive.insert(state.config.id);
+        state.members.has_quorum(&alive) && state.excludes_other_leaders(&alive)
     }
 }

@@ -1,18 +1,28 @@
-//! The learner's side of the protocol, for followers and observers: discovery, synchronisation, broadcast.
+//! The learner's side of the protocol, for followers and observers. [`leader`](super::leader) shows the packets.
+//!
+//! This file has the connection to the leader and its timeouts. Each phase has its own file:
+//!
+//! 1. `discovery.rs`: promise the leader's epoch, and so refuse all earlier leaders.
+//! 2. `synchronization.rs`: make the history equal to the leader's.
+//! 3. `broadcast.rs`: log, acknowledge and commit transactions, in the leader's order.
+//!
+//! In each phase, the learner promises and acknowledges only what is on its disk. So a crash takes nothing back.
 
-use crate::config::{BrokenRule, MemberKind};
+mod broadcast;
+mod discovery;
+mod synchronization;
+
+use crate::config::MemberKind;
 use crate::effect::{DropReason, Effect};
 use crate::error::Violation;
 use crate::id::{ConnId, Epoch, Lsn, ServerId, Zxid};
-use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind};
+use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown};
 use crate::status::{Deadline, Timer, TimerKind};
 use crate::time::Instant;
 use crate::wire::peer::{LearnerInfo, PROTOCOL_VERSION, PeerMsg};
-use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext, change_in};
+use crate::zab::state::{PeerState, RoleOutcome, StepContext};
 use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
-use bytes::Bytes;
 use core::time::Duration;
 
 /// How often a learner tries to connect to the leader. If the learner ended its election early, it tries for longer: a
@@ -223,11 +233,13 @@ impl Learner {
         }
     }
 
+    /// Tells the leader the highest epoch promised here, so that it can choose a higher one.
     pub(super) fn on_connected(&mut self, state: &mut PeerState, to: ServerId, conn: ConnId, cx: &mut StepContext<'_>) {
         if to != self.leader || !matches!(self.step, Step::Dialling) {
             cx.drop_conn(conn, DropReason::RoleChanged);
             return;
         }
+
         let info = LearnerInfo {
             server: state.config.id,
             protocol: PROTOCOL_VERSION,
@@ -275,6 +287,7 @@ impl Learner {
                 _ => StandDown::NoQuorumInTime,
             });
         }
+
         if let Step::Pausing { until } = self.step
             && now >= until
         {
@@ -289,6 +302,7 @@ impl Learner {
         Ok(())
     }
 
+    /// Sends the answers that have waited for the disk: ACKEPOCH, the ACK of NEWLEADER, and those of proposals.
     pub(super) fn on_synced(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         match &self.step {
             Step::Promising { conn, epoch, lsn, answer } if state.synced >= *lsn => {
@@ -306,24 +320,9 @@ impl Learner {
             }
             _ => {}
         }
+
         self.acknowledge(state, cx);
         Ok(())
-    }
-
-    /// Acknowledges all transactions that are durable now, one by one and in order.
-    fn acknowledge(&mut self, state: &PeerState, cx: &mut StepContext<'_>) {
-        if !self.votes {
-            return;
-        }
-        let early = state.breaks(BrokenRule::AckBeforeSync);
-        let durable = if early { state.history.last() } else { state.durable() };
-        if let Step::AwaitUpToDate { conn, acked, .. } | Step::Serving { conn, acked, .. } = &mut self.step {
-            let conn = *conn;
-            for entry in state.history.after(*acked).take_while(|e| e.zxid <= durable) {
-                cx.send(conn, PeerMsg::Ack { zxid: entry.zxid });
-                *acked = entry.zxid;
-            }
-        }
     }
 
     pub(super) fn on_packet(
@@ -336,6 +335,7 @@ impl Learner {
         if self.connection() != Some(conn) {
             return Ok(());
         }
+
         let outcome = self.handle(state, conn, msg, cx);
         match outcome {
             Ok(()) => Ok(()),
@@ -347,6 +347,7 @@ impl Learner {
         }
     }
 
+    /// Passes a packet to the step that waits for it. A packet out of order ends the role.
     fn handle(
         &mut self,
         state: &mut PeerState,
@@ -354,187 +355,51 @@ impl Learner {
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        if matches!(msg, PeerMsg::Unknown { .. }) {
-            return Ok(());
-        }
-        match (&mut self.step, msg) {
+        debug_assert_eq!(self.connection(), Some(conn), "only the leader's packets count");
+
+        match (&self.step, msg) {
+            (_, PeerMsg::Unknown { .. }) => return Ok(()),
+            (_, PeerMsg::Ping { zxid }) => self.on_ping(state, conn, zxid, cx),
             (Step::AwaitEpoch { .. }, PeerMsg::LeaderInfo { epoch, .. }) => self.promise(state, conn, epoch, cx),
-            (Step::AwaitSync { epoch, .. }, PeerMsg::Diff { target }) => {
-                let epoch = *epoch;
-                if state.recovering && !self.needs_snapshot {
-                    return self.request_snapshot(conn, cx);
-                }
-                if core::mem::take(&mut self.needs_snapshot) {
-                    // The leader believes that this log is empty, and still has nothing to send. So the ensemble's
-                    // state is empty.
-                    let empty = cx.state_machine.empty();
-                    self.install(state, Zxid::ZERO, empty, cx)?;
-                }
-                cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Diff, zxid: target });
-                self.step = Step::Receiving { conn, epoch, commit_point: state.history.last() };
-                Ok(())
+            (&Step::AwaitSync { epoch, .. }, PeerMsg::Diff { target }) => self.on_diff(state, conn, epoch, target, cx),
+            (&Step::AwaitSync { epoch, .. }, PeerMsg::Trunc { to }) => self.on_trunc(state, conn, epoch, to, cx),
+            (&Step::AwaitSync { epoch, .. }, PeerMsg::Snap { zxid, body }) => {
+                self.on_snap(state, conn, epoch, zxid, body, cx)
             }
-            (Step::AwaitSync { epoch, .. }, PeerMsg::Trunc { to }) => {
-                let epoch = *epoch;
-                self.keep_commits(state, to)?;
-                if state.recovering || !state.history.can_end_at(to) {
-                    return self.request_snapshot(conn, cx);
-                }
-                cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Trunc, zxid: to });
-                let dropped = state.history.truncate(to);
-                state.change_lineage(|lineage| lineage.truncate(to));
-                state.store(crate::effect::Record::Truncate { to }, cx.fx);
-                state.on_history_changed(cx);
-                cx.fx.report(|| ProtocolEvent::Truncated { to, dropped });
-                self.step = Step::Receiving { conn, epoch, commit_point: to };
-                Ok(())
+            (Step::Receiving { .. }, PeerMsg::NewLeader { epoch, config }) => {
+                self.on_new_leader(state, epoch, &config, cx)
             }
-            (Step::AwaitSync { epoch, .. }, PeerMsg::Snap { zxid, body }) => {
-                let epoch = *epoch;
-                check_epoch(zxid, epoch)?;
-                cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Snap, zxid });
-                self.install(state, zxid, body, cx)?;
-                self.needs_snapshot = false;
-                self.step = Step::Receiving { conn, epoch, commit_point: zxid };
-                Ok(())
-            }
-            (Step::Receiving { .. }, PeerMsg::NewLeader { epoch: of, config }) => {
-                self.announced_config = state.learn_config(&config, cx);
-                if self.votes != (state.joins_as() == MemberKind::Participant) {
-                    // An open reconfiguration may need this server in its other role. Rejoin the same leader at once.
-                    self.next = Some(self.leader);
-                    return Err(Refusal::StandDown(StandDown::Reconfigured));
-                }
-                self.persist_sync(state, of, cx)
-            }
-            (
-                Step::Receiving { epoch, .. }
-                | Step::PersistingSync { epoch, .. }
-                | Step::AwaitUpToDate { epoch, .. }
-                | Step::Serving { epoch, .. },
-                PeerMsg::Proposal { zxid, txn },
-            ) => {
-                append(state, *epoch, zxid, txn, cx)?;
-                if state.breaks(BrokenRule::AckBeforeSync) {
-                    self.acknowledge(state, cx);
-                }
-                Ok(())
-            }
-            (
-                Step::Receiving { commit_point, .. }
-                | Step::PersistingSync { commit_point, .. }
-                | Step::AwaitUpToDate { commit_point, .. },
-                PeerMsg::Commit { zxid } | PeerMsg::CommitAndActivate { zxid, .. },
-            ) => advance_commit_point(state, commit_point, zxid),
-            (
-                Step::Receiving { epoch, commit_point, .. }
-                | Step::PersistingSync { epoch, commit_point, .. }
-                | Step::AwaitUpToDate { epoch, commit_point, .. },
-                PeerMsg::Inform { zxid, txn } | PeerMsg::InformAndActivate { zxid, txn, .. },
-            ) => {
-                append(state, *epoch, zxid, txn, cx)?;
-                advance_commit_point(state, commit_point, zxid)
-            }
-            (Step::AwaitUpToDate { epoch, commit_point, acked, .. }, PeerMsg::UpToDate) => {
-                let (epoch, commit_point, acked) = (*epoch, *commit_point, *acked);
-                let before = self.joined_under;
-                state.commit_upto(commit_point, cx);
-                state.commit_config(commit_point, self.announced_config, cx);
-                self.members_changed(state, before, None)?;
-                cx.send(conn, PeerMsg::Ack { zxid: epoch.start() });
-                self.step = Step::Serving { conn, epoch, acked };
-                self.deadline = cx.now.mono + state.config.sync_time();
-                cx.events.push(PeerEvent::Joined);
-                Ok(())
-            }
-            (Step::Serving { .. }, PeerMsg::Commit { zxid }) => self.commit(state, zxid, None, cx),
-            (Step::Serving { .. }, PeerMsg::CommitAndActivate { zxid, designated }) => {
-                self.commit(state, zxid, Some(designated), cx)
-            }
-            (Step::Serving { epoch, .. }, PeerMsg::Inform { zxid, txn }) => {
-                append(state, *epoch, zxid, txn, cx)?;
-                self.commit(state, zxid, None, cx)
-            }
-            (Step::Serving { epoch, .. }, PeerMsg::InformAndActivate { zxid, designated, txn }) => {
-                append(state, *epoch, zxid, txn, cx)?;
-                self.commit(state, zxid, Some(designated), cx)
-            }
-            // An established leader that runs Apache's server pings right after NEWLEADER, but drops a learner whose
-            // next packet is not the acknowledgement of NEWLEADER. So don't answer.
-            (Step::Receiving { .. } | Step::PersistingSync { .. }, PeerMsg::Ping { .. }) => Ok(()),
-            // The leader drops a follower that acknowledges nothing, but can't know about the disk of an observer.
-            (Step::Serving { .. }, PeerMsg::Ping { .. }) if !self.votes && state.is_disk_hung(cx.now.mono) => {
-                Err(Refusal::StandDown(StandDown::DiskHangs))
-            }
-            (_, PeerMsg::Ping { zxid }) => {
-                let touched: Vec<_> = core::mem::take(&mut state.touched).into_iter().collect();
-                cx.send(conn, PeerMsg::Pong { zxid, touched });
-                self.restart_timeout(state, cx);
-                Ok(())
-            }
-            (Step::Serving { .. }, PeerMsg::Revalidated { session, valid }) => {
-                cx.events.push(PeerEvent::Revalidated { session, valid });
-                Ok(())
-            }
-            (Step::Serving { .. }, PeerMsg::Sync) => {
-                cx.events.push(PeerEvent::Synced);
-                Ok(())
-            }
-            (step, msg) => Err(Refusal::Violation(Violation::Unexpected {
-                got: String::from(msg.name()),
-                expected: step.expects().into(),
-            })),
+            (Step::AwaitUpToDate { .. }, PeerMsg::UpToDate) => self.on_up_to_date(state, cx),
+            (&Step::Serving { epoch, .. }, msg) => self.on_broadcast_packet(state, epoch, msg, cx),
+            (_, msg) => self.on_history_packet(state, msg, cx),
         }?;
+
         self.restart_timeout(state, cx);
         Ok(())
     }
 
-    /// Refuses to set the history back to `to` if that would remove a committed transaction.
-    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
-        let Some(kept) = state.protected_after(to, self.leader, self.epoch(state)) else { return Ok(()) };
-        state.refused_leader = Some((self.leader, kept));
-        Err(Refusal::Violation(Violation::Unexpected {
-            got: format!("a history that ends at {to}"),
-            expected: format!("one with transaction {kept}"),
-        }))
-    }
-
-    /// Replaces the history by the leader's state.
-    fn install(&self, state: &mut PeerState, zxid: Zxid, body: Bytes, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-        self.keep_commits(state, zxid)?;
-        cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
-        state.history.reset(zxid);
-        state.record_snapshot(self.leader);
-        state.store(crate::effect::Record::Install { zxid, body }, cx.fx);
-        state.on_history_changed(cx);
-        Ok(())
-    }
-
-    /// Reconnects to the same leader to get its whole state.
-    fn request_snapshot(&mut self, conn: ConnId, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-        self.needs_snapshot = true;
-        cx.drop_conn(conn, DropReason::RoleChanged);
-        self.try_again(cx).map_err(|_| Refusal::StandDown(StandDown::CannotTruncate))
-    }
-
-    /// The leader has committed `zxid`, the next transaction of the history. `designated` is the leader from now on, if
-    /// given.
-    fn commit(
-        &mut self,
+    /// Answers a ping with the sessions that were heard from here, so that the leader doesn't expire them.
+    fn on_ping(
+        &self,
         state: &mut PeerState,
+        conn: ConnId,
         zxid: Zxid,
-        designated: Option<ServerId>,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        if zxid <= state.history.committed() {
-            return Ok(());
+        match self.step {
+            // An established leader that runs Apache's server pings right after NEWLEADER, but drops a learner whose
+            // next packet is not the acknowledgement of NEWLEADER. So don't answer.
+            Step::Receiving { .. } | Step::PersistingSync { .. } => Ok(()),
+            // The leader drops a follower that acknowledges nothing, but can't know about the disk of an observer.
+            Step::Serving { .. } if !self.votes && state.is_disk_hung(cx.now.mono) => {
+                Err(Refusal::StandDown(StandDown::DiskHangs))
+            }
+            _ => {
+                let touched: Vec<_> = core::mem::take(&mut state.touched).into_iter().collect();
+                cx.send(conn, PeerMsg::Pong { zxid, touched });
+                Ok(())
+            }
         }
-        if state.history.next_uncommitted().is_none_or(|next| next.zxid != zxid) {
-            return Err(Refusal::Violation(Violation::UnknownCommit(zxid)));
-        }
-        let before = state.members.committed.version();
-        state.commit_upto(zxid, cx);
-        self.members_changed(state, before, designated)
     }
 
     /// Checks whether a reconfiguration since version `before` changes this server's role or leader.
@@ -542,6 +407,7 @@ impl Learner {
         if state.members.committed.version() == before {
             return Ok(());
         }
+
         let same_role = self.votes == (state.joins_as() == MemberKind::Participant);
         let leader = match designated {
             Some(leader) => Some(leader),
@@ -550,6 +416,7 @@ impl Learner {
         if same_role && leader == Some(self.leader) {
             return Ok(());
         }
+
         self.next = leader;
         Err(Refusal::StandDown(StandDown::Reconfigured))
     }
@@ -569,77 +436,13 @@ impl Learner {
             self.deadline = self.deadline.max(cx.now.mono + state.config.init_time());
         }
     }
-
-    fn promise(
-        &mut self,
-        state: &mut PeerState,
-        conn: ConnId,
-        epoch: Epoch,
-        cx: &mut StepContext<'_>,
-    ) -> Result<(), Refusal> {
-        let ignore = state.breaks(BrokenRule::IgnoreEpoch);
-        if epoch < state.accepted && !ignore {
-            cx.drop_conn(conn, DropReason::Violation(Violation::StaleEpoch { got: epoch, promised: state.accepted }));
-            return Err(Refusal::StandDown(StandDown::StaleLeader));
-        }
-        let end = state.epoch_limit();
-        if epoch > end {
-            // After such a promise this server could never follow another leader.
-            return Err(Refusal::Violation(Violation::Unexpected {
-                got: format!("LEADERINFO of epoch {epoch}"),
-                expected: format!("epoch {end} or earlier"),
-            }));
-        }
-        if self.required_epoch.is_some_and(|required| required != epoch) {
-            // This leader is not established yet, and this server must not help to establish it. Wait, then look again
-            // who leads.
-            cx.drop_conn(conn, DropReason::RoleChanged);
-            self.step = Step::Pausing { until: cx.now.mono + RETRY };
-            self.tries = self.max_tries.saturating_add(1);
-            return Ok(());
-        }
-        if epoch > state.accepted {
-            // This answer counts towards a leader's quorum, so it must contain the true end of the log. Otherwise the
-            // leader could be established without transactions that only this server has.
-            self.needs_snapshot = false;
-            let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.claimed_epoch()) };
-            let lsn = state.accept_epoch(epoch, cx.fx);
-            self.step = Step::Promising { conn, epoch, lsn, answer };
-        } else {
-            // The epoch was promised before, but it may not be durable yet. The answer waits for the disk in any case.
-            let last = if self.needs_snapshot { Zxid::ZERO } else { state.claimed_last() };
-            let current = if ignore { Some(state.current) } else { None };
-            let answer = PeerMsg::AckEpoch { last, current };
-            self.step = Step::Promising { conn, epoch, lsn: state.last_lsn, answer };
-            if state.is_all_synced()
-                && let Err(why) = self.on_synced(state, cx)
-            {
-                return Err(Refusal::StandDown(why));
-            }
-        }
-        Ok(())
-    }
-
-    fn persist_sync(&mut self, state: &mut PeerState, of: Epoch, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-        let Step::Receiving { conn, epoch, commit_point } = self.step else { return Ok(()) };
-        if of != epoch {
-            return Err(Refusal::Violation(Violation::Unexpected {
-                got: format!("NEWLEADER of epoch {of}"),
-                expected: format!("NEWLEADER of epoch {epoch}"),
-            }));
-        }
-        // Storage effects are carried out in order. When the epoch is durable, the history before it is durable too.
-        state.begin_epoch(epoch, cx.fx);
-        state.store_recovery(cx.fx);
-        let lsn = state.last_lsn;
-        // A COMMIT that arrives before this is durable advances `commit_point`, but not `acked`: the leader sent that
-        // proposal here too, and expects an acknowledgement.
-        self.step = Step::PersistingSync { conn, epoch, commit_point, acked: commit_point, lsn };
-        Ok(())
-    }
 }
 
 impl Step {
+    fn unexpected(&self, msg: &PeerMsg) -> Refusal {
+        Refusal::Violation(Violation::Unexpected { got: msg.name().into(), expected: self.expects().into() })
+    }
+
     fn expects(&self) -> &'static str {
         match self {
             Step::Dialling | Step::Pausing { .. } => "no packet",
@@ -654,6 +457,7 @@ impl Step {
     }
 }
 
+/// Why a packet ends the role.
 enum Refusal {
     StandDown(StandDown),
     Violation(Violation),
@@ -669,45 +473,4 @@ fn check_epoch(zxid: Zxid, epoch: Epoch) -> Result<(), Refusal> {
         got: format!("transaction {zxid}"),
         expected: format!("a transaction of epoch {epoch} or earlier"),
     }))
-}
-
-/// Appends a transaction that continues the history. Ignores one that is already there: a learner may get the same
-/// transaction as history and as a proposal.
-fn append(
-    state: &mut PeerState,
-    epoch: Epoch,
-    zxid: Zxid,
-    txn: Bytes,
-    cx: &mut StepContext<'_>,
-) -> Result<(), Refusal> {
-    check_epoch(zxid, epoch)?;
-    let last = state.history.last();
-    if zxid <= last {
-        return if zxid <= state.history.committed() || state.history.get(zxid).is_some() {
-            Ok(())
-        } else {
-            Err(Refusal::Violation(Violation::Gap { got: zxid, after: last }))
-        };
-    }
-    // After a snapshot that ends in the middle of an epoch, the first transaction of any later epoch may follow.
-    if !zxid.follows(last) {
-        return Err(Refusal::Violation(Violation::Gap { got: zxid, after: last }));
-    }
-    cx.state_machine.check(zxid, &txn).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
-    let change = change_in(state, cx.state_machine, zxid, &txn);
-    let change = change.map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
-    state.append(zxid, txn, change, cx);
-    Ok(())
-}
-
-/// Records that the leader has committed `zxid`. It is applied when UPTODATE arrives.
-fn advance_commit_point(state: &PeerState, commit_point: &mut Zxid, zxid: Zxid) -> Result<(), Refusal> {
-    if zxid <= *commit_point {
-        return Ok(());
-    }
-    if state.history.get(zxid).is_none() {
-        return Err(Refusal::Violation(Violation::UnknownCommit(zxid)));
-    }
-    *commit_point = zxid;
-    Ok(())
 }

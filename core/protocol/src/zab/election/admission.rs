@@ -1,0 +1,173 @@
+//! Rule 2: which notifications count as votes.
+//!
+//! It is always safe not to count one, since the network could have lost it too.
+
+use super::{Election, ReceivedNotification};
+use crate::id::ServerId;
+use crate::wire::notification::{Notification, ServerState};
+use crate::zab::{Peer, Role, StepContext};
+use core::ops::ControlFlow::{self, Break, Continue};
+
+impl Peer {
+    /// Decides whether a notification counts. A step returns `Break` if nothing more is to be done with it.
+    pub(super) fn admit(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        let (from, notification) = (received.from, &received.notification);
+
+        self.require_fresh(received, cx)?;
+        self.answer_inquiry(from, notification, cx)?;
+        self.adopt_newer_config(received, cx)?;
+
+        self.mark_reachable(from, notification.state);
+        self.require_voter(from, cx)?;
+
+        if notification.state == ServerState::Looking {
+            self.forget_former_leader_of(from);
+            self.settle_older_round(from, notification, cx)?;
+            self.restart_if_candidate_withdrew(received, cx)?;
+        }
+
+        self.require_electable(notification)
+    }
+
+    /// A server that may have lost data asks again if a notification may be older than its own start.
+    ///
+    /// The sender may have changed its leader since, with promises that this server has lost. See `zab/freshness.rs`.
+    fn require_fresh(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        if received.is_fresh || !self.needs_fresh_notifications() {
+            return Continue(());
+        }
+        self.request_notification(received.from, cx);
+
+        // An old configuration may list only servers that are gone, so that there is nobody left to ask.
+        let may_set_members = self.state.knows_peers() && self.state.config.reconfig.is_enabled();
+        if self.state.integrity.is_lost() || (may_set_members && !received.notification.is_inquiry()) {
+            return Break(());
+        }
+        Continue(())
+    }
+
+    /// An inquiry only asks for this server's vote. It contains none itself.
+    fn answer_inquiry(&self, from: ServerId, notification: &Notification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        if notification.is_inquiry() {
+            self.send_vote(from, cx);
+            return Break(());
+        }
+        Continue(())
+    }
+
+    /// Takes over a newer configuration. That is safe because notifications only carry committed ones.
+    ///
+    /// If the members differ, the election restarts: a quorum of the old ones need not overlap with one of the new.
+    fn adopt_newer_config(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        let Some(newer) = self.state.newer_config(received.from, &received.notification.config, cx.fx) else {
+            return Continue(());
+        };
+
+        let has_same_members = newer.is_like(&self.state.members.committed);
+        self.state.activate(newer, cx);
+        if has_same_members { Continue(()) } else { self.restart_with(received, cx) }
+    }
+
+    /// The sender is running, so its vote is worth waiting for. If it follows, it is no longer avoided as a leader.
+    fn mark_reachable(&mut self, from: ServerId, state: ServerState) {
+        let Some(voting) = self.role.voting() else { return };
+        voting.unreachable_voters.remove(&from);
+        if state == ServerState::Following {
+            self.unreachable.remove(from);
+        }
+    }
+
+    /// Only voters count for a quorum. Other servers get an answer, so that they can find the leader.
+    fn require_voter(&self, from: ServerId, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        if self.state.members.is_voter(from) {
+            return Continue(());
+        }
+        self.answer_as_voter(from, cx);
+        Break(())
+    }
+
+    /// The sender is looking now, so it no longer proves that its former leader has a quorum.
+    fn forget_former_leader_of(&mut self, from: ServerId) {
+        let Some(voting) = self.role.voting() else { return };
+        voting.established_votes.remove(&from);
+        voting.ballots.retain(|server, ballot| *server != from || ballot.state == ServerState::Looking);
+    }
+
+    /// A vote of an older round doesn't count. The answer makes its sender join this round.
+    ///
+    /// But a server without a candidate joins the lower round of servers that have one. They would never join its
+    /// higher round, since its vote is empty. It forgets its ballots, so those of two rounds never add up.
+    fn settle_older_round(
+        &mut self,
+        from: ServerId,
+        notification: &Notification,
+        cx: &mut StepContext<'_>,
+    ) -> ControlFlow<()> {
+        debug_assert_eq!(notification.state, ServerState::Looking, "a leader may be joined in any round");
+        let Some(voting) = self.role.voting() else { return Break(()) };
+        if notification.round >= self.round {
+            return Continue(());
+        }
+
+        // With reconfiguration, this server may be a voter in the configuration of the others without knowing it.
+        let votes = self.state.has_vote() || (!self.state.is_voter() && self.state.config.reconfig.is_enabled());
+        let needs_candidate = votes && voting.proposal.leader == ServerId::NONE;
+        let candidate = notification.vote.leader;
+        if needs_candidate && candidate != self.state.config.id && self.state.members.may_lead(candidate) {
+            self.round = notification.round;
+            voting.ballots.clear();
+            return Continue(());
+        }
+
+        self.answer_as_voter(from, cx);
+        Break(())
+    }
+
+    /// Restarts the election if the proposed leader itself shows a worse vote, for example after it has lost data.
+    ///
+    /// It no longer has what it would be elected for, so this round can't succeed.
+    fn restart_if_candidate_withdrew(
+        &mut self,
+        received: &ReceivedNotification,
+        cx: &mut StepContext<'_>,
+    ) -> ControlFlow<()> {
+        let Some(voting) = self.role.voting() else { return Break(()) };
+        let Notification { vote, round, .. } = received.notification;
+
+        let is_candidate = round == self.round && received.from == voting.proposal.leader;
+        let has_withdrawn = vote.leader == ServerId::NONE || self.state.is_better_vote(&voting.proposal, &vote);
+        if is_candidate && has_withdrawn { self.restart_with(received, cx) } else { Continue(()) }
+    }
+
+    /// The candidate must be allowed to lead, and have the data of this ensemble.
+    ///
+    /// A voter that has lost its data elects nobody: it can't tell whether the candidate has all that it once
+    /// acknowledged. It waits for a leader that the others have elected. See `zab/data_loss.rs`.
+    fn require_electable(&self, notification: &Notification) -> ControlFlow<()> {
+        let has_lost_vote = self.state.is_voter() && !self.state.has_vote();
+        if has_lost_vote && notification.state == ServerState::Looking {
+            return Break(());
+        }
+
+        let candidate = notification.vote.leader;
+        if self.state.members.may_lead(candidate) && !self.state.is_foreign(candidate) {
+            Continue(())
+        } else {
+            Break(())
+        }
+    }
+
+    /// Voters always answer an observer. So an observer must not answer back, or the two would never stop.
+    fn answer_as_voter(&self, to: ServerId, cx: &mut StepContext<'_>) {
+        if self.state.is_voter() {
+            self.send_vote(to, cx);
+        }
+    }
+
+    /// Begins a new round, and leaves the notification to that round.
+    fn restart_with(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+        self.role = Role::Looking(Election::Waiting { until: None, early: alloc::vec![received.clone()] });
+        self.begin_election(cx);
+        Break(())
+    }
+}

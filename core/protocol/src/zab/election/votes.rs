@@ -1,0 +1,195 @@
+//! Rules 3 to 6: how looking servers come to agree on one vote.
+
+use super::{Ballot, Election, Voting};
+use crate::collections::BTreeSet;
+use crate::id::ServerId;
+use crate::protocol_event::{ProtocolEvent, VoteCriterion};
+use crate::wire::notification::{Notification, ServerState, Vote};
+use crate::zab::{Peer, PeerState, Role, StepContext};
+
+impl Peer {
+    /// Records the vote in a notification that rule 2 has admitted.
+    pub(super) fn on_vote(&mut self, from: ServerId, notification: &Notification, cx: &mut StepContext<'_>) {
+        let Notification { vote, round, state, version, .. } = *notification;
+        debug_assert!(self.state.members.is_voter(from), "only voters have ballots");
+        debug_assert!(self.state.members.may_lead(vote.leader), "the candidate must be allowed to lead");
+
+        let is_new_round = state == ServerState::Looking && round > self.round;
+        if is_new_round {
+            self.join_later_round(from, round, cx);
+        }
+
+        let Some(voting) = self.role.voting() else { return };
+        let me = self.state.config.id;
+        if vote.leader == me && voting.own.leader != me {
+            // The others still show this server's vote from before it lost data. Tell them that this vote is no longer
+            // valid, and don't count it.
+            if is_new_round {
+                self.announce_proposal(cx);
+            }
+            return;
+        }
+
+        let ballot = Ballot { vote, round, state, version };
+        match state {
+            ServerState::Looking => self.on_looking_vote(from, ballot, is_new_round, cx),
+            ServerState::Following | ServerState::Leading => self.on_leader_notification(from, ballot, cx),
+            ServerState::Observing => {}
+        }
+    }
+
+    /// Rule 3: joins a later round, and starts again from the own vote.
+    ///
+    /// The old ballots and the old proposal may name a server that has failed since.
+    fn join_later_round(&mut self, from: ServerId, round: i64, cx: &mut StepContext<'_>) {
+        debug_assert!(round > self.round, "round {round} is not later");
+        let Some(voting) = self.role.voting() else { return };
+
+        self.round = round;
+        voting.ballots.clear();
+        voting.adopt(voting.own);
+        cx.fx.report(|| ProtocolEvent::RoundJoined { from, round });
+    }
+
+    /// Rule 4: adopts a better vote, records the ballot, and tells everybody if vote or round have changed.
+    ///
+    /// A new ballot replaces the sender's last one, so no voter counts twice.
+    fn on_looking_vote(&mut self, from: ServerId, ballot: Ballot, is_new_round: bool, cx: &mut StepContext<'_>) {
+        debug_assert_eq!(ballot.round, self.round, "only ballots of one round may add up");
+        let is_adopted = self.adopt_if_better(from, ballot.vote, cx);
+
+        let Some(voting) = self.role.voting() else { return };
+        let is_repeated = voting.ballots.insert(from, ballot) == Some(ballot);
+        if is_repeated && voting.finalize_at.is_some() && self.state.knows_peers() {
+            // A server that repeats its vote every tick would never let the final wait end.
+            return;
+        }
+        if self.state.is_voter() {
+            voting.ballots.insert(self.state.config.id, Ballot::looking(voting.proposal, self.round));
+        }
+
+        if is_new_round || is_adopted {
+            self.announce_proposal(cx);
+        }
+        self.count_votes(cx);
+    }
+
+    /// Makes `vote` the proposal if it is better, unless this server has just failed to connect to its candidate.
+    ///
+    /// The proposal began as the own vote. So this server never supports a history that is older than its own.
+    fn adopt_if_better(&mut self, from: ServerId, vote: Vote, cx: &mut StepContext<'_>) -> bool {
+        let Some(voting) = self.role.voting() else { return false };
+        let over = voting.proposal;
+        if !self.state.is_better_vote(&vote, &over) || self.unreachable.contains(vote.leader, cx.now.mono) {
+            voting.consider_runner_up(vote);
+            return false;
+        }
+
+        voting.adopt(vote);
+        cx.fx.report(|| ProtocolEvent::VoteAdopted { from, vote, over, by: VoteCriterion::between(&vote, &over) });
+        true
+    }
+
+    /// Sends the proposal to all voters, and postpones its repetition.
+    ///
+    /// As in Apache's server, receiving a vote postpones nothing. Otherwise two servers that keep sending a worse vote
+    /// would keep this server from ever sending the better one.
+    pub(super) fn announce_proposal(&mut self, cx: &mut StepContext<'_>) {
+        let Some(voting) = self.role.voting() else { return };
+        voting.resend_at = cx.now.mono + voting.resend_interval;
+        self.broadcast_vote(cx);
+    }
+
+    /// Rule 5: if a quorum supports the proposal, begins the final wait for a better vote. Each new vote restarts it.
+    ///
+    /// A voter outside this quorum may have a newer history. Without the wait, the servers would often disagree.
+    pub(super) fn count_votes(&mut self, cx: &mut StepContext<'_>) {
+        let round = self.round;
+        let Some(voting) = self.role.voting() else { return };
+        let like = Ballot::looking(voting.proposal, round);
+        let supporters = Voting::supporters(&voting.ballots, &like);
+        if !self.state.elects(&like.vote, &supporters) {
+            voting.finalize_at = None;
+            return;
+        }
+
+        if voting.finalize_at.is_none() {
+            let vote = voting.proposal;
+            cx.fx.report(|| ProtocolEvent::QuorumOfVotes { vote, voters: supporters.iter().copied().collect() });
+        }
+        voting.finalize_at = Some(cx.now.mono + self.state.config.finalize_wait);
+        self.end_wait_early(cx);
+    }
+
+    /// A voter's host refused the connection, so the voter is not running.
+    pub(in crate::zab) fn on_refused(&mut self, by: ServerId, cx: &mut StepContext<'_>) {
+        if let Role::Looking(Election::Voting(voting)) = &mut self.role {
+            voting.unreachable_voters.insert(by);
+            self.end_wait_early(cx);
+            self.state.peers.entry(by).and_modify(|info| info.looking_until = None);
+            self.restart_outdated_election(cx);
+        }
+    }
+
+    /// Ends the final wait at once if no other voter could still send a better vote. Safety doesn't depend on the wait:
+    /// a leader needs a quorum of servers whose histories are no longer than its own ([`crate::zab::leader`]). The wait
+    /// only makes it likely that one round is enough. A voter that starts now would have missed the end of the wait
+    /// anyway.
+    fn end_wait_early(&mut self, cx: &StepContext<'_>) {
+        let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
+        if !self.state.config.skip_finalize_wait || voting.finalize_at.is_none() {
+            return;
+        }
+
+        let agrees = |voter: &ServerId| {
+            voting.ballots.get(voter).is_some_and(|b| b.vote == voting.proposal && b.state == ServerState::Looking)
+        };
+        if self.state.members.voters().iter().all(|voter| agrees(voter) || voting.unreachable_voters.contains(voter)) {
+            voting.finalize_at = Some(cx.now.mono);
+        }
+    }
+
+    /// Rule 6: no better vote has come, so this server leads or follows.
+    ///
+    /// The others may decide differently. That is safe, since a leader can do nothing without a quorum's promises.
+    pub(super) fn finish_election(&mut self, cx: &mut StepContext<'_>) {
+        let Some(voting) = self.role.voting() else { return };
+        debug_assert!(voting.finalize_at.is_some_and(|at| at <= cx.now.mono), "the final wait is not over");
+
+        let vote = voting.proposal;
+        let like = Ballot::looking(vote, self.round);
+        let voters = Voting::supporters(&voting.ballots, &like);
+        if self.state.knows_peers() && !self.state.elects(&vote, &voters) {
+            // A notification during the final wait has shown another member list or later commits.
+            voting.finalize_at = None;
+            return;
+        }
+
+        let runner_up = voting.runner_up.filter(|r| r.leader != vote.leader);
+        if !self.is_confirmed(vote.leader, Some(&voters), cx) {
+            self.wait_for_answers(cx);
+            return;
+        }
+
+        let voters = voters.into_iter().collect();
+        self.final_vote = vote;
+        cx.fx.report(|| ProtocolEvent::Elected {
+            leader: vote.leader,
+            vote,
+            voters,
+            runner_up: runner_up.map(|r| (r, VoteCriterion::between(&vote, &r))),
+        });
+        self.start_role(vote.leader, cx);
+    }
+}
+
+impl PeerState {
+    /// Whether the votes of `supporters` are enough to elect a candidate.
+    ///
+    /// They must be a quorum of every member list in use, and no voter may be known to have later commits.
+    pub(super) fn elects(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+        let voters = supporters.iter().copied().filter(|voter| !self.still_observes(*voter)).collect();
+        let is_quorum = self.members.has_quorum(&voters) && self.covers_shorter_lists(&voters);
+        is_quorum && vote.leader != ServerId::NONE && self.voter_with_commits_after(vote.zxid).is_none()
+    }
+}

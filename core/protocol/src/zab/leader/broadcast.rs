@@ -1,0 +1,154 @@
+//! Broadcast: the leader proposes transactions, counts acknowledgements, and commits in order.
+
+use super::Leader;
+use super::learners::LearnerStep;
+use crate::collections::BTreeSet;
+use crate::config::BrokenRule;
+use crate::effect::DropReason;
+use crate::error::Violation;
+use crate::id::{ConnId, ServerId, Zxid};
+use crate::protocol_event::ProtocolEvent;
+use crate::wire::peer::PeerMsg;
+use crate::zab::state::{PeerState, RoleOutcome, StepContext, change_in};
+use alloc::format;
+use bytes::Bytes;
+use core::ops::Bound;
+
+impl Leader {
+    /// Sends a transaction to the followers and logs it.
+    ///
+    /// Sending need not wait for the disk. After a crash this server gets a new epoch, so it never reuses the zxid.
+    pub(in crate::zab) fn propose(
+        &mut self,
+        state: &mut PeerState,
+        zxid: Zxid,
+        txn: Bytes,
+        cx: &mut StepContext<'_>,
+    ) -> RoleOutcome {
+        debug_assert_eq!(self.established(), Some(zxid.epoch()), "a leader proposes only in its established epoch");
+
+        self.last_proposed = zxid;
+        self.outstanding.insert(zxid, BTreeSet::new());
+        cx.fx.report(|| ProtocolEvent::Proposed { zxid });
+
+        for (conn, learner) in &mut self.learners {
+            if learner.votes && learner.step.gets_proposals() {
+                cx.send(*conn, PeerMsg::Proposal { zxid, txn: txn.clone() });
+                learner.oldest_unacked.get_or_insert((zxid, cx.now.mono));
+            }
+        }
+
+        let change = change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
+        state.append(zxid, txn, change, cx);
+        if state.breaks(BrokenRule::AckBeforeSync) {
+            self.acknowledge(state, state.config.id, zxid, cx);
+        }
+        Ok(())
+    }
+
+    /// ACK: a follower has the proposal on its disk. An ACK with the counter 0 answers UPTODATE instead.
+    pub(super) fn on_ack(
+        &mut self,
+        state: &mut PeerState,
+        conn: ConnId,
+        zxid: Zxid,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), DropReason> {
+        let Some(learner) = self.learners.get_mut(&conn) else { return Ok(()) };
+        debug_assert!(learner.step.gets_proposals(), "only a learner with this leader's history counts");
+        let (server, votes) = (learner.server, learner.votes);
+
+        let last = self.last_proposed.max(state.history.last());
+        if zxid > last && zxid.counter() != 0 {
+            return Err(DropReason::Violation(Violation::Unexpected {
+                got: format!("ACK of {zxid}"),
+                expected: format!("an ACK up to {last}, the last proposal"),
+            }));
+        }
+
+        if learner.step == LearnerStep::Serving && zxid.counter() == 0 {
+            self.pings.joined(conn);
+            learner.is_applying_history = false;
+        }
+
+        if votes && zxid.counter() != 0 {
+            if learner.oldest_unacked.is_some_and(|(owed, _)| owed <= zxid) {
+                let next = self.outstanding.range((Bound::Excluded(zxid), Bound::Unbounded)).next();
+                learner.oldest_unacked = next.map(|(z, _)| (*z, cx.now.mono));
+            }
+            self.acknowledge(state, server, zxid, cx);
+        }
+        Ok(())
+    }
+
+    /// Counts an acknowledgement and commits what now has a quorum.
+    pub(super) fn acknowledge(&mut self, state: &mut PeerState, by: ServerId, zxid: Zxid, cx: &mut StepContext<'_>) {
+        let Some(acks) = self.outstanding.get_mut(&zxid) else { return };
+        if !acks.insert(by) {
+            return;
+        }
+
+        let have = acks.iter().filter(|s| state.members.is_voter(**s)).count();
+        let need = state.members.quorum_size();
+        cx.fx.report(|| ProtocolEvent::Acked { zxid, by, have, need });
+        self.commit_acknowledged(state, cx);
+    }
+
+    /// Commits, strictly in order, every proposal that has a quorum.
+    ///
+    /// The quorum of any later leader shares a server with this one, so the transaction can't be lost. The order matters
+    /// because each transaction was prepared against the state after those before it.
+    pub(in crate::zab) fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
+        while let Some((next, acks)) = self.outstanding.first_key_value() {
+            let enough = (state.members.commits(*next, acks) && state.excludes_other_leaders(acks))
+                || (state.breaks(BrokenRule::OldQuorumOnly) && state.members.committed.has_quorum(acks))
+                || (state.breaks(BrokenRule::CommitWithoutQuorum) && !acks.is_empty());
+            if !enough || self.designated_leader.is_some() || state.is_disk_lagging() {
+                break;
+            }
+
+            let Some((next, acks)) = self.outstanding.pop_first() else { break };
+            self.commit(state, next, &acks, cx);
+        }
+    }
+
+    /// Sends COMMIT to the followers and INFORM to the observers, then applies the transaction.
+    fn commit(&mut self, state: &mut PeerState, zxid: Zxid, acks: &BTreeSet<ServerId>, cx: &mut StepContext<'_>) {
+        debug_assert_eq!(state.history.next_uncommitted().map(|entry| entry.zxid), Some(zxid), "commits are in order");
+        debug_assert!(self.designated_leader.is_none(), "a leader that has named its successor commits nothing");
+
+        cx.state_machine.confirm_before(zxid, cx.fx);
+        let designated = state
+            .is_open_change(zxid)
+            .then(|| state.designated_leader(acks.iter().copied(), self.outstanding.values()));
+
+        let txn = state.history.get(zxid).map(|e| &e.txn);
+        for (conn, learner) in &self.learners {
+            if !learner.step.gets_proposals() {
+                continue;
+            }
+            match (designated, txn) {
+                (None, _) if learner.votes => cx.send(*conn, PeerMsg::Commit { zxid }),
+                (None, Some(txn)) => cx.send(*conn, PeerMsg::Inform { zxid, txn: txn.clone() }),
+                (Some(designated), _) if learner.votes => {
+                    cx.send(*conn, PeerMsg::CommitAndActivate { zxid, designated });
+                }
+                (Some(designated), Some(txn)) => {
+                    cx.send(*conn, PeerMsg::InformAndActivate { zxid, designated, txn: txn.clone() });
+                }
+                (_, None) => {}
+            }
+        }
+
+        state.commit_upto(zxid, cx);
+        if let Some(to) = designated.filter(|to| *to != state.config.id) {
+            self.transfer_leadership(to, cx);
+        }
+    }
+
+    /// Stops leading, but keeps the connections until the learners know the next leader and clients have their answers.
+    pub(super) fn transfer_leadership(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
+        cx.fx.report(|| ProtocolEvent::LeadershipTransferred { to });
+        self.designated_leader = Some(to);
+    }
+}

@@ -1,0 +1,222 @@
+//! Synchronisation: the learner makes its history equal to the leader's.
+//!
+//! The leader sends DIFF, TRUNC or SNAP, then the missing transactions, then NEWLEADER, and finally UPTODATE.
+
+use super::broadcast::append;
+use super::{Learner, Refusal, Step, check_epoch};
+use crate::config::MemberKind;
+use crate::effect::{DropReason, Record};
+use crate::error::Violation;
+use crate::id::{ConnId, Epoch, Zxid};
+use crate::protocol_event::{ProtocolEvent, StandDown, SyncKind};
+use crate::wire::peer::PeerMsg;
+use crate::zab::state::{PeerEvent, PeerState, StepContext};
+use alloc::format;
+use bytes::Bytes;
+
+impl Learner {
+    /// DIFF: keeps the log, since the leader's history begins with it. A damaged log is replaced instead.
+    pub(super) fn on_diff(
+        &mut self,
+        state: &mut PeerState,
+        conn: ConnId,
+        epoch: Epoch,
+        target: Zxid,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), Refusal> {
+        if state.recovering && !self.needs_snapshot {
+            return self.request_snapshot(conn, cx);
+        }
+        if core::mem::take(&mut self.needs_snapshot) {
+            // The leader believes that this log is empty, and still has nothing to send. So the ensemble's
+            // state is empty.
+            let empty = cx.state_machine.empty();
+            self.install(state, Zxid::ZERO, empty, cx)?;
+        }
+
+        cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Diff, zxid: target });
+        self.step = Step::Receiving { conn, epoch, commit_point: state.history.last() };
+        Ok(())
+    }
+
+    /// TRUNC: removes the transactions after `to`.
+    ///
+    /// The leader has every committed transaction, so these are not committed. Nothing can be undone in the tree. If it
+    /// already contains one of them, the whole state is needed.
+    pub(super) fn on_trunc(
+        &mut self,
+        state: &mut PeerState,
+        conn: ConnId,
+        epoch: Epoch,
+        to: Zxid,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), Refusal> {
+        debug_assert!(epoch <= state.accepted, "only a leader with a promise may change the history");
+        self.keep_commits(state, to)?;
+        if state.recovering || !state.history.can_end_at(to) {
+            return self.request_snapshot(conn, cx);
+        }
+
+        cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Trunc, zxid: to });
+        let dropped = state.history.truncate(to);
+        state.change_lineage(|lineage| lineage.truncate(to));
+        state.store(Record::Truncate { to }, cx.fx);
+        state.on_history_changed(cx);
+        cx.fx.report(|| ProtocolEvent::Truncated { to, dropped });
+
+        self.step = Step::Receiving { conn, epoch, commit_point: to };
+        Ok(())
+    }
+
+    /// SNAP: replaces the history by the leader's state. Storage does that atomically, so a crash leaves one of them.
+    pub(super) fn on_snap(
+        &mut self,
+        state: &mut PeerState,
+        conn: ConnId,
+        epoch: Epoch,
+        zxid: Zxid,
+        body: Bytes,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), Refusal> {
+        debug_assert!(epoch <= state.accepted, "only a leader with a promise may change the history");
+        check_epoch(zxid, epoch)?;
+
+        cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Snap, zxid });
+        self.install(state, zxid, body, cx)?;
+        self.needs_snapshot = false;
+        self.step = Step::Receiving { conn, epoch, commit_point: zxid };
+        Ok(())
+    }
+
+    /// Logs the transactions that arrive before UPTODATE, but applies none.
+    ///
+    /// The leader may not be established yet. If it fails, the next one may remove them.
+    pub(super) fn on_history_packet(
+        &mut self,
+        state: &mut PeerState,
+        msg: PeerMsg,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), Refusal> {
+        let (Step::Receiving { epoch, commit_point, .. }
+        | Step::PersistingSync { epoch, commit_point, .. }
+        | Step::AwaitUpToDate { epoch, commit_point, .. }) = &mut self.step
+        else {
+            return Err(self.step.unexpected(&msg));
+        };
+        let epoch = *epoch;
+
+        match msg {
+            PeerMsg::Proposal { zxid, txn } => self.on_proposal(state, epoch, zxid, txn, cx),
+            PeerMsg::Commit { zxid } | PeerMsg::CommitAndActivate { zxid, .. } => {
+                advance_commit_point(state, commit_point, zxid)
+            }
+            PeerMsg::Inform { zxid, txn } | PeerMsg::InformAndActivate { zxid, txn, .. } => {
+                append(state, epoch, zxid, txn, cx)?;
+                advance_commit_point(state, commit_point, zxid)
+            }
+            msg => Err(self.step.unexpected(&msg)),
+        }
+    }
+
+    /// NEWLEADER: the history is complete. Takes over the leader's configuration and epoch.
+    pub(super) fn on_new_leader(
+        &mut self,
+        state: &mut PeerState,
+        epoch: Epoch,
+        config: &str,
+        cx: &mut StepContext<'_>,
+    ) -> Result<(), Refusal> {
+        debug_assert!(matches!(self.step, Step::Receiving { .. }), "NEWLEADER comes after the history");
+
+        self.announced_config = state.learn_config(config, cx);
+        if self.votes != (state.joins_as() == MemberKind::Participant) {
+            // An open reconfiguration may need this server in its other role. Rejoin the same leader at once.
+            self.next = Some(self.leader);
+            return Err(Refusal::StandDown(StandDown::Reconfigured));
+        }
+
+        self.persist_sync(state, epoch, cx)
+    }
+
+    /// Stores the epoch after the history. NEWLEADER is acknowledged when both are durable.
+    ///
+    /// In the other order, a crash could leave a server that wins elections with an epoch whose history it lacks.
+    fn persist_sync(&mut self, state: &mut PeerState, of: Epoch, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+        let Step::Receiving { conn, epoch, commit_point } = self.step else { return Ok(()) };
+        if of != epoch {
+            return Err(Refusal::Violation(Violation::Unexpected {
+                got: format!("NEWLEADER of epoch {of}"),
+                expected: format!("NEWLEADER of epoch {epoch}"),
+            }));
+        }
+
+        // Storage effects are carried out in order. When the epoch is durable, the history before it is durable too.
+        state.begin_epoch(epoch, cx.fx);
+        state.store_recovery(cx.fx);
+        let lsn = state.last_lsn;
+
+        // A COMMIT that arrives before this is durable advances `commit_point`, but not `acked`: the leader sent that
+        // proposal here too, and expects an acknowledgement.
+        self.step = Step::PersistingSync { conn, epoch, commit_point, acked: commit_point, lsn };
+        Ok(())
+    }
+
+    /// UPTODATE: applies the history and begins to serve. A quorum has it on disk now, so every later leader has it.
+    pub(super) fn on_up_to_date(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+        let Step::AwaitUpToDate { conn, epoch, commit_point, acked } = self.step else {
+            return Err(self.step.unexpected(&PeerMsg::UpToDate));
+        };
+        debug_assert_eq!(state.current, epoch, "the epoch is stored before clients are served");
+
+        state.commit_upto(commit_point, cx);
+        state.commit_config(commit_point, self.announced_config, cx);
+        self.members_changed(state, self.joined_under, None)?;
+
+        cx.send(conn, PeerMsg::Ack { zxid: epoch.start() });
+        self.step = Step::Serving { conn, epoch, acked };
+        self.deadline = cx.now.mono + state.config.sync_time();
+        cx.events.push(PeerEvent::Joined);
+        Ok(())
+    }
+
+    /// Refuses to set the history back to `to` if that would remove a committed transaction.
+    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
+        let Some(kept) = state.protected_after(to, self.leader, self.epoch(state)) else { return Ok(()) };
+        state.refused_leader = Some((self.leader, kept));
+        Err(Refusal::Violation(Violation::Unexpected {
+            got: format!("a history that ends at {to}"),
+            expected: format!("one with transaction {kept}"),
+        }))
+    }
+
+    /// Replaces the history by the leader's state.
+    fn install(&self, state: &mut PeerState, zxid: Zxid, body: Bytes, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+        self.keep_commits(state, zxid)?;
+        cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
+
+        state.history.reset(zxid);
+        state.record_snapshot(self.leader);
+        state.store(Record::Install { zxid, body }, cx.fx);
+        state.on_history_changed(cx);
+        Ok(())
+    }
+
+    /// Reconnects to the same leader to get its whole state.
+    fn request_snapshot(&mut self, conn: ConnId, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
+        self.needs_snapshot = true;
+        cx.drop_conn(conn, DropReason::RoleChanged);
+        self.try_again(cx).map_err(|_| Refusal::StandDown(StandDown::CannotTruncate))
+    }
+}
+
+/// Records that the leader has committed `zxid`. It is applied when UPTODATE arrives.
+fn advance_commit_point(state: &PeerState, commit_point: &mut Zxid, zxid: Zxid) -> Result<(), Refusal> {
+    if zxid <= *commit_point {
+        return Ok(());
+    }
+    if state.history.get(zxid).is_none() {
+        return Err(Refusal::Violation(Violation::UnknownCommit(zxid)));
+    }
+    *commit_point = zxid;
+    Ok(())
+}
