@@ -2,13 +2,9 @@
 //!
 //! The arguments are the name of an operation and the number of repetitions. Without them, each operation runs once.
 
-#[path = "../examples/three_servers/driver.rs"]
-mod driver;
-
 use std::hint::black_box;
 
 use bytes::Bytes;
-use driver::{CLIENT, Driver};
 use zebu_core::effect::ToClient;
 use zebu_core::id::{ClientConnId, ServerId, SessionId};
 use zebu_core::processor::Requester;
@@ -17,6 +13,7 @@ use zebu_core::tree::Tree;
 use zebu_core::wire::client::{Request, reply_frame};
 use zebu_core::wire::op::OpCode;
 use zebu_core::wire::record::Acl;
+use zebu_example_driver::{CLIENT, Driver};
 
 const FOLLOWER: ServerId = ServerId(1);
 const ZNODES: usize = 100;
