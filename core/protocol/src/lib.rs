@@ -18,6 +18,7 @@ pub mod auth;
 #[cfg(feature = "checkpoint")]
 mod checkpoint;
 pub mod client_conn;
+#[doc(hidden)]
 pub mod collections;
 pub mod config;
 pub mod disk;
@@ -29,8 +30,10 @@ pub mod input;
 pub mod lineage;
 pub mod processor;
 pub mod protocol_event;
+#[doc(hidden)]
 pub mod rng;
 pub mod server;
+#[doc(hidden)]
 pub mod state_hash;
 pub mod status;
 pub mod time;

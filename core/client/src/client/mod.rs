@@ -17,6 +17,7 @@ pub use auth::Credential;
 pub use chroot::Chroot;
 pub use connector::{Answer, ClientState, ConnectError, Connector, ConnectorOutput, RequestError, RequestId};
 pub use hosts::{ConnectString, DEFAULT_PORT, HostError, HostPort, Rotation};
+#[doc(hidden)]
 pub use renamed::*;
 pub use sasl::SaslUser;
 pub use session::{Client, ClientError, ClientEvent, ClientOutput, Ending};

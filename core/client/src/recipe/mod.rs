@@ -26,6 +26,7 @@ mod tests;
 
 pub use event::{Event, Loss};
 pub use machine::State;
+#[doc(hidden)]
 pub use renamed::*;
 pub use spec::{Kind, RecipeCommand, Spec, SpecError};
 

@@ -12,6 +12,7 @@ pub mod sasl;
 pub mod x509;
 
 pub use acl_cache::AclCache;
+#[doc(hidden)]
 pub use renamed::*;
 
 use crate::collections::BTreeSet;

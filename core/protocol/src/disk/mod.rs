@@ -1,5 +1,6 @@
 //! Encodes, decodes and checks the files of Apache's server. Drivers only read and write the bytes.
 
+#[doc(hidden)]
 pub mod adler;
 pub mod epoch_file;
 pub mod names;

@@ -12,18 +12,25 @@
 //! * A leader also has a [`ContainerScan`], which finds the containers and TTL nodes to remove.
 //! * Every server that accepts clients makes session ids with [`SessionIds`] and passwords with [`password`].
 
+#[doc(hidden)]
 pub mod containers;
 pub mod count;
+#[doc(hidden)]
 pub mod eager_acl;
 mod overlay;
+#[doc(hidden)]
 pub mod prep;
 pub mod read;
+#[doc(hidden)]
 pub mod session;
 pub mod watch;
 
+#[doc(hidden)]
 pub use containers::ContainerScan;
+#[doc(hidden)]
 pub use prep::{OverQuota, Prep, PrepRequest};
 pub use read::{Answer, Found, ReadState, Requester};
+#[doc(hidden)]
 pub use session::{Owner, SessionIds, SessionTracker, negotiate, password};
 pub use watch::{Watch, WatchRegistry};
 

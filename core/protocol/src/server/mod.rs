@@ -21,7 +21,9 @@ pub mod read_store;
 mod renamed;
 mod replies;
 mod requests;
+#[doc(hidden)]
 pub mod service;
+#[doc(hidden)]
 pub mod state_machine;
 #[cfg(test)]
 mod tests;
@@ -43,6 +45,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 pub use read_store::{ReadStore, Unshared};
+#[doc(hidden)]
 pub use renamed::*;
 use service::Service;
 use state_machine::ServiceStateMachine;

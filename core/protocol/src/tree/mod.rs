@@ -3,12 +3,14 @@
 //! A server has one [`Tree`]. Only [`Tree::apply`] changes it, apart from reading a snapshot and
 //! [`Tree::install_config`]. Both live transactions and the replay at startup use it.
 
+#[doc(hidden)]
 pub mod acl;
 mod apply;
 mod containers_ttl;
 mod counters;
 #[cfg(any(test, target_arch = "wasm32"))]
 mod crc32;
+#[doc(hidden)]
 pub mod digest;
 mod digest_check;
 mod digest_log;
@@ -18,6 +20,7 @@ pub mod node;
 mod node_table;
 mod nodes;
 pub mod path;
+#[doc(hidden)]
 #[doc(hidden)]
 pub mod preload;
 pub mod quota;

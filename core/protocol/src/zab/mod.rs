@@ -18,6 +18,7 @@ pub mod election;
 mod foreign_data;
 mod freshness;
 mod growth;
+#[doc(hidden)]
 pub mod history;
 pub mod leader;
 pub mod learner;
@@ -58,6 +59,7 @@ use freshness::Freshness;
 use history::History;
 use leader::Leader;
 use learner::Learner;
+#[doc(hidden)]
 pub use renamed::*;
 pub use state::{PeerEvent, PeerState, RoleOutcome, StateMachine, StepContext};
 use unreachable::Unreachable;

@@ -39,6 +39,7 @@ mod tests;
 
 pub use any_world::AnyWorld;
 pub use outcome::Outcome;
+#[doc(hidden)]
 pub use renamed::*;
 pub use world::World;
 pub use write_cost::WriteCost;

@@ -13,6 +13,7 @@ pub use condition::Condition;
 pub use fault::{FaultAction, MessageChoice};
 pub use player::{Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
+#[doc(hidden)]
 pub use renamed::*;
 pub use teaching::{AllowedFault, Challenge, Question, Textbook};
 

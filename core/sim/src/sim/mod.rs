@@ -23,8 +23,10 @@ mod election_port;
 mod events;
 mod execute;
 pub mod fault;
+#[doc(hidden)]
 pub mod label;
 mod messages;
+#[doc(hidden)]
 pub mod model;
 mod net;
 pub mod origin;
@@ -41,6 +43,7 @@ pub mod view;
 mod workload;
 
 pub use command::CommandError;
+#[doc(hidden)]
 pub use renamed::*;
 pub use spec::WorldSpec;
 

@@ -207,8 +207,8 @@ impl Request {
     /// paths and versions are not checked here.
     ///
     /// # Errors
-    /// If the body is not valid or has a null path: the answer is [`ZkError::MarshallingError`]. [`Fault::Unknown`] if
-    /// the opcode has no [`Request`]: the answer is [`ZkError::Unimplemented`].
+    /// If the body is not valid or has a null path: the answer is `ZkError::MarshallingError`. [`Fault::Unknown`] if
+    /// the opcode has no [`Request`]: the answer is `ZkError::Unimplemented`.
     pub fn decode(op: OpCode, body: Bytes) -> Result<Request, DecodeError> {
         Request::read(op, &mut Reader::new(body))
     }

@@ -117,7 +117,7 @@ impl Response {
     /// Decodes the body of a successful reply to a request with the opcode `op`.
     ///
     /// # Errors
-    /// If the body is not valid, or the opcode has no [`Request`].
+    /// If the body is not valid, or the opcode has no [`Request`](super::Request).
     pub fn decode(op: OpCode, body: Bytes) -> Result<Response, DecodeError> {
         let mut r = Reader::new(body);
         let response = match op {

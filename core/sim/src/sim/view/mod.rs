@@ -11,6 +11,7 @@ use crate::sim::spec::ElectionTimeout;
 use crate::sim::view::protocol::{Fact, Role, Stage};
 use alloc::string::String;
 use alloc::vec::Vec;
+#[doc(hidden)]
 pub use renamed::*;
 use serde::{Deserialize, Serialize};
 use zebu_client::recipe::RecipeView;
