@@ -34,6 +34,7 @@ mod process;
 mod queue;
 mod renamed;
 mod rule;
+mod running_snapshot;
 mod snapshots;
 pub mod spec;
 pub mod sweep;

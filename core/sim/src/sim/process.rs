@@ -3,7 +3,7 @@
 use crate::sim::client_port::lag::ClientLag;
 use crate::sim::clock::Clock;
 use crate::sim::disk::{Disk, Media};
-use crate::sim::snapshots::RunningSnapshot;
+use crate::sim::running_snapshot::RunningSnapshot;
 use crate::sim::view::ReadView;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;

@@ -5,6 +5,7 @@ use crate::sim::World;
 use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
+use crate::sim::running_snapshot::{Destination, RunningSnapshot};
 use crate::sim::trace::TraceEvent;
 use crate::sim::view::Place;
 use alloc::format;
@@ -12,40 +13,13 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
-use zebu_protocol::id::{ConnId, ServerId, Zxid};
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
-use zebu_protocol::tree::{SnapshotStream, SnapshotStreamError, Tree};
+use zebu_protocol::tree::{SnapshotStream, SnapshotStreamError};
 use zebu_protocol::wire::txn::Txn;
 
 /// How often a snapshot checks whether the log has caught up with it.
 const WAIT_FOR_LOG: Duration = Duration::from_millis(100);
-
-/// Where a snapshot goes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Destination {
-    Disk,
-    Learner(ConnId),
-}
-
-/// A snapshot that is being written.
-#[derive(Clone)]
-pub(crate) struct RunningSnapshot {
-    to: Destination,
-    stream: SnapshotStream,
-    body: Result<Vec<u8>, SnapshotStreamError>,
-    expected: Bytes,
-}
-
-impl RunningSnapshot {
-    fn write(&mut self, tree: &mut Tree, size: usize) {
-        let Ok(body) = &mut self.body else { return };
-        match self.stream.next_piece(tree, size) {
-            Ok(piece) => body.extend_from_slice(&piece.unwrap_or_default()),
-            Err(error) => self.body = Err(error),
-        }
-        self.stream.release(tree);
-    }
-}
 
 impl Process {
     pub(super) fn begin_snapshot(&mut self, to: Destination) {

@@ -5,7 +5,7 @@ use crate::sim::World;
 use crate::sim::disk::Disk;
 use crate::sim::net::Payload;
 use crate::sim::queue::Due;
-use crate::sim::snapshots::Destination;
+use crate::sim::running_snapshot::Destination;
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use bytes::Bytes;
