@@ -28,6 +28,7 @@ pub(crate) mod received;
 pub mod recovery;
 mod replaced_files;
 pub(crate) mod request;
+pub(crate) mod settings;
 pub(crate) mod shared_tree;
 pub(crate) mod snapshot_thread;
 pub mod snapshots;

@@ -4,9 +4,9 @@
 use super::backlog::{DiskBacklog, txn_bytes, weight};
 use super::batch_limit::BatchLimit;
 use super::log::LogWriter;
+use super::settings::{Deliver, Settings};
 use super::snapshot_thread::{SnapshotJob, SnapshotThread};
 use super::{damage_marker, epochs, install, log_index};
-use crate::config_file::MembershipFiles;
 use crate::metrics::Metrics;
 use crate::support::files::FileError;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,6 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tracing::{error, info};
-use zebu_core::disk::names::Compression;
 use zebu_core::effect::Record;
 use zebu_core::id::{Epoch, Lsn, Zxid};
 use zebu_core::input::Input;
@@ -24,34 +23,6 @@ use zebu_core::tree::preload::prefetch;
 
 /// After this long without a write, the log file is sealed.
 const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);
-
-/// The settings of the storage thread.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// `<dataDir>/version-2`.
-    pub snapshot_dir: PathBuf,
-    /// `<dataLogDir>/version-2`.
-    pub log_dir: PathBuf,
-    /// How snapshots are compressed.
-    pub compression: Compression,
-    /// `preAllocSize` in bytes; 0 to disable preallocation.
-    pub pre_alloc: u64,
-    /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
-    pub log_limit: u64,
-    /// Whether writes are synced (`forceSync`).
-    pub force_sync: bool,
-    /// Slower syncs are logged.
-    pub fsync_warning: Duration,
-    /// The server's metrics.
-    pub metrics: Arc<Metrics>,
-    /// The files with the list of members, if reconfiguration is enabled.
-    pub membership: Option<MembershipFiles>,
-    /// Counts the records that are not synced yet.
-    pub backlog: Arc<DiskBacklog>,
-}
-
-/// Receives the results of the storage thread.
-pub type Deliver = dyn Fn(Input) + Send + Sync;
 
 /// Storage effects of the core, in order.
 pub type Records = Vec<(Lsn, Record)>;

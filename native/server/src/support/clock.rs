@@ -10,6 +10,12 @@ pub struct Clock {
     at_origin: Duration,
 }
 
+impl Default for Clock {
+    fn default() -> Clock {
+        Clock::new()
+    }
+}
+
 impl Clock {
     /// Starts the monotonic clock.
     pub fn new() -> Clock {

@@ -2,7 +2,8 @@
 
 use super::{Disk, epochs, records, txn, z};
 use crate::store::log::source;
-use crate::store::thread::{Records, Settings, Storage};
+use crate::store::settings::Settings;
+use crate::store::thread::{Records, Storage};
 use crate::support::files::ReadAhead;
 use std::fs;
 use std::sync::Arc;

@@ -1,0 +1,38 @@
+//! What the storage thread and the snapshot thread are started with.
+
+use super::backlog::DiskBacklog;
+use crate::config_file::MembershipFiles;
+use crate::metrics::Metrics;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use zebu_core::disk::names::Compression;
+use zebu_core::input::Input;
+
+/// The settings of the storage thread.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// `<dataDir>/version-2`.
+    pub snapshot_dir: PathBuf,
+    /// `<dataLogDir>/version-2`.
+    pub log_dir: PathBuf,
+    /// How snapshots are compressed.
+    pub compression: Compression,
+    /// `preAllocSize` in bytes; 0 to disable preallocation.
+    pub pre_alloc: u64,
+    /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
+    pub log_limit: u64,
+    /// Whether writes are synced (`forceSync`).
+    pub force_sync: bool,
+    /// Slower syncs are logged.
+    pub fsync_warning: Duration,
+    /// The server's metrics.
+    pub metrics: Arc<Metrics>,
+    /// The files with the list of members, if reconfiguration is enabled.
+    pub membership: Option<MembershipFiles>,
+    /// Counts the records that are not synced yet.
+    pub backlog: Arc<DiskBacklog>,
+}
+
+/// Receives the results of the storage thread.
+pub type Deliver = dyn Fn(Input) + Send + Sync;
