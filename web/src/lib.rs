@@ -1,6 +1,7 @@
 //! The lab: Zebu's consensus core, animated. `app`, `browser`, `components`, `root` and the pages of `handout` and
 //! `protocol_comparison` need a browser. Everything else is plain data and is tested natively.
 
+pub mod action;
 pub mod app;
 pub mod browser;
 pub mod components;

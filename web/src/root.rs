@@ -6,29 +6,11 @@ use crate::handout::page::Handout;
 use crate::protocol_comparison::page::ComparePage;
 use crate::scenarios;
 use crate::sharing::handout;
-use crate::state::Action;
 use gloo_events::EventListener;
-use std::cell::Cell;
 use yew::prelude::*;
 
 /// The address of the comparison.
 pub const COMPARE: &str = "/compare";
-
-thread_local! {
-    /// What was chosen on another page, until the lab has opened.
-    static HANDED_OVER: Cell<Option<Action>> = const { Cell::new(None) };
-}
-
-/// Opens the lab from another page, with an action that has no address.
-pub fn open_lab_with(action: Action) {
-    HANDED_OVER.set(Some(action));
-    browser::go("#/?");
-}
-
-/// The action that the lab was opened with.
-pub fn handed_over() -> Option<Action> {
-    HANDED_OVER.take()
-}
 
 /// Starts the lab in the page that loaded it.
 pub fn start() {

@@ -1,7 +1,7 @@
 //! The picture of each passage of a lesson: `"show"` in a scenario file. It doesn't change the run, so the core's
 //! [`Scenario`] leaves it out, and the lab reads it from the same JSON.
 
-use crate::pictures::{Highlight, View};
+use crate::action::{Highlight, View};
 use serde_json::Value;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::scenario::Scenario;

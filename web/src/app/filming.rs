@@ -1,11 +1,10 @@
 //! Filming the stage.
 
 use super::{App, Msg};
+use crate::action::{Action, Filming};
 use crate::browser::film::{Film, Taken, Words};
 use crate::components::Button;
 use crate::components::caption::scenario;
-use crate::state::Action;
-use crate::state::Filming;
 use yew::prelude::*;
 
 impl App {

@@ -1,6 +1,8 @@
 //! What is below the picture: the bar that belongs to it, playback, and the way through a lesson.
 
 use super::App;
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, Panel, View};
 use crate::app::render_schedule::Part;
 use crate::components::caption::{ScenarioText, Steps};
 use crate::components::timeline::controls::{Controls, play_button};
@@ -8,9 +10,7 @@ use crate::components::timeline::{self, TimelineBar, time_travel};
 use crate::components::view_switch::ViewSwitch;
 use crate::components::welcome::Invitation;
 use crate::components::{Button, icons};
-use crate::pictures::View;
-use crate::scene::view_options::ViewAction;
-use crate::state::{Action, Panel, Situation};
+use crate::state::Situation;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;

@@ -1,10 +1,10 @@
 //! The page's part of the live mode: the requests, and the bar above the stage.
 
 use super::{App, Msg};
+use crate::action::{Action, LiveAction};
 use crate::browser;
 use crate::components::Button;
 use crate::state::live::{Connection, Live};
-use crate::state::{Action, LiveAction};
 use crate::texts::Texts;
 use gloo_timers::callback::Timeout;
 use web_sys::HtmlInputElement;

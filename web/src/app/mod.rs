@@ -8,6 +8,7 @@ mod picture;
 mod render_schedule;
 mod update;
 
+use crate::action::{Action, Dialog, Panel, Theme, TimeAction};
 use crate::app::render_schedule::{Part, RenderSchedule};
 use crate::browser::film::{self, Film};
 use crate::browser::frame_loop::{FrameBudget, FrameLoop};
@@ -31,8 +32,7 @@ use crate::pictures::servers::Stage as StageModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::scenarios;
 use crate::sharing::{export, links};
-use crate::state::TimeAction;
-use crate::state::{Action, Dialog, OpenPanels, Panel, State, Theme};
+use crate::state::{OpenPanels, State};
 use crate::texts::Caption as Words;
 use crate::texts::protocols;
 use crate::texts::{Lang, Texts};
@@ -105,7 +105,7 @@ impl Component for App {
         state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
         state.is_embedded = query.embed;
         state.reduce(Action::Route(query.route(browser::hash())));
-        if let Some(action) = crate::root::handed_over() {
+        if let Some(action) = browser::handover::handed_over() {
             state.reduce(action);
         }
         let send: Dispatch = ctx.link().callback(Msg::Do);

@@ -1,6 +1,7 @@
 //! The panels around the picture: what of the state each of them shows.
 
 use super::App;
+use crate::action::{Action, Panel};
 use crate::components::faults::Faults;
 use crate::components::faults::links::Links;
 use crate::components::panels::checks::Checks;
@@ -18,7 +19,6 @@ use crate::components::{Button, icons};
 use crate::history::event_index::Entry;
 use crate::pictures::tree::differences;
 use crate::scene::ledger::Ledger as LedgerModel;
-use crate::state::{Action, Panel};
 use crate::texts::captions;
 use crate::texts::next_event;
 use std::rc::Rc;

@@ -1,20 +1,20 @@
 //! The picture in the middle of the page, and what opens on top of it.
 
 use super::App;
+use crate::action::{Action, Target, View};
 use crate::components::picture::Picture;
 use crate::components::stage::Stage;
 use crate::components::stage::lasso::Lasso;
 use crate::components::stage::menu::Menu;
 use crate::components::stage::spacetime::SpaceTime;
 use crate::drawing::{Drawing, point};
-use crate::pictures::View;
+use crate::pictures::legend::Legend as LegendModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::pictures::servers::{Marks, Stage as StageModel, home, subject};
-use crate::scene::legend::Legend as LegendModel;
 use crate::scene::space::Point;
 use crate::scene::spacetime::{Diagram, TEXT};
+use crate::state::State;
 use crate::state::live::Live;
-use crate::state::{Action, State, Target};
 use crate::texts::captions;
 use std::rc::Rc;
 use web_sys::Element;

@@ -2,12 +2,13 @@
 
 use super::App;
 use super::render_schedule::Part;
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, TimeAction};
 use crate::browser::frame_loop::FrameRate;
 use crate::browser::presenter::PresenterWindow;
 use crate::browser::{self, film};
-use crate::scene::packets::Motion;
-use crate::scene::view_options::ViewAction;
-use crate::state::{Action, State, TimeAction};
+use crate::pictures::packets::Motion;
+use crate::state::State;
 use yew::Context;
 
 /// Moves between two pictures of a film: all that are due, at any speed.

@@ -1,6 +1,6 @@
 //! The lab embedded in another page: its options, and messages from that page.
 
-use crate::state::Action;
+use crate::action::Action;
 use serde::Deserialize;
 
 /// The options after `?` in the address.

@@ -1,10 +1,8 @@
 //! Translates keys into actions. Keys typed in a field belong to the field.
 
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, Dialog, TimeAction, View};
 use crate::history::run_until::Goal;
-use crate::pictures::View;
-use crate::scene::view_options::ViewAction;
-use crate::state::TimeAction;
-use crate::state::{Action, Dialog};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 

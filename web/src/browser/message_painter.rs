@@ -1,9 +1,9 @@
 //! The painter of messages: a pool of SVG groups whose transforms alone are set in a frame. Yew never touches them.
 
 use crate::history::messages::Side;
+use crate::pictures::packets::message_path::pill;
+use crate::pictures::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
 use crate::pictures::servers::Stage;
-use crate::scene::packets::message_path::pill;
-use crate::scene::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
 use web_sys::{Document, Element};
 use yew::NodeRef;
 use zebu_core::collections::BTreeMap;

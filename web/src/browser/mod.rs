@@ -4,6 +4,7 @@ pub mod digest_check;
 pub mod embed;
 pub mod film;
 pub mod frame_loop;
+pub mod handover;
 pub mod keyboard;
 pub mod live;
 pub mod message_painter;

@@ -1,6 +1,7 @@
 //! Delays that don't depend on animation frames, so that they also pass while the page is hidden.
 
-use crate::state::{Action, Notice, Pause, State};
+use crate::action::Action;
+use crate::state::{Notice, Pause, State};
 use gloo_timers::callback::Timeout;
 use yew::Callback;
 

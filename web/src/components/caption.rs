@@ -1,5 +1,6 @@
 //! What a lesson says between its passages, and the caption of what happens while one is played.
 
+use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::use_lab;
 use crate::components::question::{
@@ -9,7 +10,7 @@ use crate::components::question::{
 use crate::components::term::TextWithTerms;
 use crate::history::driver::Outcome;
 use crate::scenarios;
-use crate::state::{Action, State};
+use crate::state::State;
 use crate::texts::Caption as Words;
 use crate::texts::Texts;
 use yew::prelude::*;

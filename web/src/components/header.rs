@@ -1,12 +1,12 @@
 //! The top bar. It has the same entries on every page.
 
+use crate::action::{Action, Dialog, LiveAction};
 use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Help;
 use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::{Button, icons};
-use crate::state::{Action, Dialog, LiveAction};
-use crate::{browser, root, scenarios};
+use crate::{browser, scenarios};
 use yew::prelude::*;
 use zebu_core::sim::WorldSpec;
 
@@ -81,7 +81,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
         Action::Route(hash) => browser::go(&hash),
         Action::Scenario(name) => browser::go(&format!("#/s/{name}")),
         Action::Live(_) => browser::go(crate::live::ADDRESS),
-        action => root::open_lab_with(action),
+        action => browser::handover::open_lab_with(action),
     });
 
     let dialog = match *dialog {

@@ -1,6 +1,6 @@
 //! Small pictures, drawn with the colour of the text around them. All are decoration: names are on the buttons.
 
-use crate::state::Panel;
+use crate::action::Panel;
 use yew::prelude::*;
 
 fn icon(path: &'static str, filled: bool) -> Html {

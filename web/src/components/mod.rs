@@ -18,7 +18,7 @@ pub mod tree;
 pub mod view_switch;
 pub mod welcome;
 
-use crate::state::Action;
+use crate::action::Action;
 use crate::texts::Texts;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
@@ -117,28 +117,6 @@ pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, pa
         }
     };
     html! { <>{ kill }{ freeze }</> }
-}
-
-/// A state's word, as in the text twin.
-pub fn state_word(state: DisplayState) -> &'static str {
-    match state {
-        DisplayState::Looking => "looking",
-        DisplayState::Following => "following",
-        DisplayState::Leading => "leading",
-        DisplayState::Observing => "observing",
-        DisplayState::Down => "down",
-    }
-}
-
-/// The key of a state's name.
-pub fn state_key(state: DisplayState) -> &'static str {
-    match state {
-        DisplayState::Looking => "state.looking",
-        DisplayState::Following => "state.following",
-        DisplayState::Leading => "state.leading",
-        DisplayState::Observing => "state.observing",
-        DisplayState::Down => "state.down",
-    }
 }
 
 /// The seed of what was typed: a number is itself, any other text stands for a number made of it.

@@ -1,11 +1,12 @@
 //! Questions, challenges and textbook comparisons of a scenario.
 
+use crate::action::Action;
+use crate::action::view_options::ViewAction;
 use crate::components::Button;
 use crate::components::exercise::{self, Exercise};
 use crate::components::term::TextWithTerms;
-use crate::scene::view_options::ViewAction;
+use crate::state::State;
 use crate::state::exercise::names;
-use crate::state::{Action, State};
 use crate::texts::{Lang, Texts};
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;

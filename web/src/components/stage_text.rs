@@ -1,8 +1,8 @@
 //! The stage as text: for screen readers and for tests. Hidden from the eye, not from the accessibility tree.
 
 use crate::components::context::use_lab;
-use crate::components::state_word;
 use crate::texts::protocols;
+use crate::texts::states::state_word;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{DisplayState, ProtocolView, WorldView};

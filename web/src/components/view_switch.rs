@@ -1,10 +1,9 @@
 //! The choice of the picture.
 
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, View};
 use crate::components::Button;
 use crate::components::context::{Lab, use_lab};
-use crate::pictures::View;
-use crate::scene::view_options::ViewAction;
-use crate::state::Action;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_core::sim::spec::Protocol;

@@ -1,9 +1,10 @@
 //! The words and buttons of the first screen.
 
+use crate::action::{Action, LiveAction};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, icons};
 use crate::scenarios::FIRST;
-use crate::state::{Action, LiveAction, Situation};
+use crate::state::Situation;
 use crate::texts::Texts;
 use yew::prelude::*;
 use zebu_core::id::ServerId;

@@ -7,8 +7,8 @@ pub mod glide;
 pub mod parts;
 pub mod text;
 
+use crate::action::Action;
 use crate::scene::space::{Area, Point};
-use crate::state::Action;
 use std::rc::Rc;
 
 /// A whole picture.

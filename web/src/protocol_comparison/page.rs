@@ -1,5 +1,7 @@
 //! The page that compares six protocols: six stages, one clock, one set of controls, and a table of results.
 
+use crate::action::view_options::ViewOptions;
+use crate::action::{Action, Highlight};
 use crate::browser;
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
@@ -7,13 +9,11 @@ use crate::components::context::Lab;
 use crate::components::header::{HeaderWithDialogs, Section};
 use crate::components::stage::with_messages;
 use crate::components::{Button, Dispatch, icons};
+use crate::pictures::Scene;
+use crate::pictures::packets::Motion;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::pictures::servers::{Marks, Stage as StageModel};
-use crate::pictures::{Highlight, Scene};
 use crate::protocol_comparison::{Comparison, Pane, RunStatus};
-use crate::scene::packets::Motion;
-use crate::scene::view_options::ViewOptions;
-use crate::state::Action;
 use crate::texts::captions;
 use crate::texts::protocols;
 use crate::texts::{Lang, Texts};

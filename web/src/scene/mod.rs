@@ -2,11 +2,8 @@
 //! components only write it as markup.
 
 pub mod ledger;
-pub mod legend;
-pub mod packets;
 pub mod space;
 pub mod spacetime;
-pub mod view_options;
 pub mod votes;
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! The space–time diagram: a lane for each server and client, and a line for each message. Time runs to the right, in
 //! equal steps from event to event. A scale gives the times, and long waits are shaded.
 
+use crate::action::view_options::Pick;
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
 use crate::history::messages::{End, Flow, Light, Message, Side, place_of, readable};
 use crate::scene::epoch_class;
 use crate::scene::space::Point;
 use crate::scene::space::crosses;
-use crate::scene::view_options::Pick;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
 use zebu_core::id::{Epoch, ServerId};

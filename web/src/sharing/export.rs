@@ -158,7 +158,7 @@ mod tests {
             moment: 400,
             digest: Some(1),
             bookmarks: Vec::new(),
-            places: crate::scene::view_options::Places::default(),
+            places: crate::action::view_options::Places::default(),
         };
         let text = json(&run, &records(400));
         let again = from_json(&text).unwrap();

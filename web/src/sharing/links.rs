@@ -1,7 +1,7 @@
 //! Addresses for other people: the shortest one of a run, and the lines that embed the lab in a page.
 
+use crate::action::view_options::Places;
 use crate::scenarios;
-use crate::scene::view_options::Places;
 use crate::sharing::address::{FURTHEST, OBSERVERS, SERVERS};
 use crate::sharing::run_text::Run;
 use crate::texts::protocols::PROTOCOLS;
@@ -105,7 +105,8 @@ pub fn readable(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::{Action, State};
+    use crate::action::Action;
+    use crate::state::State;
     use crate::texts::Lang;
     use zebu_core::id::ServerId;
     use zebu_core::sim::command::Command;
@@ -165,7 +166,7 @@ mod tests {
         state.reduce(Action::Command(Command::Kill { server: ServerId(1) }));
         assert_eq!(short(&state.run()), None);
         let mut state = open("#/?paused");
-        state.reduce(Action::Time(crate::state::TimeAction::Mark));
+        state.reduce(Action::Time(crate::action::TimeAction::Mark));
         assert_eq!(short(&state.run()), None);
     }
 }

@@ -1,9 +1,9 @@
 //! Runs as text, for links and files. Text from outside is limited, checked, and errors name the wrong part.
 
+use crate::action::view_options::Geometry;
+use crate::action::view_options::Places;
 use crate::history::branches::BranchLog;
 use crate::history::run_until::FARTHEST;
-use crate::scene::view_options::Geometry;
-use crate::scene::view_options::Places;
 use crate::sharing::address::SERVERS;
 use crate::storyboard::{Lesson, ShowError, Storyboard};
 use serde::de::DeserializeOwned;

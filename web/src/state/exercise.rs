@@ -48,7 +48,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::Action;
+    use crate::action::Action;
     use zebu_core::id::{Epoch, ServerId, Zxid};
     use zebu_core::sim::command::ClientId;
 

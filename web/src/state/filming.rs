@@ -1,7 +1,7 @@
 //! Filming, as far as the state is concerned: its start and its result.
 
+use crate::action::Filming;
 use crate::state::State;
-use crate::state::action::Filming;
 
 impl State {
     /// The page makes the film; this only starts and stops playback and shows notices.

@@ -1,13 +1,14 @@
 //! How a lesson goes. Before each passage it waits, with a question if there is one. Then the passage is played. At its end
 //! stands what it has shown, and the answer.
 
+use crate::action::{Action, Filming, TimeAction};
 use crate::history::event_index::Entry;
 use crate::history::playback::pace::reading;
 use crate::history::playback::player::Told;
 use crate::history::run_until::Goal;
 use crate::scenarios::{self, FIRST};
 use crate::sharing::scenario_file::{self, FileError};
-use crate::state::{Action, Filming, State, TimeAction};
+use crate::state::State;
 use crate::storyboard::Lesson;
 use crate::texts::{Caption, Lang, captions};
 use zebu_core::scenario::{Question, Step, StepAction, Text};
@@ -275,9 +276,9 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::action::view_options::ViewAction;
     use crate::history::importance::{Importance, importance};
     use crate::history::playback::pace::{LESSON, reading_of_lesson};
-    use crate::scene::view_options::ViewAction;
     use crate::texts::glossary::Field;
     use zebu_core::collections::BTreeMap;
 

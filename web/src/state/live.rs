@@ -1,12 +1,12 @@
 //! The live mode: following real servers, going back in their time, and asking "what if".
 
+use crate::action::{LiveAction, TimeAction};
 use crate::history::driver::Driver;
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
 use crate::live::capture::Capture;
 use crate::live::world::CapturedWorld;
 use crate::state::State;
-use crate::state::action::{LiveAction, TimeAction};
 use crate::texts::Texts;
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -34,9 +34,10 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use crate::action::Action;
+    use crate::action::TimeAction;
     use crate::history::run_until::Goal;
-    use crate::state::TimeAction;
-    use crate::state::{Action, State};
+    use crate::state::State;
     use crate::texts::Lang;
 
     fn told(s: &State) -> String {

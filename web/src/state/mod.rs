@@ -1,6 +1,5 @@
 //! The state of the page and every way to change it. No browser in here: the page's behaviour is tested natively.
 
-mod action;
 pub mod command_input;
 mod error_texts;
 pub mod exercise;
@@ -18,13 +17,14 @@ mod tests;
 mod time_travel;
 mod welcome;
 
-pub use action::{Action, Dialog, Filming, LiveAction, Target, Theme, TimeAction};
+use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
 use lesson::Guide;
 pub use lesson::Pause;
 pub use notice::Notice;
-pub use panels::{OpenPanels, Panel};
+pub use panels::OpenPanels;
 pub use welcome::Situation;
 
+use crate::action::view_options::ViewOptions;
 use crate::history::branch_diff::Comparison;
 use crate::history::driver::{Driver, Outcome};
 use crate::history::milestones::Milestone;
@@ -33,7 +33,6 @@ use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
 use crate::history::timeline::Timeline;
 use crate::scenarios;
-use crate::scene::view_options::ViewOptions;
 use crate::sharing::address::{self, Route};
 use crate::sharing::run_text::Bookmark;
 use crate::storyboard::{Lesson, Storyboard};

@@ -1,59 +1,8 @@
-//! The panels that open on demand, and which of them are open.
+//! Which panels are open.
 
+use crate::action::Panel;
 use crate::state::State;
 use crate::state::live::Live;
-
-/// A panel beside or below the picture.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Panel {
-    Clients,
-    Faults,
-    Members,
-    /// The settings and states of a compared protocol.
-    Protocol,
-    /// The selected server.
-    Server,
-    Logs,
-    Events,
-    Timeline,
-    Figures,
-    Checks,
-    Display,
-}
-
-impl Panel {
-    /// All panels, in the order of their buttons.
-    pub const ALL: [Panel; 11] = [
-        Panel::Clients,
-        Panel::Faults,
-        Panel::Members,
-        Panel::Protocol,
-        Panel::Server,
-        Panel::Logs,
-        Panel::Events,
-        Panel::Timeline,
-        Panel::Figures,
-        Panel::Checks,
-        Panel::Display,
-    ];
-
-    /// Its name in the browser's storage and in the keys of texts.
-    pub fn name(self) -> &'static str {
-        match self {
-            Panel::Clients => "clients",
-            Panel::Faults => "faults",
-            Panel::Members => "members",
-            Panel::Protocol => "protocol",
-            Panel::Server => "server",
-            Panel::Logs => "logs",
-            Panel::Events => "events",
-            Panel::Timeline => "timeline",
-            Panel::Figures => "figures",
-            Panel::Checks => "checks",
-            Panel::Display => "display",
-        }
-    }
-}
 
 /// The open panels. The one that was opened last is first, so that it is seen without scrolling.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -123,7 +72,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::Action;
+    use crate::action::Action;
     use crate::texts::Lang;
 
     #[test]

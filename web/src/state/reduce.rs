@@ -2,10 +2,10 @@
 
 use super::lesson::{self, Guide};
 use super::{Action, Dialog, LiveAction, State, Target, Theme, TimeAction};
+use crate::action::TreeAction;
+use crate::action::view_options::ViewAction;
 use crate::history::run_until::Goal;
 use crate::history::search::Search;
-use crate::pictures::tree::TreeAction;
-use crate::scene::view_options::ViewAction;
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
 use crate::texts::Texts;
 use zebu_core::config::BrokenRule;
@@ -157,7 +157,7 @@ impl State {
 
     fn toggle_lasso(&mut self) {
         self.lasso = !self.lasso;
-        self.view_options.choose(ViewAction::Show(crate::pictures::View::Servers));
+        self.view_options.choose(ViewAction::Show(crate::action::View::Servers));
         self.menu = None;
     }
 

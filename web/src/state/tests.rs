@@ -1,8 +1,8 @@
 //! The page's behaviour without a browser.
 
 use super::*;
+use crate::action::view_options::ViewAction;
 use crate::scenarios::FIRST;
-use crate::scene::view_options::ViewAction;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {

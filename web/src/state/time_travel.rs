@@ -1,5 +1,6 @@
 //! Time travel: running to a goal, branches, bookmarks, and runs from links and files.
 
+use crate::action::{Dialog, TimeAction};
 use crate::history::driver::Driver;
 use crate::history::milestones::Milestone;
 use crate::history::playback::player::Player;
@@ -9,7 +10,6 @@ use crate::scenarios;
 use crate::sharing::address::{Route, SavedRun, Settings};
 use crate::sharing::export;
 use crate::sharing::run_text::{Bookmark, Run, RunError};
-use crate::state::action::{Dialog, TimeAction};
 use crate::state::{PendingRun, State, TimeState};
 use crate::texts::captions;
 use std::rc::Rc;
@@ -338,9 +338,9 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scene::view_options::Geometry;
-    use crate::scene::view_options::ViewAction;
-    use crate::state::Action;
+    use crate::action::Action;
+    use crate::action::view_options::Geometry;
+    use crate::action::view_options::ViewAction;
     use crate::texts::Lang;
     use zebu_core::id::{ServerId, Zxid};
     use zebu_core::sim::command::Command;

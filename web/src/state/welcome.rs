@@ -1,7 +1,7 @@
 //! The first screen: an ordinary run of free mode, in which the page has client A write again and again.
 
-use crate::pictures::{Highlight, View};
-use crate::state::{Action, State};
+use crate::action::{Action, Highlight, View};
+use crate::state::State;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::{ClientId, Command};

@@ -8,6 +8,7 @@ pub mod members;
 pub mod next_event;
 pub mod protocols;
 pub mod recipes;
+pub mod states;
 
 use crate::texts::glossary::Field;
 use std::rc::Rc;

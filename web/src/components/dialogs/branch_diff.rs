@@ -1,11 +1,10 @@
 //! The dialog that compares two branches: the first event that differs, and how each branch ends.
 
+use crate::action::{Action, TimeAction};
 use crate::components::Button;
 use crate::components::context::use_lab;
 use crate::components::dialogs::Frame;
 use crate::history::branch_diff::{Comparison, Side, committed, leader, values};
-use crate::state::Action;
-use crate::state::TimeAction;
 use crate::texts::Texts;
 use crate::texts::captions;
 use crate::texts::next_event::place;

@@ -9,9 +9,9 @@ pub mod scenarios;
 pub mod setup;
 pub mod share;
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, icons};
-use crate::state::Action;
 use web_sys::HtmlElement;
 use yew::prelude::*;
 

@@ -1,5 +1,6 @@
 //! The list of scenarios.
 
+use crate::action::{Action, Dialog};
 use crate::browser::{self, progress};
 use crate::components::Dispatch;
 use crate::components::context::{Lab, use_lab};
@@ -8,7 +9,6 @@ use crate::components::dialogs::lesson_search::{Entry, Found};
 use crate::components::question::own;
 use crate::scenarios;
 use crate::sharing::handout;
-use crate::state::{Action, Dialog};
 use crate::texts::Texts;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

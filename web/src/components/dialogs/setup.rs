@@ -1,10 +1,10 @@
 //! The settings of the ensemble: servers, seed, broken rule.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Frame;
 use crate::components::seed_of;
 use crate::sharing::address::{OBSERVERS, SERVERS};
-use crate::state::Action;
 use crate::texts::captions::rule_key;
 use crate::texts::protocols::{self, PROTOCOLS};
 use web_sys::{HtmlInputElement, HtmlSelectElement};

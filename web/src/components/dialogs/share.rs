@@ -1,5 +1,6 @@
 //! The dialog that shares a run: as a link, a file, a picture, a film, or embedded in a page.
 
+use crate::action::{Action, Filming, TimeAction};
 use crate::browser;
 use crate::browser::film::SECONDS;
 use crate::browser::picture;
@@ -10,9 +11,6 @@ use crate::components::dialogs::embedding::Embedding;
 use crate::components::dialogs::qr_code::QrCode;
 use crate::scenarios;
 use crate::sharing::handout;
-use crate::state::Action;
-use crate::state::Filming;
-use crate::state::TimeAction;
 use web_sys::{HtmlInputElement, HtmlTextAreaElement};
 use yew::prelude::*;
 

@@ -1,8 +1,8 @@
 //! The table of links, and partitions by groups.
 
+use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::{Lab, use_lab};
-use crate::state::Action;
 use crate::state::command_input::groups;
 use crate::texts::Texts;
 use web_sys::HtmlInputElement;

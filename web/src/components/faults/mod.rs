@@ -3,9 +3,9 @@
 
 pub mod links;
 
+use crate::action::{Action, Target};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, seed_of};
-use crate::state::{Action, Target};
 use crate::texts::Texts;
 use crate::texts::faults;
 use std::rc::Rc;

@@ -1,8 +1,8 @@
 //! The invariants that are checked after every event: the nine of Zab's specification, those of sessions, and the rest.
 
+use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::use_lab;
-use crate::state::Action;
 use yew::prelude::*;
 use zebu_core::sim::check::Rule;
 use zebu_core::sim::view::CheckView;

@@ -1,9 +1,9 @@
 //! Clients: who is there, what each waits for, and a line to type.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::components::panels::recipes::{RecipeForm, RecipeRow, fault_buttons};
 use crate::components::{Button, icons};
-use crate::state::Action;
 use crate::texts::Texts;
 use crate::texts::members;
 use web_sys::{HtmlInputElement, HtmlSelectElement};

@@ -1,9 +1,9 @@
 //! The options of the picture, and the presenter's notes.
 
+use crate::action::Action;
+use crate::action::view_options::{Geometry, ViewAction, ViewOptions};
 use crate::components::Button;
 use crate::components::context::{Lab, use_lab};
-use crate::scene::view_options::{Geometry, ViewAction, ViewOptions};
-use crate::state::Action;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 

@@ -1,9 +1,9 @@
 //! What happened, in words, newest first.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
-use crate::state::Action;
 use crate::texts::captions::caption;
 use yew::prelude::*;
 

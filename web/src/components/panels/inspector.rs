@@ -2,12 +2,13 @@
 
 use crate::components::context::use_lab;
 use crate::components::panels::{members, votes};
-use crate::components::{power, state_key};
+use crate::components::power;
 use crate::scene::votes::Board;
 use crate::texts::Texts;
 use crate::texts::captions::phase_key;
 use crate::texts::next_event::deadline_key;
 use crate::texts::protocols;
+use crate::texts::states::state_key;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::view::{DisplayState, ServerView};

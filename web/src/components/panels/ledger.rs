@@ -1,11 +1,12 @@
 //! The logs of all servers, aligned by zxid.
 
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, Panel};
 use crate::components::context::{Lab, use_lab};
-use crate::components::{Button, icons, power, state_key};
+use crate::components::{Button, icons, power};
 use crate::scene::ledger::{Cell, Column, Ledger as Model, Row};
-use crate::scene::view_options::ViewAction;
-use crate::state::{Action, Panel};
 use crate::texts::Texts;
+use crate::texts::states::state_key;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;

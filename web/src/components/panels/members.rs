@@ -1,8 +1,8 @@
 //! The current members, and a form to change them.
 
+use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::{Lab, use_lab};
-use crate::state::Action;
 use crate::texts::Texts;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlSelectElement;

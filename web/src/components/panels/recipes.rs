@@ -1,8 +1,8 @@
 //! Recipes: which one a client starts, where it stands, what it can be told; and what can be done to a client.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, icons};
-use crate::state::Action;
 use crate::texts::Texts;
 use crate::texts::recipes;
 use web_sys::{HtmlInputElement, HtmlSelectElement};

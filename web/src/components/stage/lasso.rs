@@ -1,8 +1,8 @@
 //! The lasso: a loop drawn around servers cuts them off from all others, in one command.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::scene::space::Point;
-use crate::state::Action;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::id::ServerId;

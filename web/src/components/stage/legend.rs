@@ -1,14 +1,14 @@
 //! The legend: the signs that are in the picture now, and no others.
 
+use crate::action::Action;
+use crate::action::view_options::ViewAction;
 use crate::components::context::use_lab;
 use crate::components::picture::Picture;
 use crate::components::{Button, icons};
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Drawing, Group, point};
-use crate::scene::legend::Legend as Model;
+use crate::pictures::legend::Legend as Model;
 use crate::scene::space::{Area, Point};
-use crate::scene::view_options::ViewAction;
-use crate::state::Action;
 use std::rc::Rc;
 use yew::prelude::*;
 

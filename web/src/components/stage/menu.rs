@@ -1,5 +1,6 @@
 //! The menu of a server, client, link or message in a picture.
 
+use crate::action::{Action, Panel, Target};
 use crate::components::context::{Lab, use_lab};
 use crate::components::faults::{LinkForm, message_menu, message_name};
 use crate::components::stage::write_form::WriteForm;
@@ -7,7 +8,6 @@ use crate::components::{Button, icons, power};
 use crate::pictures::servers::gestures::move_to;
 use crate::pictures::servers::islands;
 use crate::scene::space::Point;
-use crate::state::{Action, Panel, Target};
 use crate::texts::Texts;
 use std::rc::Rc;
 use wasm_bindgen::JsCast;

@@ -1,10 +1,10 @@
 //! The space-time diagram: the same run as on the stage, as lanes over time, with the same selection.
 
+use crate::action::view_options::{Pick, ViewAction};
+use crate::action::{Action, Target};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch};
 use crate::scene::spacetime::{Diagram, Dot, Fate, Lane, MessageEdge};
-use crate::scene::view_options::{Pick, ViewAction};
-use crate::state::{Action, Target};
 use crate::texts::Texts;
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;

@@ -1,8 +1,8 @@
 //! The form in a client's menu. It is filled in already, so that one more click writes a value.
 
+use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
 use crate::pictures::servers::islands;
-use crate::state::Action;
 use crate::texts::Texts;
 use std::rc::Rc;
 use web_sys::{HtmlInputElement, HtmlSelectElement};

@@ -1,8 +1,8 @@
 //! Play, pause, step, speed.
 
+use crate::action::Action;
 use crate::components::context::use_lab;
 use crate::components::{Button, icons};
-use crate::state::Action;
 use crate::texts::Texts;
 use yew::prelude::*;
 

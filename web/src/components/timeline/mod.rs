@@ -3,11 +3,10 @@
 pub mod controls;
 pub mod time_travel;
 
+use crate::action::{Action, TimeAction};
 use crate::components::context::{Lab, use_lab};
 use crate::history::event_index::{Activity, Band, History};
 use crate::scene::epoch_class;
-use crate::state::Action;
-use crate::state::TimeAction;
 use crate::texts::protocols;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

@@ -1,5 +1,6 @@
 //! What belongs to time beside the slider: branches, bookmarks, run until, what comes next, a look at another moment.
 
+use crate::action::{Action, TimeAction};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch, icons};
 use crate::drawing::point;
@@ -8,8 +9,6 @@ use crate::history::milestones::Milestone;
 use crate::history::run_until::Goal;
 use crate::scene::epoch_class;
 use crate::sharing::run_text::Bookmark;
-use crate::state::Action;
-use crate::state::TimeAction;
 use crate::texts::Texts;
 use crate::texts::captions;
 use crate::texts::next_event;

@@ -1,12 +1,11 @@
 //! Pan and zoom by mouse, fingers and keys.
 
+use crate::action::{Action, TreeAction};
 use crate::browser;
 use crate::components::Dispatch;
 use crate::components::context::{Lab, use_lab};
 use crate::drawing::point;
-use crate::pictures::tree::TreeAction;
 use crate::scene::space::Point;
-use crate::state::Action;
 use web_sys::Element;
 use yew::prelude::*;
 

@@ -5,10 +5,10 @@ mod gestures;
 mod popover;
 mod toolbar;
 
+use crate::action::{TreeAction, View};
 use crate::components::picture::Picture;
 use crate::drawing::point;
-use crate::pictures::View;
-use crate::pictures::tree::{Details, TreeAction};
+use crate::pictures::tree::Details;
 use crate::state::State;
 use gestures::Gestures;
 use popover::Popover;

@@ -1,11 +1,11 @@
 //! The popover of a znode: its facts, and requests that change or watch it.
 
 use super::focus::use_focus;
+use crate::action::{Action, TreeAction};
 use crate::components::context::{Lab, use_lab};
 use crate::components::icons;
-use crate::pictures::tree::{Details, TreeAction};
+use crate::pictures::tree::Details;
 use crate::scene::space::Point;
-use crate::state::Action;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::sim::command::ClientId;

@@ -1,8 +1,8 @@
 //! The buttons for search and zoom.
 
 use super::gestures::{ZOOM_STEP, handler, on_key};
+use crate::action::{MAX_ZOOM, TreeAction};
 use crate::components::context::{Lab, use_lab};
-use crate::pictures::tree::{MAX_ZOOM, TreeAction};
 use crate::scene::space::Point;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

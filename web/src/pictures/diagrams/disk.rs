@@ -2,9 +2,10 @@
 
 use super::roster::{self, Rows};
 use super::sheet::{self, Sheet};
+use crate::action::View;
 use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group, point};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
 use zebu_core::collections::order;

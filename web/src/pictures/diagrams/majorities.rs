@@ -4,8 +4,9 @@
 use super::quorums::{self, Quorum};
 use super::roster::{self, Member};
 use super::sheet::{self, Sheet, Tally};
+use crate::action::View;
 use crate::drawing::Group;
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::space::Area;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;

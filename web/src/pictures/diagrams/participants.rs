@@ -3,9 +3,10 @@
 use super::events;
 use super::roster::{self, Rows};
 use super::sheet::{self, Sheet, Tally};
+use crate::action::View;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;

@@ -3,9 +3,10 @@
 use super::events;
 use super::roster::{self, Rows};
 use super::sheet::{self, Sheet, Tally};
+use crate::action::View;
 use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
 use zebu_core::collections::order;

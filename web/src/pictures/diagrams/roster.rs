@@ -2,12 +2,12 @@
 //! opens its menu.
 
 use super::sheet::{self, Sheet, Styled};
+use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Group, parts, point};
+use crate::pictures::Scene;
 use crate::pictures::servers::islands::{self, is_voter};
-use crate::pictures::{Scene, View};
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point};
-use crate::state::{Action, Target};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;

@@ -1,8 +1,9 @@
 //! The room and the type sizes of a diagram, and texts that stay within their boxes.
 
+use crate::action::View;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};
 use zebu_core::id::ServerId;
 

@@ -1,10 +1,11 @@
 //! The diagrams at the key moments of lessons, and in crowded runs.
 
+use crate::action::{Action, Target, View};
 use crate::drawing::{Drawing, Group, check};
 use crate::history::driver::Driver;
 use crate::history::timeline::Timeline;
-use crate::pictures::{Scene, View};
-use crate::state::{Action, State, Target};
+use crate::pictures::Scene;
+use crate::state::State;
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
 use zebu_core::id::ServerId;

@@ -2,11 +2,11 @@
 
 use super::roster::{self, Rows};
 use super::sheet::{self, Sheet};
+use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Group, parts, point};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
-use crate::state::{Action, Target};
 use crate::texts::Texts;
 use zebu_core::collections::order;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};

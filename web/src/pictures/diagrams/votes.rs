@@ -2,9 +2,10 @@
 
 use super::sheet::{self, Sheet, Tally};
 use super::{events, roster};
+use crate::action::View;
 use crate::drawing::{Anchor, Group, text};
+use crate::pictures::Scene;
 use crate::pictures::servers::islands::is_voter;
-use crate::pictures::{Scene, View};
 use crate::scene::space::Area;
 use crate::scene::votes::Board;
 use zebu_core::id::ServerId;

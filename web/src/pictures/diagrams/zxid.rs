@@ -2,8 +2,9 @@
 
 use super::sheet::{self, Sheet};
 use super::{logs, roster};
+use crate::action::View;
 use crate::drawing::{Anchor, Group, text};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
 use zebu_core::collections::order;

@@ -3,13 +3,13 @@
 use super::Canvas;
 use super::islands::{Island, is_established};
 use super::layout::Detail;
-use crate::components::{state_key, state_word};
+use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point};
-use crate::state::{Action, Target};
 use crate::texts::captions::phase_key;
 use crate::texts::protocols;
+use crate::texts::states::{state_key, state_word};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;

@@ -2,10 +2,10 @@
 
 use super::layout::{ClientPlace, Seat};
 use super::{Canvas, LOOK_BACK};
+use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};
-use crate::state::{Action, Target};
 use crate::texts::{Texts, recipes};
 use zebu_core::collections::order;
 use zebu_core::error::ZkError;

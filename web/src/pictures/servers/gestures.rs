@@ -2,10 +2,10 @@
 //! its island, into another one, or to another place.
 
 use super::{Stage, islands};
+use crate::action::Action;
+use crate::action::view_options::ViewAction;
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
 use crate::scene::space::{Area, Point};
-use crate::scene::view_options::ViewAction;
-use crate::state::Action;
 use crate::texts::Texts;
 use std::rc::Rc;
 use zebu_core::id::ServerId;

@@ -2,10 +2,10 @@
 
 use super::arrangement::Room;
 use super::islands::Island;
+use crate::action::view_options::Geometry;
 use crate::drawing::point;
 use crate::pictures::Scene;
 use crate::scene::space::{Area, Point, Taken};
-use crate::scene::view_options::Geometry;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;

@@ -2,10 +2,10 @@
 
 use super::Canvas;
 use super::islands::is_cut;
+use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, LINE, Point};
-use crate::state::{Action, Target};
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::UnsteadyLink;
 use zebu_core::sim::view::{DisplayState, Place};

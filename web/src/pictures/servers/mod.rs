@@ -1,11 +1,12 @@
 //! The stage: servers with what they hold, in islands, with their links and clients. The messages between them move in
-//! every frame, and are in [`crate::scene::packets`].
+//! every frame, and are in [`crate::pictures::packets`].
 
 mod arrangement;
 mod card;
 mod clients;
 pub mod gestures;
 mod holdings;
+mod island_shapes;
 pub mod islands;
 pub mod layout;
 mod links;
@@ -14,9 +15,10 @@ mod quorum;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use crate::action::View;
 use crate::drawing::{Drawing, Group};
 use crate::history::messages::Side;
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::space::Taken;
 pub use clients::home;
 pub use holdings::subject;

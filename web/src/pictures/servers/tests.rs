@@ -1,10 +1,11 @@
 use super::gestures::Gesture;
 use super::*;
+use crate::action::Action;
+use crate::action::view_options::{Geometry, ViewAction};
 use crate::drawing::check::{faults, words};
 use crate::drawing::point;
 use crate::scene::space::Point;
-use crate::scene::view_options::{Geometry, ViewAction};
-use crate::state::{Action, State};
+use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::WorldView;

@@ -1,14 +1,14 @@
 //! What the clients have to do with znodes: what they own, watch and request, and of what they were notified.
 
+use super::names;
 use super::replicas::Replica;
-use super::{names, recipes};
 use crate::history::event_index::Entry;
 use crate::pictures::Scene;
 use zebu_core::collections::BTreeSet;
 use zebu_core::error::ZkError;
 use zebu_core::id::{SessionId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::recipe::{Kind, State};
+use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::ClientView;
@@ -64,7 +64,7 @@ impl<'a> Activity<'a> {
         }
 
         for Activity { client, ties, .. } in &mut all {
-            recipes::drop_incidental(scene, client, ties);
+            drop_incidental(scene, client, ties);
         }
         all
     }
@@ -191,4 +191,22 @@ fn was_committed_before_request(scene: &Scene<'_>, of: ClientId, change: Zxid) -
             _ => false,
         },
     )
+}
+
+/// Leaves out the watches on which a recipe doesn't depend now, and those that it has just set again. They would hide
+/// the others. The popover of a znode lists all.
+fn drop_incidental(scene: &Scene<'_>, client: &ClientView, ties: &mut Vec<(String, Tie)>) {
+    let Some(recipe) = &client.recipe else { return };
+    let is_reader = |other: &RecipeView| other.kind == Kind::Members && other.path == recipe.path;
+    let has_reader = scene.view.clients.iter().filter_map(|other| other.recipe.as_ref()).any(is_reader);
+    let fired = ties.iter().find(|(_, tie)| matches!(tie, Tie::Notified(..))).map(|(path, _)| path.clone());
+
+    ties.retain(|(path, tie)| match (recipe.kind, recipe.state, tie) {
+        _ if !names::is_in(path, &recipe.path) => true,
+        (Kind::Member, ..) if has_reader => false,
+        (Kind::Consumer, State::Holding, _) => false,
+        (Kind::DoubleBarrier, State::Leaving, Tie::Watches(_)) => names::name(path) != "ready",
+        (_, _, Tie::Watches(_)) => fired.as_ref() != Some(path),
+        _ => true,
+    });
 }

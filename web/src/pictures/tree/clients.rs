@@ -2,9 +2,9 @@
 
 use super::activity::Activity;
 use super::{Facts, LINE, Line, captions, recipes};
+use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::scene::space::{Area, Point};
-use crate::state::{Action, Target};
 use zebu_core::collections::order;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::ClientId;

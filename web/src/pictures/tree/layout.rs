@@ -2,7 +2,7 @@
 //! from a leaf is free. All lengths are in type sizes.
 
 use super::selection::Selection;
-use super::znode::Detail;
+use super::znode::{Detail, Znode};
 use crate::drawing::{point, text};
 use crate::scene::space::{Area, Point};
 use zebu_core::tree::path;
@@ -39,6 +39,15 @@ pub(super) struct Placed {
     /// The middle of its column.
     pub x: f64,
     size: (f64, f64),
+}
+
+/// A znode in the picture.
+pub(super) struct Shown<'a> {
+    pub znode: &'a Znode,
+    pub placed: &'a Placed,
+    /// If it isn't visible: the nearest point that is.
+    pub area: Area,
+    pub is_visible: bool,
 }
 
 /// Znodes in rows and columns.

@@ -7,7 +7,6 @@ mod details;
 mod heading;
 mod layout;
 mod names;
-mod options;
 mod overview;
 mod panel;
 mod recipes;
@@ -17,11 +16,11 @@ mod ties;
 mod znode;
 
 pub use details::Details;
-pub use options::{MAX_ZOOM, TreeAction, TreeOptions};
 pub use replicas::differences;
 
+use crate::action::View;
 use crate::drawing::{Anchor, Group, point, text};
-use crate::pictures::{Scene, View};
+use crate::pictures::Scene;
 use crate::scene::space::Area;
 use activity::Activity;
 use overview::Overview;

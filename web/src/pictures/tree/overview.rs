@@ -3,7 +3,8 @@
 use super::layout::{Layout, Placed};
 use super::replicas::Replica;
 use super::selection::Selection;
-use super::{Facts, Line, TreeAction};
+use super::{Facts, Line};
+use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::scene::epoch_class;
 use crate::scene::space::Area;

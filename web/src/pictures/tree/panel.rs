@@ -2,12 +2,13 @@
 
 use super::activity::Activity;
 use super::clients::{self, Member, Row};
-use super::layout::{Layout, Measured, Placed};
+use super::layout::{Layout, Measured, Shown};
 use super::replicas::Replica;
 use super::selection::Selection;
 use super::ties::{self, Ties};
 use super::znode::{Detail, Znode};
-use super::{Facts, TreeAction, captions, contains, names};
+use super::{Facts, captions, contains, names};
+use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, point};
 use crate::scene::space::{Area, Point};
 use zebu_core::tree::path;
@@ -31,15 +32,6 @@ pub(super) struct Fit {
     pub detail: Option<Detail>,
     /// The height of the clients, in type sizes.
     clients: f64,
-}
-
-/// A znode in the picture.
-pub(super) struct Shown<'a> {
-    pub znode: &'a Znode,
-    pub placed: &'a Placed,
-    /// If it isn't visible: the nearest point that is.
-    pub area: Area,
-    pub is_visible: bool,
 }
 
 /// A panel as it was drawn.

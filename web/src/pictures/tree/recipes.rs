@@ -1,6 +1,5 @@
 //! What znodes and clients mean in a recipe. Only a client's recipe says what a znode is for, never its name.
 
-use super::activity::Tie;
 use super::{Line, activity, names};
 use crate::pictures::Scene;
 use zebu_core::recipe::{Kind, RecipeView, State};
@@ -27,24 +26,6 @@ pub(super) fn held(client: &ClientView) -> Option<String> {
 /// Whether a client believes that it holds something which the servers have taken away.
 pub(super) fn is_mistaken(scene: &Scene<'_>, tree: &Tree, client: &ClientView) -> bool {
     held(client).is_some_and(|path| owner(scene, tree, &path) != Some(client.id))
-}
-
-/// Leaves out the watches on which a recipe doesn't depend now, and those that it has just set again. They would hide
-/// the others. The popover of a znode lists all.
-pub(super) fn drop_incidental(scene: &Scene<'_>, client: &ClientView, ties: &mut Vec<(String, Tie)>) {
-    let Some(recipe) = &client.recipe else { return };
-    let is_reader = |other: &RecipeView| other.kind == Kind::Members && other.path == recipe.path;
-    let has_reader = scene.view.clients.iter().filter_map(|other| other.recipe.as_ref()).any(is_reader);
-    let fired = ties.iter().find(|(_, tie)| matches!(tie, Tie::Notified(..))).map(|(path, _)| path.clone());
-
-    ties.retain(|(path, tie)| match (recipe.kind, recipe.state, tie) {
-        _ if !names::is_in(path, &recipe.path) => true,
-        (Kind::Member, ..) if has_reader => false,
-        (Kind::Consumer, State::Holding, _) => false,
-        (Kind::DoubleBarrier, State::Leaving, Tie::Watches(_)) => names::name(path) != "ready",
-        (_, _, Tie::Watches(_)) => fired.as_ref() != Some(path),
-        _ => true,
-    });
 }
 
 /// What a znode is for.

@@ -1,10 +1,12 @@
 //! What the tree says in the lessons, and with data that has no room.
 
 use super::*;
+use crate::action::Action;
+use crate::action::TreeAction;
+use crate::action::view_options::ViewAction;
 use crate::drawing::{Drawing, check};
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE};
-use crate::scene::view_options::ViewAction;
-use crate::state::{Action, State};
+use crate::state::State;
 use crate::texts::Lang;
 use std::time::Duration;
 use zebu_core::compare::AnyWorld;

@@ -2,7 +2,7 @@
 
 use super::activity::{Activity, Tie};
 use super::layout::COLUMN_GAP;
-use super::panel::Shown;
+use super::layout::Shown;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};

@@ -3,8 +3,9 @@
 #[cfg(test)]
 mod tests;
 
+use crate::action::Highlight;
 use crate::history::event_index::Entry;
-use crate::pictures::{CLASS_TYPE, Highlight, SMALL_TYPE, Scene};
+use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::state::State;
 use std::rc::Rc;
 use zebu_core::sim::view::WorldView;

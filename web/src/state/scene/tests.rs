@@ -1,9 +1,10 @@
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, Highlight, View};
 use crate::drawing::check;
 use crate::history::run_until::Goal;
-use crate::pictures::{CLASS_TYPE, Highlight, SMALL_TYPE, Scene, View};
-use crate::scene::view_options::ViewAction;
+use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::sharing::run_text::Run;
-use crate::state::{Action, State};
+use crate::state::State;
 use crate::texts::{Lang, Texts};
 use crate::{handout, scenarios};
 use zebu_core::id::{Epoch, ServerId, Zxid};

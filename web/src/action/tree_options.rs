@@ -1,9 +1,7 @@
 //! What the viewer has chosen in the tree. None of it changes the run.
 
-use crate::pictures::Highlight;
+use super::view::{Highlight, is_in};
 use crate::scene::space::Point;
-use crate::scene::view_options::ViewAction;
-use crate::state::Action;
 use zebu_core::id::ServerId;
 
 /// The largest zoom. At 1 the tree fits its room.
@@ -28,22 +26,16 @@ pub enum TreeAction {
     Reset,
 }
 
-impl From<TreeAction> for Action {
-    fn from(action: TreeAction) -> Action {
-        Action::View(ViewAction::Tree(action))
-    }
-}
-
 /// The viewer's choices.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TreeOptions {
     /// The choice holds until a lesson highlights something else.
-    pub(super) server: Option<(ServerId, Highlight)>,
+    pub(crate) server: Option<(ServerId, Highlight)>,
     pub opened: Option<(ServerId, String)>,
-    pub(super) folded: Vec<String>,
-    pub(super) unfolded: Option<(String, usize)>,
+    pub(crate) folded: Vec<String>,
+    pub(crate) unfolded: Option<(String, usize)>,
     pub search: Option<String>,
-    pub(super) pan: Point,
+    pub(crate) pan: Point,
     pub zoom: f64,
 }
 
@@ -66,7 +58,7 @@ impl TreeOptions {
                 self.search = None;
             }
             TreeAction::Unfold(path, from) => {
-                self.folded.retain(|folded| !super::names::is_in(&path, folded));
+                self.folded.retain(|folded| !is_in(&path, folded));
                 (self.unfolded, self.search) = (Some((path, from)), None);
             }
             TreeAction::Search(text) => (self.search, self.pan, self.zoom) = (text, Point::default(), 1.0),
@@ -85,7 +77,7 @@ impl TreeOptions {
     }
 
     /// What is searched for.
-    pub(super) fn query(&self) -> Option<&str> {
+    pub(crate) fn query(&self) -> Option<&str> {
         self.search.as_deref().map(str::trim).filter(|query| !query.is_empty())
     }
 

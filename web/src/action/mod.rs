@@ -1,9 +1,17 @@
 //! Everything that a viewer can do on the page, as values.
 
+mod panel;
+mod tree_options;
+mod view;
+pub mod view_options;
+
+pub use panel::Panel;
+pub use tree_options::{MAX_ZOOM, TreeAction, TreeOptions};
+pub use view::{Highlight, View};
+
 use crate::history::run_until::Goal;
-use crate::scene::view_options::ViewAction;
-use crate::state::Panel;
 use crate::texts::Lang;
+use view_options::ViewAction;
 use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
@@ -241,4 +249,10 @@ pub enum LiveAction {
     WhatIf,
     /// Start that simulation again.
     Restart,
+}
+
+impl From<TreeAction> for Action {
+    fn from(action: TreeAction) -> Action {
+        Action::View(ViewAction::Tree(action))
+    }
 }

@@ -1,7 +1,7 @@
 //! The view options: which view, what is selected, which answers were given. None of them changes the run.
 
-use crate::pictures::tree::{TreeAction, TreeOptions};
-use crate::pictures::{Highlight, View};
+use super::tree_options::{TreeAction, TreeOptions};
+use super::view::{Highlight, View};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::Place;

@@ -1,0 +1,21 @@
+//! Carries an action from another page to the lab.
+
+use crate::action::Action;
+use crate::browser;
+use std::cell::Cell;
+
+thread_local! {
+    /// What was chosen on another page, until the lab has opened.
+    static HANDED_OVER: Cell<Option<Action>> = const { Cell::new(None) };
+}
+
+/// Opens the lab from another page, with an action that has no address.
+pub fn open_lab_with(action: Action) {
+    HANDED_OVER.set(Some(action));
+    browser::go("#/?");
+}
+
+/// The action that the lab was opened with.
+pub fn handed_over() -> Option<Action> {
+    HANDED_OVER.take()
+}

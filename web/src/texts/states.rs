@@ -1,0 +1,25 @@
+//! The names of a server's states.
+
+use zebu_core::sim::view::DisplayState;
+
+/// A state's name in style classes and data attributes.
+pub fn state_word(state: DisplayState) -> &'static str {
+    match state {
+        DisplayState::Looking => "looking",
+        DisplayState::Following => "following",
+        DisplayState::Leading => "leading",
+        DisplayState::Observing => "observing",
+        DisplayState::Down => "down",
+    }
+}
+
+/// The key of a state's name.
+pub fn state_key(state: DisplayState) -> &'static str {
+    match state {
+        DisplayState::Looking => "state.looking",
+        DisplayState::Following => "state.following",
+        DisplayState::Leading => "state.leading",
+        DisplayState::Observing => "state.observing",
+        DisplayState::Down => "state.down",
+    }
+}
