@@ -64,8 +64,8 @@ impl Peer {
         true
     }
 
-    /// Votes for another candidate if that one needs only this vote to be elected, while the proposal has had no quorum for
-    /// a while. The others can't connect to the proposed server then, or they would have adopted the better vote. The new
+    /// Votes for another candidate that needs only this vote to be elected, if the proposal has had no quorum for
+    /// a while. The others can't reach the proposed server then, or they would have adopted the better vote. The new
     /// candidate still has to beat the own vote, as always. Returns whether the vote has changed.
     fn leave_hopeless_candidate(&mut self, cx: &mut StepContext<'_>) -> bool {
         let now = cx.now.mono;

@@ -96,7 +96,7 @@ impl Leader {
 
     /// Commits, strictly in order, every proposal that has a quorum.
     ///
-    /// The quorum of any later leader shares a server with this one, so the transaction can't be lost. The order matters
+    /// Any later leader's quorum shares a server with this one, so the transaction can't be lost. The order matters
     /// because each transaction was prepared against the state after those before it.
     pub(in crate::zab) fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
         while let Some((next, acks)) = self.outstanding.first_key_value() {

@@ -142,7 +142,7 @@ impl Leader {
 
     /// ACKEPOCH: counts a promise, unless it is repeated (`current` is `None`) or the voter has a newer history.
     ///
-    /// Each voter counts only once for an epoch, so an epoch has at most one leader. And no voter of the quorum is ahead
+    /// Each voter counts only once for an epoch, so an epoch has at most one leader. No voter of the quorum is ahead
     /// of that leader, so it has every committed transaction.
     pub(super) fn on_epoch_ack(
         &mut self,

@@ -411,7 +411,7 @@ impl Leader {
         }
     }
 
-    /// Whether the connected learners can still commit. Safety doesn't depend on this: each commit needs its own quorum.
+    /// Whether the connected learners can still commit. Safety doesn't depend on this: each commit needs a quorum.
     fn has_live_quorum(&self, state: &PeerState) -> bool {
         // A new voter that has joined as an observer acknowledges nothing.
         let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers());
