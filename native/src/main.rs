@@ -79,6 +79,10 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    zebu_server::platform::process::run_main(run)
+}
+
+fn run() -> ExitCode {
     let cli = Cli::parse_from(cmd::cli::zkcli_options::translate(std::env::args_os()));
     match cli.command {
         Command::Init(args) => cmd::init::run(args),

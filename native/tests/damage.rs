@@ -1,5 +1,8 @@
 //! Disks that fail while a server is running, and damaged or missing data at its start.
 
+// These tests need strace, mount and /proc.
+#![cfg(target_os = "linux")]
+
 mod common;
 
 use common::{Ensemble, Server, wait_for};

@@ -1,5 +1,7 @@
 //! Real servers record their inputs, and `zebu replay` replays them.
 #![cfg(feature = "recording")]
+// These tests need SIGTERM, file modes and named pipes.
+#![cfg(unix)]
 
 mod common;
 

@@ -35,6 +35,8 @@ pub mod kerberos;
 #[doc(hidden)]
 pub mod net;
 #[doc(hidden)]
+pub mod platform;
+#[doc(hidden)]
 pub mod recording;
 #[doc(hidden)]
 pub mod run;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::config::MemberKind;
 use zebu_server::config_file::{LARGEST_ID, ServerLine, bracketed};
+use zebu_server::platform::user::shell_word;
 
 /// Write the configuration of a new server.
 #[derive(Debug, clap::Args)]
@@ -186,7 +187,7 @@ admin.serverPort={}
 }
 
 /// Escapes a value for a Java properties file. Apache's server reads such files as Latin-1.
-fn escape(value: &str) -> String {
+pub fn escape(value: &str) -> String {
     let mut units = [0; 2];
     let mut escaped = String::new();
     for c in value.chars() {
@@ -224,12 +225,6 @@ fn next_steps(file: &Path, client_port: u16, servers: &[ServerLine]) -> String {
         }
     };
     text + &format!("Start the server:  zebu serve {file}\nCheck the status:  zebu status {status}\n")
-}
-
-/// Quotes a word for a shell if necessary.
-pub fn shell_word(word: &str) -> String {
-    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-+:@%,".contains(c));
-    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', "'\\''")) }
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! `zebu serve`: one server process, with its log and its signals.
 
 use crate::output::say_error;
-use std::io::{self, IsTerminal as _};
+use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use tokio::signal::unix::{SignalKind, signal};
 use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
 use zebu_server::config_file::{JavaArgs, ZooCfg};
 use zebu_server::kerberos::Acceptor;
+use zebu_server::platform::signals::StopSignals;
+use zebu_server::platform::user;
 use zebu_server::run::{Prepared, ServeError};
 
 /// Arguments of `zebu serve`.
@@ -54,7 +55,7 @@ pub fn start_log(filter: Option<&str>) -> Result<(), String> {
     tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
-        .with_ansi(std::io::stderr().is_terminal())
+        .with_ansi(user::enable_ansi(&io::stderr()))
         .with_target(false)
         // Otherwise a server whose log nobody reads any more would panic while it reports that.
         .log_internal_errors(false)
@@ -81,12 +82,9 @@ fn serve(args: &Args) -> Result<(), ServeError> {
 }
 
 fn stop_signal() -> io::Result<impl Future<Output = ()>> {
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut signals = StopSignals::new()?;
     Ok(async move {
-        let name = tokio::select! {
-            _ = terminate.recv() => "SIGTERM",
-            _ = interrupt.recv() => "SIGINT",
-        };
+        let name = signals.recv().await.name();
         info!("received {name}, shutting down");
     })
 }

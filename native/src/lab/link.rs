@@ -1,13 +1,13 @@
 //! Tells how to open a failed run in the lab: with a link, or with a file if the link would be too long.
 
 use serde_json::{Value, json};
-use std::fs::OpenOptions;
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 use zebu_core::scenario::failed_run::{FailedRun, fragment};
 use zebu_core::sim::WorldSpec;
+use zebu_server::platform::file::with_mode;
+use zebu_server::platform::user::TEMP_VARIABLE;
 use zebu_server::support::files::FileError;
 
 /// The default address of `zebu lab`.
@@ -21,7 +21,7 @@ const LONGEST_LINK: usize = 2000;
 enum LinkError {
     #[error(transparent)]
     Json(#[from] serde_json::Error),
-    #[error("{0}; set TMPDIR to a directory that you can write to")]
+    #[error("{0}; set {TEMP_VARIABLE} to a directory that you can write to")]
     File(#[from] FileError),
 }
 
@@ -58,7 +58,7 @@ fn save(json: &Value) -> Result<PathBuf, FileError> {
     let millis = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
     let path = std::env::temp_dir().join(format!("zebu-run-{millis}-{}.json", std::process::id()));
     // Other users can write to this directory, so an existing file or link is never opened.
-    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
+    let file = with_mode(0o600).write(true).create_new(true).open(&path);
     file.and_then(|mut file| file.write_all(json.to_string().as_bytes()))
         .map_err(FileError::new("can't write", &path))?;
     Ok(path)

@@ -19,6 +19,7 @@ use zebu_core::wire::frame::split_frame;
 use zebu_core::wire::op::OpCode;
 use zebu_core::wire::record::Acl;
 use zebu_server::FreePort;
+use zebu_server::platform::process::{self, Signal};
 
 /// The timeout of all tests. It is long, since the machine may be busy.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -105,9 +106,7 @@ impl Server {
 
     /// Sends SIGTERM, and doesn't wait.
     pub fn terminate(&self) {
-        let process = self.process.as_ref().expect("it runs");
-        let pid = nix::unistd::Pid::from_raw(process.id() as i32);
-        nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM).expect("told");
+        process::send(self.pid(), Signal::Terminate).expect("told");
     }
 
     /// Waits for the end.
@@ -207,7 +206,7 @@ impl Ensemble {
             let cfg = format!(
                 "dataDir={}\nclientPort={}\nclientPortAddress=127.0.0.1\ntickTime=500\ninitLimit=20\nsyncLimit=10\n\
                  preAllocSize=256\n4lw.commands.whitelist=*\nadmin.enableServer=false\n{extra}{lines}",
-                server.dir.display(),
+                server.dir.display().to_string().replace('\\', "/"),
                 server.client_port
             );
             fs::write(server.dir.join("zoo.cfg"), cfg).expect("written");

@@ -7,6 +7,7 @@ mod faults;
 mod kazoo;
 mod kerberos;
 mod mixed;
+mod platforms;
 mod power;
 mod procedures;
 mod report;
@@ -47,6 +48,9 @@ pub const STAGES: &[Stage] = &[
         run: mixed::run_3_9,
     },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
+    Stage { name: "wine", about: "the program for Windows, under Wine", run: platforms::wine },
+    Stage { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },
+    Stage { name: "musl", about: "the static program for Linux", run: platforms::musl },
     Stage { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
     Stage { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },

@@ -1,11 +1,11 @@
 //! Writes the lines of the audit log. They don't pass through the log filter, so no log level can hide them.
 
 use crate::config_file::AuditTarget;
+use crate::platform::{self, file::FileId};
 use crate::support::files::FileError;
 use parking_lot::Mutex;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::{error, info};
@@ -34,19 +34,19 @@ pub struct AuditLog {
 struct LogFile {
     path: PathBuf,
     file: File,
-    inode: u64,
+    id: FileId,
     is_failing: bool,
 }
 
 impl LogFile {
     fn open(path: &Path) -> io::Result<LogFile> {
-        let file = File::options().append(true).create(true).mode(0o640).open(path)?;
-        Ok(LogFile { path: path.into(), inode: file.metadata()?.ino(), file, is_failing: false })
+        let file = platform::file::with_mode(0o640).append(true).create(true).open(path)?;
+        Ok(LogFile { path: path.into(), id: platform::file::id(&file)?, file, is_failing: false })
     }
 
     fn append(&mut self, line: &str) -> io::Result<()> {
         // Log rotation renames or removes the file.
-        if !fs::metadata(&self.path).is_ok_and(|now| now.ino() == self.inode) {
+        if !platform::file::id_at(&self.path).is_ok_and(|now| now == self.id) {
             *self = LogFile { is_failing: self.is_failing, ..LogFile::open(&self.path)? };
         }
         self.file.write_all(format!("{line}\n").as_bytes())
@@ -116,7 +116,7 @@ impl ServerAudit {
             AuditTarget::StandardError => None,
             AuditTarget::File(path) => Some(LogFile::open(path).map_err(FileError::new("can't open", path))?),
         };
-        let user = std::env::var("USER").unwrap_or_else(|_| nix::unistd::getuid().to_string());
+        let user = platform::user::name_or_id();
         Ok(ServerAudit { log: Arc::new(AuditLog { file: file.map(Mutex::new), user }), has_started: false })
     }
 

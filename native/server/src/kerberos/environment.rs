@@ -5,12 +5,11 @@
 
 use super::outcome::KerberosError;
 use crate::config_file::KerberosCfg;
+use crate::platform::process::restart_with;
 use std::env;
 use std::ffi::OsString;
 use std::fs::File;
-use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::Command;
 
 /// Returns if the environment names the files of `cfg`. Otherwise restarts the program with such an environment.
 ///
@@ -28,12 +27,7 @@ pub fn ensure(cfg: &KerberosCfg) -> Result<(), KerberosError> {
     if wanted.iter().all(|(name, value)| env::var_os(name).as_ref() == Some(value)) {
         return Ok(());
     }
-    let mut command = Command::new(env::current_exe().map_err(KerberosError::Restart)?);
-    let mut args = env::args_os();
-    if let Some(name) = args.next() {
-        command.arg0(name);
-    }
-    Err(KerberosError::Restart(command.args(args).envs(wanted).exec()))
+    restart_with(wanted).map_err(KerberosError::Restart)
 }
 
 /// The library skips a missing `krb5.conf` without an error.

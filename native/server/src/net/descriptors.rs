@@ -5,8 +5,8 @@
 //! closed at once, so these numbers stay free for the server itself.
 
 use super::http;
-use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
-use std::os::fd::{AsRawFd, RawFd};
+use crate::platform::socket::{descriptor, descriptor_limit, raise_descriptor_limit};
+use socket2::Socket;
 use tracing::{info, warn};
 
 /// For files and the like: logs, snapshots, epoch files, folders, listeners, and event handles of
@@ -23,13 +23,15 @@ const OPERATORS: u64 = 2 * http::MAX_CONNECTIONS as u64;
 #[derive(Clone, Copy, Debug)]
 pub struct Descriptors {
     /// The first reserved number.
-    reserved_from: RawFd,
+    reserved_from: u64,
 }
 
 impl Descriptors {
     /// Raises the limit and reserves a part of it.
     pub fn reserve() -> Descriptors {
-        let (limit, raised) = raise_limit();
+        let raised = raise_descriptor_limit();
+        // Every system allows at least this many.
+        let limit = descriptor_limit().unwrap_or(256);
         if let Err(error) = raised {
             warn!("can't raise the file descriptor limit above {limit}: {error}");
         }
@@ -44,34 +46,18 @@ impl Descriptors {
         } else {
             info!("the file descriptor limit is {limit}; {reserved} descriptors are reserved for the server's own use");
         }
-        Descriptors { reserved_from: RawFd::try_from(for_clients).unwrap_or(RawFd::MAX) }
+        Descriptors { reserved_from: for_clients }
     }
 
     /// Whether a client may use this connection.
-    pub fn admit(self, connection: &impl AsRawFd) -> bool {
-        connection.as_raw_fd() < self.reserved_from
+    pub fn admit(self, connection: &Socket) -> bool {
+        descriptor(connection) < self.reserved_from
     }
 }
 
 /// How many of `limit` descriptors are reserved: as many as the server can ever need, but at most half.
 fn reserved_of(limit: u64) -> u64 {
     (FILES + PEERS + OPERATORS).min(limit / 2)
-}
-
-/// Raises the limit of descriptors as far as allowed. Returns the resulting limit, and the error if the system refused.
-pub fn raise_limit() -> (u64, nix::Result<()>) {
-    let (soft, hard) = match getrlimit(Resource::RLIMIT_NOFILE) {
-        Ok(limits) => limits,
-        // The limit is unknown. Every system allows at least this many.
-        Err(error) => return (256, Err(error)),
-    };
-    if soft >= hard || soft == RLIM_INFINITY {
-        return (soft, Ok(()));
-    }
-    match setrlimit(Resource::RLIMIT_NOFILE, hard, hard) {
-        Ok(()) => (hard, Ok(())),
-        Err(error) => (soft, Err(error)),
-    }
 }
 
 #[cfg(test)]
@@ -84,8 +70,8 @@ mod tests {
         for (limit, reserved) in [(64, 32), (256, 128), (1024, 512), (4096, 832), (1 << 30, 832)] {
             assert_eq!(reserved_of(limit), reserved, "{limit}");
         }
-        let socket = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let number = socket.as_raw_fd();
+        let socket = Socket::from(TcpListener::bind("127.0.0.1:0").expect("a port"));
+        let number = descriptor(&socket);
         for (reserved_from, admitted) in [(number, false), (number + 1, true)] {
             assert_eq!(Descriptors { reserved_from }.admit(&socket), admitted);
         }

@@ -1,5 +1,6 @@
 //! Opens ports and accepts connections.
 
+use crate::platform::socket::{allow_rebind, limit_silence};
 use std::io;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -156,8 +157,7 @@ pub fn tune(stream: &TcpStream, silence: Duration) {
     let _ = socket.set_tcp_keepalive(
         &socket2::TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL),
     );
-    #[cfg(target_os = "linux")]
-    let _ = socket.set_tcp_user_timeout(Some(silence));
+    let _ = limit_silence(&socket, silence);
 }
 
 /// What is wrong, and what to do.
@@ -185,7 +185,7 @@ fn bind(address: SocketAddr, backlog: Option<i32>) -> io::Result<TcpListener> {
         // "All addresses" includes IPv4.
         socket.set_only_v6(false)?;
     }
-    socket.set_reuse_address(true)?;
+    allow_rebind(&socket)?;
     // Accepted connections inherit this.
     socket.set_tcp_nodelay(true)?;
     socket.set_nonblocking(true)?;

@@ -3,6 +3,7 @@
 //!
 //! The demo names the servers on standard input, which no other process can write to.
 
+use crate::platform::signals;
 use crate::stream::PeerConns;
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeSet;
@@ -34,6 +35,7 @@ impl CutLinks {
                     wake();
                 }
             }
+            signals::demo_closed_input();
         })?;
         Ok(CutLinks { changes, cut: BTreeSet::new(), conns: PeerConns::default(), held: Vec::new() })
     }

@@ -3,12 +3,12 @@
 use super::error::RecordError;
 use super::folder::{Folder, unfinished};
 use super::format::{Head, MAGIC, VERSION, this_build};
+use crate::platform::file::{rename, with_mode};
 use crate::support::files::{self, FileError};
 use parking_lot::Mutex;
 use snap::write::FrameEncoder;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::warn;
@@ -36,7 +36,7 @@ impl RecordingFile {
     pub fn create(folder: &Arc<Mutex<Folder>>) -> Result<RecordingFile, RecordError> {
         let cfg = folder.lock().cfg.clone();
         let path = unfinished(&cfg.dir);
-        let file = File::options().write(true).create_new(true).mode(0o600).open(&path);
+        let file = with_mode(0o600).write(true).create_new(true).open(&path);
         let mut file = Bounded {
             file: file.map_err(FileError::new("can't create", &path))?,
             path,
@@ -65,7 +65,7 @@ impl RecordingFile {
     pub fn publish(&mut self) -> Result<(), RecordError> {
         let file = self.0.get_mut();
         let path = file.folder.lock().next_path();
-        fs::rename(&file.path, &path).map_err(FileError::new("can't rename", &file.path))?;
+        rename(&file.path, &path).map_err(FileError::new("can't rename", &file.path))?;
         (file.path, file.is_published) = (path, true);
         Ok(())
     }

@@ -3,12 +3,10 @@
 use super::error::RecordError;
 use super::format;
 use crate::config_file::RecordingCfg;
+use crate::platform::file;
 use crate::support::files::{self, FileError};
-use nix::sys::statvfs::fstatvfs;
 use std::collections::VecDeque;
-use std::fs::{self, DirBuilder, File, TryLockError};
-use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 /// The most files. Each start of a server adds one, however small.
@@ -24,7 +22,7 @@ const CHECK_EVERY: u64 = 1 << 20;
 pub struct Folder {
     /// Its path and limit.
     pub cfg: RecordingCfg,
-    lock: File,
+    _lock: File,
     is_on_data_disk: bool,
     keep_free_mib: u64,
     /// The files that are no longer written, with their sizes, the oldest first.
@@ -44,9 +42,9 @@ impl Folder {
     /// Creates the directory if necessary, and locks it.
     pub fn open(cfg: &RecordingCfg, data_dirs: &[PathBuf]) -> Result<Folder, RecordError> {
         let dir = &cfg.dir;
-        DirBuilder::new().recursive(true).mode(0o700).create(dir).map_err(FileError::new("can't create", dir))?;
+        file::create_private_dir(dir).map_err(FileError::new("can't create", dir))?;
         let path = dir.join("recording.lock");
-        let lock = File::options().create(true).append(true).mode(0o600).open(&path);
+        let lock = file::with_mode(0o600).write(true).create(true).truncate(false).open(&path);
         let lock = lock.map_err(FileError::new("can't open", &path))?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => RecordError::Locked,
@@ -59,11 +57,11 @@ impl Folder {
             finished.push_back((path, size));
             last_number = number;
         }
-        let disk = lock.metadata()?.dev();
+        let disk = file::id(&lock)?.device;
         Ok(Folder {
             cfg: cfg.clone(),
-            lock,
-            is_on_data_disk: data_dirs.iter().any(|dir| fs::metadata(dir).is_ok_and(|dir| dir.dev() == disk)),
+            _lock: lock,
+            is_on_data_disk: data_dirs.iter().any(|dir| file::id_at(dir).is_ok_and(|dir| dir.device == disk)),
             keep_free_mib: KEEP_FREE_MIB,
             size: finished.iter().map(|(_, size)| size).sum(),
             finished,
@@ -84,9 +82,7 @@ impl Folder {
         self.size += bytes;
         self.unchecked += bytes;
         if self.is_on_data_disk && self.unchecked >= CHECK_EVERY {
-            let disk = fstatvfs(&self.lock).map_err(io::Error::from)?;
-            let free = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
-            if free < (u128::from(self.keep_free_mib) << 20) {
+            if file::free_space(&self.cfg.dir)? >> 20 < self.keep_free_mib {
                 return Err(RecordError::LowSpace(self.keep_free_mib));
             }
             self.unchecked = 0;

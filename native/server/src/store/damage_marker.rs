@@ -1,8 +1,8 @@
 //! The file `zebu.damage`. It exists from the moment that damage is detected until all data is durable again. A start
 //! in between does not trust the other files in that folder.
 
+use crate::platform::file::rename;
 use crate::support::files::{self, FileError};
-use std::fs;
 use std::path::Path;
 
 /// The name of the file, which describes the damage.
@@ -39,5 +39,5 @@ pub fn set_aside(path: &Path) -> Result<(), FileError> {
         number += 1;
         other.set_file_name(format!("{PREFIX}{name}.{number}"));
     }
-    fs::rename(path, other).map_err(FileError::new("can't rename the damaged file", path))
+    rename(path, &other).map_err(FileError::new("can't rename the damaged file", path))
 }

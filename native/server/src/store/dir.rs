@@ -1,10 +1,9 @@
 //! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
 
 use super::dir_marker::{self, MarkerError, MismatchedDirs};
+use crate::platform::dir_lock::DirLock;
 use crate::support::files::{self, FileError};
-use nix::errno::Errno;
-use nix::fcntl::{Flock, FlockArg};
-use std::fs::{self, File};
+use std::fs::{self, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use zebu_core::id::ServerId;
@@ -43,7 +42,7 @@ pub struct Dirs {
     /// Set if the two folders do not belong together, or one has lost its files.
     pub mismatch: Option<MismatchedDirs>,
     id: ServerId,
-    locks: Vec<Flock<File>>,
+    locks: Vec<DirLock>,
 }
 
 /// How long a killed process may take to release its lock.
@@ -107,16 +106,15 @@ impl Dirs {
 }
 
 /// Locks a folder. Waits a moment if it is locked: the other process may be just ending.
-fn lock(dir: &Path) -> Result<Flock<File>, DirError> {
-    let mut file = File::open(dir).map_err(FileError::new("can't open", dir))?;
+fn lock(dir: &Path) -> Result<DirLock, DirError> {
     let begun = Instant::now();
     loop {
-        file = match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
+        match DirLock::try_new(dir) {
             Ok(lock) => return Ok(lock),
-            Err((file, Errno::EWOULDBLOCK)) if begun.elapsed() < LOCK_RELEASE_TIMEOUT => file,
-            Err((_, Errno::EWOULDBLOCK)) => return Err(DirError::Locked(dir.into())),
-            Err((_, errno)) => return Err(FileError::new("can't lock", dir)(errno.into()).into()),
-        };
+            Err(TryLockError::WouldBlock) if begun.elapsed() < LOCK_RELEASE_TIMEOUT => {}
+            Err(TryLockError::WouldBlock) => return Err(DirError::Locked(dir.into())),
+            Err(TryLockError::Error(error)) => return Err(FileError::new("can't lock", dir)(error).into()),
+        }
         std::thread::sleep(Duration::from_millis(50));
     }
 }
@@ -136,7 +134,7 @@ mod tests {
     use super::*;
 
     fn refusal(result: Result<Dirs, DirError>) -> String {
-        result.expect_err("refused").to_string()
+        result.expect_err("refused").to_string().replace(std::path::MAIN_SEPARATOR, "/")
     }
 
     #[test]

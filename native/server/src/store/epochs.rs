@@ -6,10 +6,10 @@
 //! written again. If it is another file, another program wrote it, for example Apache's server. Epochs only grow, so a
 //! higher number is accepted then and a lower one is refused.
 
+use crate::platform::file::id_at;
 use crate::support::files::{self, FileError};
 use std::fmt::Write as _;
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 use tracing::warn;
@@ -167,7 +167,8 @@ impl Identity {
     fn of(path: &Path) -> Result<Identity, FileError> {
         let metadata = fs::metadata(path).map_err(FileError::new("can't get the attributes of", path))?;
         let born = metadata.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-        Ok(Identity { inode: metadata.ino(), born: born.map_or(0, |since| since.as_nanos()) })
+        let id = id_at(path).map_err(FileError::new("can't get the attributes of", path))?;
+        Ok(Identity { inode: id.inode, born: born.map_or(0, |since| since.as_nanos()) })
     }
 
     /// Whether it is certainly the same file. The inode alone is not enough, since inodes are reused.
@@ -243,7 +244,7 @@ impl Record {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::FileExt as _;
+    use crate::platform::file::FileExt as _;
 
     fn both(dir: &Path) -> Result<(Epoch, Epoch), String> {
         let epochs = read_both(dir, Epoch(3)).map_err(|e| e.to_string())?;

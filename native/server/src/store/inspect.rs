@@ -8,8 +8,8 @@ use super::log::source::FileSource;
 use super::recovery::{RecoveryError, Repair, open_newest, require_no_history};
 use super::snapshots::SnapshotFile;
 use super::{dir_marker, epochs};
+use crate::platform::dir_lock::DirLock;
 use crate::support::files::{self, FileError, ReadAhead};
-use nix::fcntl::{Flock, FlockArg};
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -50,11 +50,7 @@ impl Folders {
 
     /// Whether a Zebu server is running on them. Apache's server takes no lock.
     pub fn in_use(&self) -> bool {
-        let locked = |dir: &PathBuf| {
-            let file = File::open(dir).ok();
-            file.is_some_and(|file| Flock::lock(file, FlockArg::LockSharedNonblock).is_err())
-        };
-        locked(&self.snapshots) || locked(&self.logs)
+        DirLock::is_held(&self.snapshots) || DirLock::is_held(&self.logs)
     }
 }
 

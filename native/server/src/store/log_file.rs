@@ -3,11 +3,10 @@
 //! would wait until a hundred megabytes of cached snapshot are on disk.
 
 use super::write_buffer::WriteBuffer;
-use nix::errno::Errno;
-use nix::fcntl::OFlag;
+use crate::platform::file::{FileExt as _, HAS_HOLES};
+use crate::platform::page_cache;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 use tracing::warn;
 
@@ -40,7 +39,7 @@ impl LogFile {
         assert!(buffer.len() > BLOCK && buffer.len().is_multiple_of(BLOCK), "a buffer of {} bytes", buffer.len());
         let file = OpenOptions::new().write(true).create_new(true).open(path)?;
         // Not every file system supports it. Then the page cache is used.
-        let open_direct = || OpenOptions::new().write(true).custom_flags(OFlag::O_DIRECT.bits()).open(path).ok();
+        let open_direct = || page_cache::open_direct(path);
         Ok(LogFile { file, direct: past_cache.then(open_direct).flatten(), buffer, written: 0, filled: 0 })
     }
 
@@ -172,7 +171,7 @@ impl LogFile {
         if self.file.metadata()?.len() < size { self.file.set_len(size) } else { Ok(()) }
     }
 
-    /// Releases the disk space after `end`. The length stays the same.
+    /// Releases the disk space after `end`. The length stays the same if files can have holes.
     ///
     /// # Errors
     /// The file system refuses.
@@ -183,7 +182,7 @@ impl LogFile {
 
 /// Whether the file system does not support `O_DIRECT` after all, or needs larger blocks.
 fn is_unsupported(error: &io::Error) -> bool {
-    error.raw_os_error() == Some(Errno::EINVAL as i32)
+    error.kind() == io::ErrorKind::InvalidInput
 }
 
 /// Like [`LogFile::release`], for a file that was written by an earlier run.
@@ -195,7 +194,9 @@ pub fn release(file: &File, end: u64) -> io::Result<()> {
     if kept < length {
         // Truncating releases space on every file system; punching a hole does not work on every one.
         file.set_len(kept)?;
-        file.set_len(length)?;
+        if HAS_HOLES {
+            file.set_len(length)?;
+        }
     }
     Ok(())
 }
@@ -203,7 +204,7 @@ pub fn release(file: &File, end: u64) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::MetadataExt as _;
+    use crate::platform::file::used_space;
 
     const BUFFER: usize = 16 * BLOCK;
 
@@ -215,12 +216,13 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "depends on how the file system allocates space")]
     fn only_what_is_written_uses_space() {
         let dir = tempfile::tempdir().expect("a folder");
         for past_cache in [false, true] {
             let path = dir.path().join(format!("log.{past_cache}"));
             let mut file = create(&path, past_cache).expect("made");
-            let used = || std::fs::metadata(&path).expect("there").blocks() * 512;
+            let used = || used_space(&std::fs::metadata(&path).expect("there"));
             file.enlarge(64 << 20).expect("enlarged");
             file.append(&[7; 5000]).expect("written");
             file.zero(5000, 1 << 20).expect("written");

@@ -8,6 +8,7 @@
 //! epoch. So the index also has the epochs, and is ignored if the epoch files differ.
 
 use super::epochs;
+use crate::platform::file::rename;
 use crate::support::files::{self, FileError};
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -69,7 +70,7 @@ impl LogIndex {
     pub fn write_unsynced(&self, log_dir: &Path) -> Result<(), FileError> {
         let path = log_dir.join(NAME);
         let beside = files::beside(&path);
-        let written = fs::write(&beside, self.encode()).and_then(|()| fs::rename(&beside, &path));
+        let written = fs::write(&beside, self.encode()).and_then(|()| rename(&beside, &path));
         written.map_err(FileError::new("can't write", &path))
     }
 

@@ -4,11 +4,10 @@
 //! loads the file, and to the storage thread, which renames it.
 
 use super::snapshots;
+use crate::platform::file::path_from_bytes;
 use crate::support::files::{self, FileError};
 use bytes::Bytes;
-use std::ffi::OsStr;
 use std::io;
-use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use tokio::sync::mpsc::{Sender, channel};
 use tokio::task::JoinHandle;
@@ -47,7 +46,7 @@ impl Receiving {
                 }
                 out.write_all(&frame.end(None, None))
             })?;
-            Ok(Reference([MARK, file.as_os_str().as_bytes()].concat()))
+            Ok(Reference([MARK, file.as_os_str().as_encoded_bytes()].concat()))
         });
         Receiving { path, parts, writer }
     }
@@ -74,7 +73,7 @@ pub fn file_of(body: &[u8]) -> Option<(&Path, Compression)> {
     let name = path.strip_suffix(b".tmp")?;
     let compression =
         [Compression::Gzip, Compression::Snappy].into_iter().find(|kind| name.ends_with(kind.suffix().as_bytes()));
-    Some((Path::new(OsStr::from_bytes(path)), compression.unwrap_or(Compression::None)))
+    Some((path_from_bytes(path)?, compression.unwrap_or(Compression::None)))
 }
 
 /// Removes the file when it is dropped, unless it was renamed.

@@ -10,10 +10,10 @@ use super::pipeline;
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log, replaced_files};
 use crate::metrics::Metrics;
+use crate::platform::file::open_to_sync;
+use crate::platform::page_cache;
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::Bytes;
-use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 use tracing::{info, warn};
@@ -240,11 +240,10 @@ pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
 fn make_durable(dirs: &Dirs) -> Result<(), FileError> {
     for dir in [&dirs.snapshots, &dirs.logs] {
         for (kind, path) in files::data_files(dir)? {
-            let file = File::open(&path).map_err(FileError::new("can't open", &path))?;
+            let file = open_to_sync(&path).map_err(FileError::new("can't open", &path))?;
             file.sync_all().map_err(FileError::new("can't sync", &path))?;
             if let DataFile::Log(_) = kind {
-                let advised = posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
-                advised.map_err(|errno| FileError::new("can't drop the page cache for", &path)(errno.into()))?;
+                page_cache::evict(&file).map_err(FileError::new("can't drop the page cache for", &path))?;
             }
         }
         files::sync_dir(dir)?;

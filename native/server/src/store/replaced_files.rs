@@ -5,10 +5,10 @@
 //! it is complete, and is then a data directory that `zebu backup --from` can read. Only an operator removes it.
 
 use super::{dir_marker, epochs, log_index, snapshots};
+use crate::platform::file::{FileExt as _, open_to_sync};
 use crate::support::files::{self, FileError};
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use tracing::warn;
 use zebu_core::id::Zxid;
@@ -125,7 +125,7 @@ fn place_in(folder: &Path, file: &Path) -> PathBuf {
 
 /// Not every file system has hard links.
 fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
-    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).and_then(|_| File::open(to)?.sync_all()))
+    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).and_then(|_| open_to_sync(to)?.sync_all()))
 }
 
 /// Removes the preallocated zeros at the end of a log.

@@ -1,5 +1,6 @@
 //! Memory from which files are written past the page cache (`O_DIRECT`).
 
+use crate::platform::page_cache;
 use memmap2::MmapMut;
 use std::io;
 use std::ops::{Deref, DerefMut, Range};
@@ -30,8 +31,7 @@ impl WriteBuffer {
         let memory = MmapMut::map_anon(size + HUGE_PAGE)?;
         let address = memory.as_ptr().addr();
         let start = address.next_multiple_of(HUGE_PAGE) - address;
-        #[cfg(target_os = "linux")]
-        if let Err(error) = memory.advise_range(memmap2::Advice::HugePage, start, size) {
+        if let Err(error) = page_cache::use_huge_pages(&memory, start, size) {
             tracing::debug!("can't get a huge page for the log's buffer, using normal pages: {error}");
         }
         Ok(WriteBuffer { memory, used: start..start + size })

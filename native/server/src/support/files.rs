@@ -1,9 +1,8 @@
 //! File operations that are atomic and durable, so that a crash never leaves half a file.
 
-use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+use crate::platform::{self, page_cache};
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read as _, Write as _};
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::names::{Compression, DataFile, parse};
 use zebu_core::id::Zxid;
@@ -60,8 +59,7 @@ pub enum ReadAhead {
 pub fn open(path: &Path, read_ahead: ReadAhead) -> io::Result<BufReader<File>> {
     let file = File::open(path)?;
     if read_ahead == ReadAhead::Off {
-        // Only advice: a file system may ignore it.
-        let _ = posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_RANDOM);
+        page_cache::disable_read_ahead(&file);
     }
     Ok(BufReader::with_capacity(AT_ONCE, file))
 }
@@ -94,7 +92,7 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> io::Result<Vec<u8>> {
 /// since that is what `parent` returns for a bare file name.
 pub fn sync_dir(dir: &Path) -> Result<(), FileError> {
     let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };
-    File::open(dir).and_then(|d| d.sync_all()).map_err(FileError::new("can't sync the directory", dir))
+    platform::file::sync_dir(dir).map_err(FileError::new("can't sync the directory", dir))
 }
 
 /// The folder that a file is in.
@@ -104,7 +102,7 @@ pub fn folder_of(file: &Path) -> &Path {
 
 /// Whether two paths lead to the same existing file or folder.
 pub fn is_same(one: &Path, other: &Path) -> bool {
-    matches!((one.metadata(), other.metadata()), (Ok(a), Ok(b)) if (a.dev(), a.ino()) == (b.dev(), b.ino()))
+    matches!((platform::file::id_at(one), platform::file::id_at(other)), (Ok(a), Ok(b)) if a == b)
 }
 
 /// Removes a file if it exists.
@@ -117,7 +115,7 @@ pub fn remove(path: &Path) -> Result<(), FileError> {
 
 /// Renames a file within one folder, durably.
 pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
-    fs::rename(from, to).map_err(FileError::new("can't rename", from))?;
+    platform::file::rename(from, to).map_err(FileError::new("can't rename", from))?;
     sync_dir(to.parent().unwrap_or(Path::new(".")))
 }
 

@@ -241,17 +241,19 @@ impl<Q> Mailbox<Q> {
 pub mod tests {
     use super::*;
     use std::io::Write as _;
-    use std::os::unix::net::UnixStream;
+    use std::net::{TcpListener, TcpStream};
     use std::sync::Arc;
     use std::time::Duration;
     use tokio::io::AsyncReadExt as _;
 
     /// A mailbox, and a socket whose first byte a task passes to it as a request.
-    pub fn mailbox_with_socket() -> (Arc<Mailbox<u8>>, UnixStream) {
+    pub fn mailbox_with_socket() -> (Arc<Mailbox<u8>>, TcpStream) {
         let mailbox = Arc::new(Mailbox::new());
-        let (sender, receiver) = UnixStream::pair().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let (receiver, _) = listener.accept().unwrap();
         receiver.set_nonblocking(true).unwrap();
-        let (mut receiver, producer) = (tokio::net::UnixStream::from_std(receiver).unwrap(), mailbox.clone());
+        let (mut receiver, producer) = (tokio::net::TcpStream::from_std(receiver).unwrap(), mailbox.clone());
         tokio::spawn(async move { producer.request(receiver.read_u8().await.unwrap()) });
         (mailbox, sender)
     }

@@ -5,9 +5,9 @@ use super::identity::Identity;
 use super::store;
 use super::trust::Trust;
 use crate::config_file::TlsCfg;
+use crate::platform::file::{FileId, change_stamp, id_at};
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,14 +112,16 @@ fn watched_files(cfg: &TlsCfg) -> Vec<PathBuf> {
 /// Differs after a file was written or replaced.
 #[derive(PartialEq, Eq)]
 struct Version {
-    inode: u64,
+    id: FileId,
     size: u64,
-    changed: (i64, i64),
+    changed: i128,
 }
 
 /// A file that is not accessible has no version. Reading it reports the reason.
 fn versions(files: &[PathBuf]) -> Vec<Option<Version>> {
-    let version =
-        |m: std::fs::Metadata| Version { inode: m.ino(), size: m.size(), changed: (m.ctime(), m.ctime_nsec()) };
-    files.iter().map(|file| file.metadata().ok().map(version)).collect()
+    let version = |file: &PathBuf| {
+        let metadata = file.metadata().ok()?;
+        Some(Version { id: id_at(file).ok()?, size: metadata.len(), changed: change_stamp(&metadata) })
+    };
+    files.iter().map(version).collect()
 }

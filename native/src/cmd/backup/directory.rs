@@ -3,13 +3,13 @@
 use super::outcome::Outcome;
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::adler::Adler32;
 use zebu_core::disk::names;
 use zebu_core::disk::snapshot::SnapshotWriter;
 use zebu_core::tree::Tree;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
+use zebu_server::platform::file::with_mode;
 use zebu_server::store::backup::{Backup, Consistency};
 use zebu_server::store::inspect::{Folders, NoData};
 use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
@@ -75,7 +75,7 @@ pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> 
 
 /// Creates a file that only its owner can read: a backup contains all znodes, whatever their ACLs are.
 pub fn create_private(path: &Path) -> Result<File, FileError> {
-    File::options().write(true).create_new(true).mode(0o600).open(path).map_err(FileError::new("can't create", path))
+    with_mode(0o600).write(true).create_new(true).open(path).map_err(FileError::new("can't create", path))
 }
 
 /// Why the folders may lack the last transactions.

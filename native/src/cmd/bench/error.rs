@@ -55,7 +55,7 @@ pub enum BenchError {
     #[error("process {pid}: {why}")]
     Process {
         /// Its id.
-        pid: i32,
+        pid: u32,
         /// The reason.
         why: String,
     },

@@ -6,15 +6,14 @@ use super::report::{Better, Round};
 use super::target::{REQUEST_TIMEOUT, Session, Target, connect_request, leader};
 use super::template;
 use super::workload::Workload;
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use std::net::SocketAddr;
-use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 use zebu_core::wire::client::{ConnectResponse, Request};
+use zebu_server::platform::process::{self, Signal};
+use zebu_server::platform::user;
 
 /// How long a client waits before it tries the next server.
 const RETRY_DELAY: Duration = Duration::from_millis(5);
@@ -44,7 +43,7 @@ impl Options {
     fn kill(&self, target: &Target, leader: usize) -> Result<(), BenchError> {
         match (&self.kill, target.processes.pids.get(leader)) {
             (Some(command), _) => shell(command, target.host(leader)),
-            (None, Some(pid)) => kill(Pid::from_raw(*pid), Signal::SIGKILL)
+            (None, Some(pid)) => process::send(*pid, Signal::Kill)
                 .map_err(|error| BenchError::Process { pid: *pid, why: error.to_string() }),
             (None, None) => {
                 let why = "--kill or --pids is required; --pids must list a process for each server";
@@ -56,8 +55,7 @@ impl Options {
 
 fn shell(command: &str, leader: SocketAddr) -> Result<(), BenchError> {
     let failed = |why: String| BenchError::Command { command: command.into(), why };
-    let mut shell = Command::new("sh");
-    let status = shell.args(["-c", command]).env("ZEBU_BENCH_LEADER", leader.to_string()).status();
+    let status = user::shell(command).env("ZEBU_BENCH_LEADER", leader.to_string()).status();
     match status {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(failed(status.to_string())),

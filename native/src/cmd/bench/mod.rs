@@ -164,9 +164,9 @@ fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
     Ok(targets)
 }
 
-fn pids(text: &str) -> Result<Vec<i32>, BenchError> {
+fn pids(text: &str) -> Result<Vec<u32>, BenchError> {
     let number = |part: &str| part.trim().parse().ok().filter(|pid| *pid > 0);
-    let all: Option<Vec<i32>> = text.split(',').map(number).collect();
+    let all: Option<Vec<u32>> = text.split(',').map(number).collect();
     all.ok_or_else(|| BenchError::Options(format!("--pids {text}: expected comma-separated process ids")))
 }
 
@@ -197,7 +197,7 @@ fn measure(args: &Args) -> Result<(), BenchError> {
         session.close()?;
         workload.prepare(target, &common.root, &progress)?;
     }
-    let own = Processes { pids: vec![i32::try_from(std::process::id()).unwrap_or(0)] };
+    let own = Processes { pids: vec![std::process::id()] };
     let (begun, cpu) = (Instant::now(), own.cpu_seconds()?);
     let mut measured: Vec<_> = targets
         .iter()

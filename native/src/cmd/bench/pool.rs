@@ -4,20 +4,15 @@
 use super::error::BenchError;
 use super::target::{REQUEST_TIMEOUT, Target, connect_request};
 use bytes::{Bytes, BytesMut};
-use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
-use nix::sys::time::TimeSpec;
-use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 use zebu_core::wire::client::{ConnectResponse, Request, request_frame, xid};
-use zebu_server::net::descriptors::raise_limit;
+use zebu_server::platform::poller::{Poller, Ready, Stream};
+use zebu_server::platform::socket::raise_descriptor_limit;
 
 /// The most bytes of one read.
 const READ_SIZE: usize = 256 << 10;
-
-/// The timer's epoll token. All others are indexes of connections.
-const TIMER: u64 = u64::MAX;
 
 /// How often idle connections are checked for pings to send.
 const PING_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -46,7 +41,7 @@ impl Reply<'_> {
 /// A connection and its session.
 #[derive(Debug)]
 pub struct Connection {
-    stream: TcpStream,
+    stream: Stream,
     host: SocketAddr,
     /// Bytes that are not written yet. Append to it, then call [`Pool::flush`].
     pub out: BytesMut,
@@ -72,13 +67,12 @@ impl Connection {
     }
 }
 
-/// The connections of one thread, and an epoll instance that waits for them.
+/// The connections of one thread, and a poller that waits for them.
 #[derive(Debug)]
 pub struct Pool {
-    epoll: Epoll,
-    timer: TimerFd,
-    /// When the timer expires, if it was set.
-    timer_at: Option<Instant>,
+    poller: Poller,
+    /// The events of a wait that are not handled yet. Their tokens are indexes of connections.
+    ready: Vec<Ready>,
     connections: Vec<Option<Connection>>,
     scratch: Vec<u8>,
     pings_checked: Instant,
@@ -89,20 +83,14 @@ impl Pool {
     /// A pool without connections.
     ///
     /// # Errors
-    /// The system can't create an epoll instance or a timer.
+    /// The system can't create a poller.
     pub fn new() -> Result<Pool, BenchError> {
         // Thousands of connections need as many file descriptors. If the limit is too low, opening a connection fails.
-        let _ = raise_limit();
-        let epoll =
-            Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC).map_err(BenchError::system("create an epoll instance"))?;
-        let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC)
-            .map_err(BenchError::system("create a timer"))?;
-        epoll
-            .add(&timer, EpollEvent::new(EpollFlags::EPOLLIN, TIMER))
-            .map_err(BenchError::system("wait for a timer"))?;
+        let _ = raise_descriptor_limit();
+        let poller = Poller::new().map_err(BenchError::system("create a poller"))?;
         let ping = request_frame(xid::PING, &Request::Ping);
         let (connections, scratch) = (Vec::new(), vec![0; READ_SIZE]);
-        Ok(Pool { epoll, timer, timer_at: None, connections, scratch, pings_checked: Instant::now(), ping })
+        Ok(Pool { poller, ready: Vec::new(), connections, scratch, pings_checked: Instant::now(), ping })
     }
 
     /// Opens `count` sessions, spread over the target's servers, and waits until all are open.
@@ -138,11 +126,9 @@ impl Pool {
     pub fn begin(&mut self, host: SocketAddr, timeout_ms: i32) -> Result<usize, BenchError> {
         let refused = |source| BenchError::NoConnection { host: host.to_string(), source };
         let stream = TcpStream::connect_timeout(&host, REQUEST_TIMEOUT).map_err(refused)?;
-        stream.set_nodelay(true).and_then(|()| stream.set_nonblocking(true)).map_err(refused)?;
+        stream.set_nodelay(true).map_err(refused)?;
         let n = self.connections.iter().position(Option::is_none).unwrap_or(self.connections.len());
-        self.epoll
-            .add(&stream, EpollEvent::new(EpollFlags::EPOLLIN, n as u64))
-            .map_err(BenchError::system("wait for a connection"))?;
+        let stream = self.poller.add(stream, n).map_err(BenchError::system("wait for a connection"))?;
         let connection = Connection {
             stream,
             host,
@@ -164,9 +150,8 @@ impl Pool {
 
     /// Closes a connection. Its index can be used again.
     pub fn end(&mut self, n: usize) {
-        if let Some(connection) = self.connections.get_mut(n).and_then(Option::take) {
-            // Closing the socket removes it from epoll anyway.
-            let _ = self.epoll.delete(&connection.stream);
+        if let Some(place) = self.connections.get_mut(n) {
+            *place = None;
         }
     }
 
@@ -197,34 +182,24 @@ impl Pool {
         }
         let look = self.pings_checked + PING_CHECK_INTERVAL;
         let wake_at = until.map_or(look, |until| until.min(look));
-        let wait = wake_at.saturating_duration_since(now);
-        let timeout = if wait.is_zero() {
-            EpollTimeout::ZERO
-        } else {
-            // The timeouts of epoll are whole milliseconds, which is too coarse for an open loop.
-            if self.timer_at.replace(wake_at) != Some(wake_at) {
-                self.timer
-                    .set(Expiration::OneShot(TimeSpec::from_duration(wait)), TimerSetTimeFlags::empty())
-                    .map_err(BenchError::system("set a timer"))?;
-            }
-            EpollTimeout::NONE
-        };
-        let mut events = [EpollEvent::empty(); 256];
-        let count = match self.epoll.wait(&mut events, timeout) {
-            Ok(count) => count,
-            Err(nix::errno::Errno::EINTR) => 0,
-            Err(error) => return Err(BenchError::system("wait for connections")(error)),
-        };
-        let mut readable = Vec::with_capacity(count);
-        for event in events.iter().take(count).filter(|event| event.data() != TIMER) {
-            let n = event.data() as usize;
-            if event.events().contains(EpollFlags::EPOLLOUT) {
+        match self.poller.wait(now, wake_at, &mut self.ready) {
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            result => result.map_err(BenchError::system("wait for connections"))?,
+        }
+
+        let mut readable = Vec::with_capacity(self.ready.len());
+        for index in 0..self.ready.len() {
+            let Ready { token: n, can_read, can_write } = self.ready[index];
+            let Some(Some(Connection { stream, waits_to_write, .. })) = self.connections.get_mut(n) else { continue };
+            self.poller.rearm(stream, n, *waits_to_write).map_err(BenchError::system("wait for a connection"))?;
+            if can_write {
                 self.flush(n)?;
             }
-            if event.events().intersects(EpollFlags::EPOLLIN | EpollFlags::EPOLLHUP | EpollFlags::EPOLLERR) {
+            if can_read {
                 readable.push(n);
             }
         }
+        self.ready.clear();
         Ok(readable)
     }
 
@@ -265,9 +240,9 @@ impl Pool {
         }
         if connection.waits_to_write == is_done {
             connection.waits_to_write = !is_done;
-            let more = if is_done { EpollFlags::empty() } else { EpollFlags::EPOLLOUT };
-            let mut event = EpollEvent::new(EpollFlags::EPOLLIN | more, n as u64);
-            self.epoll.modify(&connection.stream, &mut event).map_err(BenchError::system("wait for a connection"))?;
+            self.poller
+                .modify(&mut connection.stream, n, !is_done)
+                .map_err(BenchError::system("wait for a connection"))?;
         }
         Ok(())
     }

@@ -41,7 +41,7 @@ impl Target {
     pub fn resolve(
         name: String,
         to: &ConnectString,
-        pids: Vec<i32>,
+        pids: Vec<u32>,
         session_timeout_ms: i32,
     ) -> Result<Target, BenchError> {
         let mut hosts = Vec::new();

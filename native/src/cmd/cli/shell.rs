@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::runtime::Runtime;
 use zebu_core::client::ClientEvent;
+use zebu_server::platform::user;
 
 /// How many commands the history file keeps.
 const HISTORY_MAX: usize = 1000;
@@ -366,7 +367,7 @@ fn history_file() -> Option<PathBuf> {
     if let Some(file) = std::env::var_os("ZEBU_CLI_HISTORY") {
         return (!file.is_empty()).then(|| file.into());
     }
-    std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".zebu_cli_history"))
+    std::env::var_os(user::HOME_VARIABLE).map(|home| PathBuf::from(home).join(".zebu_cli_history"))
 }
 
 #[cfg(test)]

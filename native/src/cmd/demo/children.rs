@@ -1,21 +1,19 @@
 //! Starts, watches and stops the servers of the demo as child processes.
 
 use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::os::unix::process::ExitStatusExt;
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
+use zebu_server::platform::process::{self, Signal};
+use zebu_server::platform::user::shell_word;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::plan::{Plan, ServerPlan, explain_file};
-use crate::cmd::init::shell_word;
 
 /// A server that ended while the demo was running.
 #[derive(Debug)]
@@ -41,7 +39,7 @@ pub struct Children {
 #[derive(Debug)]
 struct Running {
     id: u16,
-    pid: Pid,
+    pid: u32,
     log: PathBuf,
     config: PathBuf,
     input: Option<ChildStdin>,
@@ -78,11 +76,11 @@ impl Children {
         Ok(())
     }
 
-    /// Sends a signal to a server for the lab. Returns false if the server doesn't run.
-    pub fn signal_one(&mut self, id: u16, signal: Signal) -> bool {
-        let Some(server) = self.running.iter_mut().find(|server| server.id == id) else { return false };
-        server.is_killed_in_lab |= signal == Signal::SIGKILL;
-        kill(server.pid, signal).is_ok()
+    /// Sends a signal to a server for the lab. Fails if the server doesn't run, or the system lacks the signal.
+    pub fn signal_one(&mut self, id: u16, signal: Signal) -> io::Result<()> {
+        let server = self.running.iter_mut().find(|server| server.id == id).ok_or(io::ErrorKind::NotFound)?;
+        server.is_killed_in_lab |= signal == Signal::Kill;
+        process::send(server.pid, signal)
     }
 
     /// Writes a line to a server's standard input, if the server runs.
@@ -96,7 +94,7 @@ impl Children {
     }
 
     /// The process of a server, if it still runs.
-    pub fn pid(&self, id: u16) -> Option<Pid> {
+    pub fn pid(&self, id: u16) -> Option<u32> {
         self.running.iter().find(|server| server.id == id).map(|server| server.pid)
     }
 
@@ -130,11 +128,14 @@ impl Children {
         Ended { line, ends_demo: self.running.is_empty() }
     }
 
-    /// Sends SIGTERM to all servers and kills those that haven't ended in time. Returns the ids of the killed ones.
+    /// Asks all servers to stop, and kills those that haven't ended in time. Returns the ids of the killed ones.
     pub async fn stop(&mut self, grace: Duration) -> Vec<u16> {
-        self.signal(Signal::SIGTERM);
+        self.signal(Signal::Terminate);
         // A paused server would not notice it.
-        self.signal(Signal::SIGCONT);
+        self.signal(Signal::Resume);
+        // Windows has neither signal. There a server stops at the end of its input.
+        self.running.iter_mut().for_each(|server| server.input = None);
+
         let all_ended = async {
             while !self.running.is_empty() {
                 let Some((id, _)) = self.ends.recv().await else { return };
@@ -151,7 +152,7 @@ impl Children {
 
     /// Kills all servers that still run and waits for their end.
     pub async fn kill(&mut self) {
-        self.signal(Signal::SIGKILL);
+        self.signal(Signal::Kill);
         self.ends.close();
         while self.waiters.join_next().await.is_some() {}
         self.running.clear();
@@ -160,7 +161,7 @@ impl Children {
     fn signal(&self, signal: Signal) {
         for server in &self.running {
             // Fails if the server has just ended.
-            let _ = kill(server.pid, signal);
+            let _ = process::send(server.pid, signal);
         }
     }
 
@@ -179,19 +180,20 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
     let path = server.log_file();
     let log = File::options().create(true).append(true).open(&path).map_err(|error| explain_file(&path, &error))?;
     let errors = log.try_clone().map_err(|error| explain_file(&path, &error))?;
-    let mut child = Command::new(program)
+
+    let mut command = Command::new(program);
+    process::use_own_group(command.as_std_mut());
+    let mut child = command
         .arg("serve")
         .arg(server.config_file())
         .args(["--in-demo", "--ignore-java-env"])
         .stdin(Stdio::piped())
         .stdout(log)
         .stderr(errors)
-        .process_group(0)
         .kill_on_drop(true)
         .spawn()
         .map_err(|error| format!("can't start server {}: {error}", server.id))?;
-    let pid = child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw);
-    let pid = pid.ok_or_else(|| format!("server {} exited immediately; see {}", server.id, path.display()))?;
+    let pid = child.id().ok_or_else(|| format!("server {} exited immediately; see {}", server.id, path.display()))?;
     Ok((
         Running {
             id: server.id,
@@ -206,13 +208,10 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
 }
 
 fn describe(status: ExitStatus) -> String {
-    match (status.code(), status.signal()) {
+    match (status.code(), process::fatal_signal(status)) {
         (Some(0), _) => "has exited".to_owned(),
         (Some(code), _) => format!("exited with code {code}"),
-        (None, Some(signal)) => match Signal::try_from(signal) {
-            Ok(name) => format!("was killed by {name}"),
-            Err(_) => format!("was killed by signal {signal}"),
-        },
+        (None, Some((_, name))) => format!("was killed by {name}"),
         (None, None) => "has exited".to_owned(),
     }
 }
@@ -234,7 +233,10 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(unix)]
     fn exit_statuses_are_described() {
+        use std::os::unix::process::ExitStatusExt as _;
+
         // Wait statuses as the system gives them: the exit code in the second byte, a signal in the first.
         let cases = [
             (0, "has exited"),

@@ -4,12 +4,12 @@ use super::children::Children;
 use super::clients::Clients;
 use super::plan::Plan;
 use crate::lab::collector::Collector;
-use nix::sys::signal::Signal;
 use std::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::stream::Item;
+use zebu_server::platform::process::Signal;
 
 /// Why a command is refused.
 #[derive(Debug, thiserror::Error)]
@@ -20,6 +20,8 @@ pub enum ControlError {
     NoProcess(ServerId),
     #[error("this action only works in a simulation")]
     OnlySimulated,
+    #[error("the demo can't pause a server on Windows; cut its links instead, or pause it in a simulation")]
+    NoPause,
     #[error("{0}")]
     Start(String),
 }
@@ -55,13 +57,16 @@ impl Controls {
             found.ok_or(CommandError::NoSuchServer { server, servers: plan.servers.len() })
         };
         let mut signal = |server, signal| {
-            children.signal_one(find(server)?.id, signal).then_some(()).ok_or(ControlError::NoProcess(server))
+            children.signal_one(find(server)?.id, signal).map_err(|error| match error.kind() {
+                std::io::ErrorKind::Unsupported => ControlError::NoPause,
+                _ => ControlError::NoProcess(server),
+            })
         };
         match &command {
-            Command::Kill { server } => return signal(*server, Signal::SIGKILL),
+            Command::Kill { server } => return signal(*server, Signal::Kill),
             Command::Pause { server } | Command::Resume { server } => {
                 let pauses = matches!(command, Command::Pause { .. });
-                signal(*server, if pauses { Signal::SIGSTOP } else { Signal::SIGCONT })?;
+                signal(*server, if pauses { Signal::Pause } else { Signal::Resume })?;
                 self.collector.report(*server, vec![Item::Paused(pauses)]);
                 return Ok(());
             }

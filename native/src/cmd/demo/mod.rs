@@ -12,9 +12,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use nix::unistd::Pid;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 
 use crate::lab::collector::Collector;
@@ -27,9 +25,11 @@ use controls::Controls;
 pub use plan::explain_port;
 use plan::{FirstPorts, Plan, PortRange};
 use watch::{Change, Leader};
+use zebu_server::platform::signals::{Stop, StopSignals};
+use zebu_server::platform::user::KILL_COMMAND;
 use zebu_server::stream::Filter;
 
-/// How long the servers may take to stop after SIGTERM before they are killed.
+/// How long the servers may take to stop before they are killed.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
 
 /// The data directory and the ports of the demo.
@@ -89,9 +89,7 @@ struct Demo {
     children: Children,
     controls: Controls,
     orders: mpsc::Receiver<Order>,
-    interrupt: Signal,
-    terminate: Signal,
-    hangup: Signal,
+    signals: StopSignals,
     /// Whether the user has been told what to do next.
     is_introduced: bool,
 }
@@ -105,9 +103,7 @@ async fn start(args: Args) -> Result<Demo, String> {
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
-    let handler = |kind| signal(kind).map_err(|error| format!("can't install a signal handler: {error}"));
-    let (interrupt, terminate) = (handler(SignalKind::interrupt())?, handler(SignalKind::terminate())?);
-    let hangup = handler(SignalKind::hangup())?;
+    let signals = StopSignals::with_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
 
     let collector = collect_events(&plan);
     let (sender, orders) = mpsc::channel(16);
@@ -126,7 +122,7 @@ async fn start(args: Args) -> Result<Demo, String> {
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
     print("Press Ctrl-C to stop the servers. The data is kept.");
     let controls = Controls::new(&plan, collector);
-    Ok(Demo { plan, children, controls, orders, interrupt, terminate, hangup, is_introduced: false })
+    Ok(Demo { plan, children, controls, orders, signals, is_introduced: false })
 }
 
 /// Starts to read the event streams of the servers, before they run.
@@ -158,12 +154,12 @@ fn collect_events(plan: &Plan) -> Collector {
 }
 
 /// What to try while the demo runs.
-fn next_steps(program: &str, servers: &str, leader: Pid) -> String {
+fn next_steps(program: &str, servers: &str, leader: u32) -> String {
     format!(
         "\nTry this in another terminal:\n  \
          {program} status {servers}\n  \
          {program} cli -s {servers} create /hello world\n  \
-         kill -9 {leader}    # kills the leader; the other servers elect a new one\n"
+         {KILL_COMMAND} {leader}    # kills the leader; the other servers elect a new one\n"
     )
 }
 
@@ -173,10 +169,7 @@ impl Demo {
         let mut leader = watch::LeaderWatch::new(&self.plan);
         loop {
             tokio::select! {
-                _ = self.interrupt.recv() => return self.stop().await,
-                _ = self.terminate.recv() => return self.stop().await,
-                // The terminal was closed.
-                _ = self.hangup.recv() => return self.stop().await,
+                _ = self.signals.recv() => return self.stop().await,
                 change = leader.next_change() => self.report(change),
                 Some((command, reply)) = self.orders.recv() => {
                     let result = self.controls.execute(command, &self.plan, &mut self.children).await;
@@ -214,9 +207,10 @@ impl Demo {
 
     async fn stop(mut self) -> ExitCode {
         print("stopping the servers…");
+        let interrupted = async { while self.signals.recv().await != Stop::Interrupt {} };
         let killed = tokio::select! {
             killed = self.children.stop(SHUTDOWN_GRACE) => killed,
-            _ = self.interrupt.recv() => {
+            () = interrupted => {
                 self.children.kill().await;
                 return fail("the servers were killed after a second Ctrl-C; acknowledged writes are on disk");
             }

@@ -6,10 +6,12 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use zebu_server::platform::file::free_space;
 
-use nix::sys::statvfs::statvfs;
 use zebu_core::client::HostPort;
 use zebu_core::id::ServerId;
+
+use crate::cmd::init::escape;
 
 /// Free space that each server needs for its log and snapshots.
 const MIB_FOR_EACH_SERVER: u64 = 128;
@@ -180,9 +182,7 @@ impl Plan {
     }
 
     fn check_space(&self) -> Result<(), String> {
-        let Ok(space) = statvfs(self.data.as_path()) else { return Ok(()) };
-        #[allow(clippy::useless_conversion, reason = "the count has 32 bits on some systems")]
-        let free = u64::from(space.blocks_available()).saturating_mul(space.fragment_size()) >> 20;
+        let Ok(free) = free_space(&self.data).map(|bytes| bytes >> 20) else { return Ok(()) };
         let needed = MIB_FOR_EACH_SERVER * self.servers.len() as u64;
         if free < needed {
             return Err(format!(
@@ -200,7 +200,7 @@ impl Plan {
              tickTime=2000\ninitLimit=10\nsyncLimit=5\n\
              dataDir={}\nclientPort={}\nclientPortAddress={}\n\
              4lw.commands.whitelist=*\nadmin.serverPort={}\n",
-            server.dir.display(),
+            escape(&server.dir.to_string_lossy()),
             server.client.port(),
             server.client.ip(),
             server.admin_port,
@@ -294,7 +294,7 @@ mod tests {
         let text = plan.zoo_cfg(&plan.servers[1]);
         for line in [
             "clientPort=2182",
-            "dataDir=/tmp/zebu/server2",
+            &format!("dataDir={}", escape(plan.data.join("server2").to_str().unwrap())),
             "admin.serverPort=8082",
             "server.1=127.0.0.1:2888:3888",
             "server.3=127.0.0.1:2890:3890",

@@ -4,14 +4,14 @@
 //! the loss of durable transactions, so an operator has to restore a backup or decide where the log ends.
 
 use super::{CheckStatus, Failed, line, show};
-use nix::fcntl::{Flock, FlockArg};
 use serde_json::{Value, json};
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::names::{self, DataFile};
 use zebu_core::disk::txn_log::{LogEnd, LogScanner};
 use zebu_core::id::Zxid;
+use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::store::{damage_marker, epochs, log, log_index};
 use zebu_server::support::files::{self, FileError, ReadAhead};
 
@@ -94,10 +94,11 @@ fn text(error: FileError) -> Failed {
 }
 
 /// Locks the directory, so that no server uses it meanwhile.
-fn lock(folder: &Path) -> Result<Flock<File>, Failed> {
-    let file = File::open(folder).map_err(FileError::new("can't open", folder)).map_err(text)?;
-    Flock::lock(file, FlockArg::LockExclusiveNonblock)
-        .map_err(|_| format!("{}: a server is using this directory; stop it first", folder.display()))
+fn lock(folder: &Path) -> Result<DirLock, Failed> {
+    DirLock::try_new(folder).map_err(|error| match error {
+        TryLockError::WouldBlock => format!("{}: a server is using this directory; stop it first", folder.display()),
+        TryLockError::Error(error) => text(FileError::new("can't lock", folder)(error)),
+    })
 }
 
 fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
@@ -268,8 +269,7 @@ mod tests {
         let (result, _) = run(&[file, "--after", "1", "--yes"]);
         assert!(result.as_ref().is_err_and(|said| said.contains("uncut.log.1")), "{result:?}");
         fs::remove_file(dir.path().join("uncut.log.1")).expect("removed");
-        let held = File::open(dir.path()).expect("open");
-        let held = Flock::lock(held, FlockArg::LockExclusiveNonblock).expect("free");
+        let held = DirLock::try_new(dir.path()).expect("free");
         let (result, _) = run(&[file, "--after", "1", "--yes"]);
         assert!(result.as_ref().is_err_and(|said| said.contains("a server is using")), "{result:?}");
         drop(held);

@@ -1,12 +1,11 @@
 //! The command that a recipe runs as a child process.
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
-use std::os::unix::process::ExitStatusExt as _;
+use std::io::ErrorKind;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
+use zebu_server::platform::process::{self, Signal};
 
 /// A running command.
 pub struct Child {
@@ -16,7 +15,7 @@ pub struct Child {
 
 fn code(status: ExitStatus) -> u8 {
     // As in a shell: 128 plus the number of the signal.
-    let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
+    let code = status.code().unwrap_or_else(|| 128 + process::fatal_signal(status).map_or(0, |(number, _)| number));
     u8::try_from(code).unwrap_or(u8::MAX)
 }
 
@@ -39,13 +38,12 @@ impl Child {
         Ok(Child { name: name.clone(), process })
     }
 
-    /// Sends SIGTERM, and kills the command if it hasn't ended after `grace`.
+    /// Sends SIGTERM, and kills the command if it hasn't ended after `grace`. Windows kills it at once.
     pub async fn stop(mut self, grace: Duration) -> Result<(), String> {
-        if let Some(pid) = self.process.id().and_then(|pid| i32::try_from(pid).ok()) {
-            // Fails if the command has just ended.
-            let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
-        }
-        if tokio::time::timeout(grace, self.process.wait()).await.is_err() {
+        let Some(pid) = self.process.id() else { return Ok(()) };
+        let is_asked =
+            !process::send(pid, Signal::Terminate).is_err_and(|error| error.kind() == ErrorKind::Unsupported);
+        if !is_asked || tokio::time::timeout(grace, self.process.wait()).await.is_err() {
             self.process.kill().await.map_err(|error| format!("can't kill {}: {error}", self.name))?;
         }
         Ok(())
@@ -65,7 +63,7 @@ pub async fn ended(child: &mut Option<Child>) -> Result<u8, String> {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests {
     use super::*;
 

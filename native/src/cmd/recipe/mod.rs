@@ -10,9 +10,10 @@ use child::Child;
 use drive::Drive;
 use std::process::ExitCode;
 use std::time::Duration;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use zebu_core::client::{ClientState, ConnectString, Credential};
 use zebu_core::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
+use zebu_server::platform::signals::{Stop, StopSignals};
+use zebu_server::platform::usage;
 
 /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
 #[derive(Debug, clap::Args)]
@@ -127,21 +128,20 @@ fn prepare(args: &Args) -> Result<(Spec, Options), String> {
 
 /// The host name, or `zebu` if it is unknown.
 fn host() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let name = usage::host_name().unwrap_or_default();
     let name: String = name.trim().chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '.')).collect();
     if name.is_empty() { "zebu".into() } else { name }
 }
 
 async fn work(args: &Args, spec: Spec, options: Options) -> Result<u8, String> {
     let me = args.name.clone().unwrap_or_else(|| format!("{}-{}", host(), std::process::id()));
-    let listen = |kind| signal(kind).map_err(|error| format!("can't install a signal handler: {error}"));
+    let signals = StopSignals::new().map_err(|error| format!("can't install a signal handler: {error}"))?;
     let mut work = Work {
         kind: spec.kind,
         drive: Drive::start(spec, &me, options),
         command: args.command.clone(),
         child: None,
-        interrupt: listen(SignalKind::interrupt())?,
-        terminate: listen(SignalKind::terminate())?,
+        signals,
         code: None,
     };
     let first = Duration::from_millis(args.timeout.into());
@@ -155,8 +155,7 @@ struct Work {
     drive: Drive,
     command: Vec<String>,
     child: Option<Child>,
-    interrupt: Signal,
-    terminate: Signal,
+    signals: StopSignals,
     /// The exit code, once it is known.
     code: Option<u8>,
 }
@@ -175,8 +174,7 @@ impl Work {
         loop {
             let event = tokio::select! {
                 biased;
-                _ = self.interrupt.recv() => WorkEvent::Signal(130),
-                _ = self.terminate.recv() => WorkEvent::Signal(143),
+                stop = self.signals.recv() => WorkEvent::Signal(if stop == Stop::Interrupt { 130 } else { 143 }),
                 event = self.drive.next(), if !self.drive.is_done() => WorkEvent::Recipe(event),
                 code = child::ended(&mut self.child) => WorkEvent::CommandEnded(code?),
                 () = tokio::time::sleep_until(no_server), if !self.drive.was_connected() => WorkEvent::NoServer,

@@ -7,11 +7,12 @@ use crate::cmd::cli::access::TlsAccess;
 use crate::output::say_error;
 use ensemble::EnsembleStatus;
 use server::{ServerStatus, StatusError};
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use zebu_core::client::{ConnectString, HostPort};
+use zebu_server::platform::user;
 
 /// Show the role and state of each server of an ensemble.
 #[derive(Debug, clap::Args)]
@@ -92,7 +93,7 @@ fn print(status: &EnsembleStatus, args: &Args) -> io::Result<bool> {
     let text = match (args.json, args.watch) {
         (true, _) => format!("{}\n", status.json()),
         (false, None) => status.text(),
-        (false, Some(_)) if out.is_terminal() => format!("{CLEAR}{}", status.text()),
+        (false, Some(_)) if user::enable_ansi(&out) => format!("{CLEAR}{}", status.text()),
         (false, Some(_)) => format!("{}\n", status.text()),
     };
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

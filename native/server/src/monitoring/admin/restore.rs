@@ -5,6 +5,7 @@ use super::rate_limit::RateLimit;
 use super::response::{failure, success};
 use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
+use crate::platform::file::free_space;
 use crate::store::backup::{Backup, unpacks_beyond};
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
 use crate::store::request::{is_empty, restored_zxid};
@@ -164,10 +165,9 @@ impl Restores {
     fn receive(&self, body: Body) -> Result<Backup, RestoreError> {
         let path = self.dir.join(UPLOAD);
         let mut file = File::create(&path).map_err(FileError::new("can't create", &path))?;
-        let disk = nix::sys::statvfs::fstatvfs(&file)
-            .map_err(|errno| FileError::new("can't determine the free disk space for", &path)(errno.into()))?;
+        let free = free_space(&self.dir).map_err(FileError::new("can't determine the free disk space for", &path))?;
         // The backup is written twice, and a full disk would stop the server.
-        let most = (disk.blocks_available() as u64).saturating_mul(disk.fragment_size() as u64) / 3;
+        let most = free / 3;
         let (mut pieces, mut size) = (body.into_data_stream(), 0_u64);
         loop {
             let next = timeout(UPLOAD_PAUSE, poll_fn(|cx| Pin::new(&mut pieces).poll_next(cx)));

@@ -2,11 +2,10 @@
 
 use super::version::version;
 use crate::context::ServerContext;
-use nix::sys::resource::{Resource, getrlimit};
+use crate::platform::{socket, usage, user};
 
 /// Names and values in the order of Apache's server, without those that only concern Java.
 pub fn environment() -> Vec<(&'static str, String)> {
-    let kernel = |name: &str| std::fs::read_to_string(format!("/proc/sys/kernel/{name}")).unwrap_or_default();
     let var = |name: &str| std::env::var(name).unwrap_or_default();
     let arch = match std::env::consts::ARCH {
         // As Java calls it.
@@ -15,17 +14,19 @@ pub fn environment() -> Vec<(&'static str, String)> {
     };
     let os = match std::env::consts::OS {
         "linux" => "Linux",
+        "macos" => "Mac OS X",
+        "windows" => "Windows",
         other => other,
     };
     let mut out = vec![
         ("zookeeper.version", version().into()),
-        ("host.name", kernel("hostname").trim().into()),
+        ("host.name", usage::host_name().unwrap_or_default()),
         ("java.io.tmpdir", std::env::temp_dir().display().to_string()),
         ("os.name", os.into()),
         ("os.arch", arch.into()),
-        ("os.version", kernel("osrelease").trim().into()),
-        ("user.name", var("USER")),
-        ("user.home", var("HOME")),
+        ("os.version", usage::kernel_version().unwrap_or_default()),
+        ("user.name", var(user::NAME_VARIABLE)),
+        ("user.home", var(user::HOME_VARIABLE)),
         ("user.dir", std::env::current_dir().map_or(String::new(), |dir| dir.display().to_string())),
     ];
     if let Some((free, total)) = memory_mib() {
@@ -38,17 +39,12 @@ pub fn environment() -> Vec<(&'static str, String)> {
 
 /// The machine's available and total memory. Unlike a Java process, this one has no heap limit.
 fn memory_mib() -> Option<(u64, u64)> {
-    let text = std::fs::read_to_string("/proc/meminfo").ok()?;
-    let kib = |key: &str| -> Option<u64> {
-        text.lines().find_map(|line| line.strip_prefix(key))?.trim().strip_suffix(" kB")?.parse().ok()
-    };
-    Some((kib("MemAvailable:")? >> 10, kib("MemTotal:")? >> 10))
+    usage::available_and_total_memory().ok().map(|(available, total)| (available >> 20, total >> 20))
 }
 
 /// The number of open file descriptors and their limit; `None` if unknown.
 pub fn file_descriptors() -> (Option<usize>, Option<u64>) {
-    let open = std::fs::read_dir("/proc/self/fd").map(Iterator::count).ok();
-    (open, getrlimit(Resource::RLIMIT_NOFILE).map(|(soft, _)| soft).ok())
+    (usage::open_descriptors(), socket::descriptor_limit().ok())
 }
 
 impl ServerContext {

@@ -491,6 +491,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[cfg_attr(target_os = "macos", ignore = "needs a second loopback address")]
     async fn a_server_that_has_moved_is_reached_at_its_new_address() {
         let ports = free_ports().await;
         let (two, _heard) = start(&config(2, ports).await).await;

@@ -1,11 +1,11 @@
 //! Reads the transactions after a given one from log files while the server keeps writing them.
 
+use crate::platform::file::used_space;
 use crate::store::log::source::{FileSource, scan};
 use crate::store::log_index::LogIndex;
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::Bytes;
 use std::collections::VecDeque;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::txn_log::{LogEnd, LogScanner};
 use zebu_core::id::Zxid;
@@ -51,7 +51,7 @@ impl LogStream {
         for path in files.iter().rev() {
             let file = std::fs::metadata(path).map_err(FileError::new("can't get the size of", path))?;
             further_files = remaining;
-            remaining += file.len().min(file.blocks() * 512);
+            remaining += file.len().min(used_space(&file));
         }
         Ok(LogStream {
             after,

@@ -7,6 +7,7 @@ use crate::context::ServerContext;
 use crate::net::descriptors::Descriptors;
 use crate::net::listen::accept;
 use crate::net::refusals::Refusals;
+use crate::platform::socket;
 use crate::ports::watch_cleanup;
 use crate::support::entropy;
 use crate::tls::{Tls, is_handshake};
@@ -95,7 +96,7 @@ impl ClientPort {
     /// Starts the task of a new connection, unless a limit is reached.
     fn admit(self: &Arc<Self>, stream: TcpStream, remote: SocketAddr, mode: ListenerMode) {
         let ip = remote.ip().to_canonical();
-        if !self.descriptors.admit(&stream) {
+        if !self.descriptors.admit(&SockRef::from(&stream)) {
             self.refuse(remote, &self.refused.descriptors, "no file descriptors left for clients");
             return;
         }
@@ -158,7 +159,7 @@ impl Admitted {
         if connection.serve(&mut stream).await == Served::Closing {
             // The last response and the end of the stream then share a packet. An error doesn't matter: both are sent
             // anyway.
-            let _ = SockRef::from(&stream).set_tcp_cork(true);
+            let _ = socket::cork(&SockRef::from(&stream));
             connection.finish(&mut stream).await;
         }
     }

@@ -7,12 +7,12 @@ mod tests;
 use super::log_file::{self, LogFile};
 use super::write_buffer::{HUGE_PAGE, WriteBuffer};
 use super::{log_index, replaced_files, snapshots};
+use crate::platform::file::{FileExt as _, link_count};
 use crate::support::entropy;
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::{Bytes, BytesMut};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tracing::{error, info, warn};
@@ -343,8 +343,8 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> Result<Bytes, FileError> {
 pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
     let mut file = open(path)?;
     // The other name may be that of data that was set aside.
-    if file.metadata().map_err(FileError::new("can't get the attributes of", path))?.nlink() > 1 {
-        replace_by_copy(&file, path, end)?;
+    if link_count(&file).map_err(FileError::new("can't get the attributes of", path))? > 1 {
+        replace_by_copy(file, path, end)?;
         file = open(path)?;
     }
 
@@ -352,8 +352,9 @@ pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
     write_seal(&file, end).map(drop).map_err(FileError::new("can't write the sync mark to", path))
 }
 
-/// Replaces `file` at `path` by a copy of its first `length` bytes, atomically.
-fn replace_by_copy(file: &File, path: &Path, length: usize) -> Result<(), FileError> {
+/// Replaces `file` at `path` by a copy of its first `length` bytes, atomically. Closes it first, because
+/// Windows can't replace an open file on every file system.
+fn replace_by_copy(file: File, path: &Path, length: usize) -> Result<(), FileError> {
     // Apache's server takes every name that begins with "log" for a log.
     let beside = path.with_file_name("zebu.cut.tmp");
     let copied = File::create(&beside).and_then(|mut copy| {

@@ -1,10 +1,10 @@
 //! Reads a log file piece by piece, since it may be larger than the memory.
 
+use crate::platform::file::FileExt as _;
 use crate::support::files::{self, AT_ONCE, FileError, ReadAhead};
 use bytes::{Bytes, BytesMut};
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use zebu_core::disk::txn_log::{LogScanner, LogSource};
 
@@ -102,7 +102,7 @@ mod tests {
         let mut file = std::fs::OpenOptions::new().append(true).open(&path).expect("opened");
         file.write_all(b"more").expect("written");
         assert_eq!(source.read(length - 3, 100).expect("read").len(), 3);
-        file.set_len(20).expect("cut");
+        File::options().write(true).open(&path).and_then(|file| file.set_len(20)).expect("cut");
         assert_eq!(source.read(16, 100).expect("read").len(), 4);
         assert!(matches!(LogScanner::open(source).expect("read").read_to_end(), Ok(LogEnd::Clean { at: 16 })));
         assert!(scan(&dir.path().join("log.2"), ReadAhead::On).is_err());

@@ -1,5 +1,5 @@
 use super::*;
-use std::os::unix::fs::MetadataExt as _;
+use crate::platform::file::{open_to_sync, used_space};
 use zebu_core::id::{Epoch, SessionId};
 use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
 
@@ -33,8 +33,8 @@ impl Folder {
 
     /// The space that the log uses.
     fn used(&self) -> u64 {
-        File::open(self.log()).expect("a log").sync_all().expect("synced");
-        std::fs::metadata(self.log()).expect("a log").blocks() * 512
+        open_to_sync(&self.log()).expect("a log").sync_all().expect("synced");
+        used_space(&std::fs::metadata(self.log()).expect("a log"))
     }
 
     /// Where the records end, and up to where the file says that it was synced.
@@ -47,6 +47,7 @@ impl Folder {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "depends on how the file system allocates space")]
 fn zeros_are_written_ahead_of_small_writes_only() {
     let folder = Folder::new();
     let (mut writer, mut counter) = (folder.writer(true), 0);
@@ -85,6 +86,7 @@ fn a_record_may_be_larger_than_the_buffer() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "depends on how the file system allocates space")]
 fn a_closed_file_is_sealed_and_has_no_unused_space() {
     let folder = Folder::new();
     let mut writer = folder.writer(true);
@@ -109,6 +111,7 @@ fn a_closed_file_is_sealed_and_has_no_unused_space() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "depends on how the file system allocates space")]
 fn a_file_left_by_a_crash_is_finished_once() {
     let folder = Folder::new();
     let mut writer = folder.writer(true);

@@ -1,0 +1,76 @@
+//! Files on Linux and macOS.
+
+use super::FileId;
+use std::ffi::OsStr;
+use std::fs::{DirBuilder, File, Metadata, OpenOptions};
+use std::io;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::path::Path;
+
+pub use std::fs::rename;
+pub use std::os::unix::fs::FileExt;
+
+/// Whether the unwritten parts of a file take no disk space.
+pub const HAS_HOLES: bool = true;
+
+/// Makes the names in a directory durable.
+pub fn sync_dir(dir: &Path) -> io::Result<()> {
+    File::open(dir)?.sync_all()
+}
+
+/// Opens an existing file so that it can be synced.
+pub fn open_to_sync(path: &Path) -> io::Result<File> {
+    File::open(path)
+}
+
+/// Options that give a new file these permissions.
+pub fn with_mode(mode: u32) -> OpenOptions {
+    File::options().mode(mode).clone()
+}
+
+/// Creates a directory and its parents, for their owner only.
+pub fn create_private_dir(dir: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(dir)
+}
+
+/// The identity of an open file.
+pub fn id(file: &File) -> io::Result<FileId> {
+    Ok(id_in(&file.metadata()?))
+}
+
+/// The identity of the file or directory at `path`.
+pub fn id_at(path: &Path) -> io::Result<FileId> {
+    Ok(id_in(&path.metadata()?))
+}
+
+fn id_in(metadata: &Metadata) -> FileId {
+    FileId { device: metadata.dev(), inode: metadata.ino() }
+}
+
+/// How many names a file has.
+pub fn link_count(file: &File) -> io::Result<u64> {
+    Ok(file.metadata()?.nlink())
+}
+
+/// A number that changes when the file does.
+pub fn change_stamp(metadata: &Metadata) -> i128 {
+    i128::from(metadata.ctime()) * 1_000_000_000 + i128::from(metadata.ctime_nsec())
+}
+
+/// The bytes that a file takes on its disk.
+pub fn used_space(metadata: &Metadata) -> u64 {
+    metadata.blocks() * 512
+}
+
+/// The bytes that this user can still write to the disk of `dir`.
+pub fn free_space(dir: &Path) -> io::Result<u64> {
+    let disk = nix::sys::statvfs::statvfs(dir)?;
+    let bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+    Ok(bytes.try_into().unwrap_or(u64::MAX))
+}
+
+/// The reverse of `OsStr::as_encoded_bytes`.
+pub fn path_from_bytes(bytes: &[u8]) -> Option<&Path> {
+    Some(Path::new(OsStr::from_bytes(bytes)))
+}

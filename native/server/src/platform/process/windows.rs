@@ -1,0 +1,39 @@
+//! Processes on Windows.
+
+use super::Signal;
+use std::os::windows::process::CommandExt as _;
+use std::process::{Command, ExitCode, ExitStatus};
+use std::{io, panic, thread};
+use windows_sys::Win32::System::Threading::CREATE_NEW_PROCESS_GROUP;
+
+/// Runs the program with 8 MiB of stack, as on other systems. The main thread has only 1 MiB.
+pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
+    match thread::Builder::new().name("main".into()).stack_size(8 << 20).spawn(main) {
+        Ok(thread) => thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload)),
+        // The small stack is enough for most commands.
+        Err(_) => main(),
+    }
+}
+
+/// Kills a process. Every other signal fails with [`io::ErrorKind::Unsupported`].
+pub fn send(pid: u32, signal: Signal) -> io::Result<()> {
+    if signal != Signal::Kill {
+        return Err(io::ErrorKind::Unsupported.into());
+    }
+
+    let output = Command::new("taskkill").args(["/F", "/PID", &pid.to_string()]).output()?;
+    match output.status.success() {
+        true => Ok(()),
+        false => Err(io::Error::other(format!("taskkill failed: {}", String::from_utf8_lossy(&output.stderr).trim()))),
+    }
+}
+
+/// Keeps a Ctrl-C in the console from reaching the new process.
+pub fn use_own_group(command: &mut Command) {
+    command.creation_flags(CREATE_NEW_PROCESS_GROUP);
+}
+
+/// Always `None`: even a killed process has an exit code.
+pub fn fatal_signal(_status: ExitStatus) -> Option<(i32, String)> {
+    None
+}

@@ -1,0 +1,78 @@
+//! The user's name, shell and terminal.
+
+use std::io::{self, IsTerminal};
+use std::process::Command;
+
+/// The command that kills the process whose id follows.
+pub const KILL_COMMAND: &str = if cfg!(windows) { "taskkill /F /PID" } else { "kill -9" };
+
+/// The environment variable with the user's name.
+pub const NAME_VARIABLE: &str = if cfg!(windows) { "USERNAME" } else { "USER" };
+
+/// The environment variable with the user's home directory.
+pub const HOME_VARIABLE: &str = if cfg!(windows) { "USERPROFILE" } else { "HOME" };
+
+/// The environment variable with the directory for temporary files.
+pub const TEMP_VARIABLE: &str = if cfg!(windows) { "TMP" } else { "TMPDIR" };
+
+/// The user's name, or else the user's number.
+pub fn name_or_id() -> String {
+    std::env::var(NAME_VARIABLE).unwrap_or_else(|_| {
+        cfg_select! {
+            unix => nix::unistd::getuid().to_string(),
+            windows => "unknown".into(),
+        }
+    })
+}
+
+/// A command that runs `line` in the system's shell.
+pub fn shell(line: &str) -> Command {
+    let mut shell = Command::new(if cfg!(windows) { "cmd" } else { "sh" });
+    #[cfg(unix)]
+    shell.args(["-c", line]);
+    // cmd doesn't understand the usual escapes. With /S, it only removes the outer quotes.
+    #[cfg(windows)]
+    std::os::windows::process::CommandExt::raw_arg(&mut shell, format!("/S /C \"{line}\""));
+    shell
+}
+
+/// Quotes a path for that shell if necessary.
+pub fn shell_word(word: &str) -> String {
+    let plain = if cfg!(windows) { r"/\._-+:~" } else { "/._-+:@%," };
+    if word.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c)) {
+        word.into()
+    } else if cfg!(windows) {
+        format!("\"{word}\"")
+    } else {
+        format!("'{}'", word.replace('\'', "'\\''"))
+    }
+}
+
+/// Whether `stream` is a terminal that understands ANSI escapes. A Windows console is switched to them.
+pub fn enable_ansi(stream: &impl IsTerminal) -> bool {
+    stream.is_terminal() && prepare_console().is_ok()
+}
+
+fn prepare_console() -> io::Result<()> {
+    #[cfg(windows)]
+    {
+        use winapi_util::console::Console;
+        Console::stderr().or_else(|_| Console::stdout())?.set_virtual_terminal_processing(true)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shell_gets_a_quoted_path_as_one_word() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("Ann's notes");
+        let line = format!("echo text> {}", shell_word(path.to_str().unwrap()));
+
+        assert!(shell(&line).status().unwrap().success());
+        assert_eq!(std::fs::read_to_string(path).unwrap().trim(), "text");
+    }
+}
