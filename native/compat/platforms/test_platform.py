@@ -7,6 +7,7 @@ import itertools
 import json
 import logging
 import os
+import shlex
 import shutil
 import signal
 import socket
@@ -101,7 +102,7 @@ class Platform(unittest.TestCase):
         # Wine's own background processes would keep a pipe open.
         with open(self.dir / log, "wb") as output:
             process = subprocess.Popen(
-                ZEBU + arguments.split(),
+                ZEBU + shlex.split(arguments),
                 cwd=self.dir,
                 stdin=subprocess.DEVNULL,
                 stdout=output,
@@ -180,7 +181,7 @@ class Platform(unittest.TestCase):
         self.assertLess(set(self.dir.glob("s0/data/version-2/log.*")), logs)
         self.zebu("data verify s0/data")
         self.zebu("replay recording0")
-        self.zebu("backup offline --from s0/data --until-time 2099-01-01T00:00[Europe/Berlin]")
+        self.zebu("backup offline --from s0/data --until-time '2099-01-01 00:00 Europe/Berlin'")
 
         for n, source in enumerate(["online", "s0/data"], 1):
             self.init(n)
