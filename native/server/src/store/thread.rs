@@ -7,7 +7,6 @@ use super::log::LogWriter;
 use super::settings::{Deliver, Settings};
 use super::snapshot_thread::{SnapshotJob, SnapshotThread};
 use super::{damage_marker, epochs, install, log_index};
-use crate::metrics::Metrics;
 use crate::support::files::FileError;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
