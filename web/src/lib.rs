@@ -4,6 +4,7 @@
 pub mod action;
 pub mod app;
 pub mod browser;
+pub mod choices;
 pub mod components;
 pub mod drawing;
 pub mod handout;

@@ -126,6 +126,8 @@ pub enum Action {
     NextScenarioStep,
     /// To the scenario's previous step.
     PreviousScenarioStep,
+    /// Take back what the lesson didn't plan.
+    BackToLesson,
     /// To the scenario's end at once.
     RunToEnd,
     /// Select a server.

@@ -3,6 +3,8 @@
 use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::use_lab;
+use crate::components::interruption::{failure_remark, interruption_card, situation};
+use crate::components::lesson_focus::{Page, use_lesson_focus};
 use crate::components::question::{
     Answer, Challenge, Question, answer_card, challenge_card, current_answer, current_challenge, current_question, own,
     question_card, textbook_card,
@@ -30,8 +32,12 @@ pub struct ScenarioText {
     pub note: String,
     /// The passage that is played or comes next, and how many there are.
     pub place: (usize, usize),
-    /// How it ended, in words, and whether well.
-    pub outcome: Option<(String, bool)>,
+    /// It has ended as planned.
+    pub is_finished: bool,
+    /// Why its own steps have failed.
+    pub failure: Option<String>,
+    /// How things stand, if the run has left the plan.
+    pub interruption: Option<String>,
     /// It can go on.
     pub more: bool,
     /// The lesson to continue with, once this one is over.
@@ -72,10 +78,12 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         None => String::new(),
     };
     let outcome = state.timeline().driver().outcome().filter(|_| !state.player().is_ending());
-    let outcome = outcome.map(|o| match o {
-        Outcome::Met { .. } => (t.t("scenario.done"), true),
-        Outcome::Failed { why } => (t.fill("scenario.failed", &[("why", why)]), false),
-    });
+    let is_interrupted = state.is_interrupted();
+    let is_met = matches!(outcome, Some(Outcome::Met { .. }));
+    let failure = match outcome {
+        Some(Outcome::Failed { why }) if !is_interrupted => Some(why.clone()),
+        _ => None,
+    };
     let question = current_question(state);
     let hint = match question {
         Some(_) => Some("lesson.hint.answer"),
@@ -87,10 +95,12 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         title: own(t, &scenario.title),
         note,
         place: (passage.number, passage.count),
-        more: outcome.is_none(),
-        next_lesson: scenarios::after(&scenario.name).filter(|_| outcome.is_some() && scenarios::are_complete()),
+        more: outcome.is_none() || is_interrupted,
+        next_lesson: scenarios::after(&scenario.name).filter(|_| is_met && scenarios::are_complete()),
         // A challenge only begins where its steps end.
-        outcome: outcome.filter(|(_, well)| !well || scenario.challenge.is_none()),
+        is_finished: is_met && !is_interrupted && scenario.challenge.is_none(),
+        failure,
+        interruption: is_interrupted.then(|| situation(state)),
         question,
         answer: current_answer(state),
         hint: hint.map(|key| t.t(key)),
@@ -107,8 +117,14 @@ pub fn Caption(props: &Props) -> Html {
     let t = &use_lab().texts;
     let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
     let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);
+    let onfocusin = use_lesson_focus(scenario.as_ref().map(|scenario| Page {
+        question: scenario.question.as_ref().map(Question::key),
+        is_interrupted: scenario.interruption.is_some(),
+        is_over,
+    }));
+
     html! {
-        <section class={classes!("caption", is_over.then_some("is-over"))}>
+        <section class={classes!("caption", is_over.then_some("is-over"))} tabindex="-1" {onfocusin}>
             <div class="caption-words">
                 // Between the passages of a lesson, its own words say enough.
                 if scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty()) {
@@ -120,6 +136,7 @@ pub fn Caption(props: &Props) -> Html {
                 if let Some(scenario) = scenario { { lesson_words(t, scenario) } }
             </div>
             if let Some(scenario) = scenario {
+                if let Some(situation) = &scenario.interruption { { interruption_card(t, situation) } }
                 if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
                 if let Some(question) = &scenario.question { { question_card(t, question) } }
                 if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge) } }
@@ -136,10 +153,9 @@ fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
                 <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
             }
             <div class="lesson-remarks">
-                if let Some((text, well)) = &scenario.outcome {
-                    <p class={classes!("outcome", if *well { "well" } else { "ill" })}>{ text }</p>
-                }
-                if let Some(hint) = &scenario.hint { <p data-testid="hint">{ hint }</p> }
+                if scenario.is_finished { <p class="outcome well">{ t.t("scenario.done") }</p> }
+                if let Some(reason) = &scenario.failure { { failure_remark(t, reason) } }
+                if let Some(hint) = &scenario.hint { <p class="lesson-hint" data-testid="hint">{ hint }</p> }
                 if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
             </div>
         </>

@@ -7,6 +7,8 @@ mod exercise;
 pub mod faults;
 pub mod header;
 pub mod icons;
+mod interruption;
+mod lesson_focus;
 pub mod panels;
 pub mod picture;
 pub mod question;

@@ -2,6 +2,7 @@
 
 use crate::action::Action;
 use crate::action::view_options::ViewAction;
+use crate::choices::shuffled;
 use crate::components::Button;
 use crate::components::exercise::{self, Exercise};
 use crate::components::term::TextWithTerms;
@@ -27,16 +28,24 @@ pub struct Question {
     scenario: String,
     step: usize,
     question: String,
-    choices: Vec<String>,
+    /// As they are shown, each with its index in the file.
+    choices: Vec<(usize, String)>,
     answer: usize,
     chosen: Option<usize>,
 }
 
 impl Question {
-    /// The question with its answer, for the presenter.
+    /// The question and its choices with the right one marked, for the presenter.
     pub fn for_presenter(&self) -> String {
-        let answer = self.choices.get(self.answer).cloned().unwrap_or_default();
-        format!("{} ✓ {answer}", self.question)
+        let marked = |(index, choice): &(usize, String)| {
+            if *index == self.answer { format!("✓ {choice}") } else { choice.clone() }
+        };
+        format!("{} {}", self.question, self.choices.iter().map(marked).collect::<Vec<_>>().join(" · "))
+    }
+
+    /// What tells it from other questions, in any language.
+    pub(super) fn key(&self) -> (String, usize) {
+        (self.scenario.clone(), self.step)
     }
 }
 
@@ -49,7 +58,7 @@ pub fn current_question(state: &State) -> Option<Question> {
         scenario: scenario.name.clone(),
         step,
         question: own(t, &asked.question),
-        choices: asked.choices.iter().map(|c| own(t, c)).collect(),
+        choices: shuffled(asked).into_iter().map(|(index, choice)| (index, own(t, choice))).collect(),
         answer: asked.answer,
         chosen: state.view_options.answers.get(&(scenario.name.clone(), step)).copied(),
     })
@@ -91,13 +100,14 @@ pub fn current_answer(state: &State) -> Option<Answer> {
 /// The question as a card. An answer starts the passage.
 pub fn question_card(t: &Texts, question: &Question) -> Html {
     html! {
-        <section class="predict" data-testid="predict" aria-label={t.t("see.predict")}>
-            <p class="question">{ &question.question }</p>
+        <section class="predict" data-testid="predict" aria-label={t.t("see.predict")} tabindex="-1"
+            aria-describedby="question">
+            <p class="question" id="question">{ &question.question }</p>
             <div class="choices">
-                { for question.choices.iter().enumerate().map(|(i, choice)| {
-                    let action = Action::View(ViewAction::Answer(question.scenario.clone(), question.step, i));
+                { for question.choices.iter().map(|(i, choice)| {
+                    let action = Action::View(ViewAction::Answer(question.scenario.clone(), question.step, *i));
                     html! {
-                        <Button class="choice" label={choice.clone()} {action} pressed={question.chosen == Some(i)}/>
+                        <Button class="choice" label={choice.clone()} {action} pressed={question.chosen == Some(*i)}/>
                     }
                 }) }
             </div>

@@ -1,6 +1,7 @@
 //! The page with a lesson's handout. `static/print.css` makes it fit on paper, also in black and white.
 
 use crate::browser;
+use crate::choices::shuffled;
 use crate::components::context::Lab;
 use crate::components::picture::Picture;
 use crate::components::question::own;
@@ -150,7 +151,7 @@ fn ask(t: &Texts, question: &Question) -> Html {
     html! {
         <li>
             <p>{ own(t, &question.question) }</p>
-            <ul>{ for question.choices.iter().map(|choice| html! { <li>{ own(t, choice) }</li> }) }</ul>
+            <ul>{ for shuffled(question).into_iter().map(|(_, choice)| html! { <li>{ own(t, choice) }</li> }) }</ul>
             <p class="room">{ t.t("handout.because") }</p>
         </li>
     }

@@ -32,6 +32,8 @@ pub enum Outcome {
         /// In English, as the native test prints it.
         why: String,
     },
+    /// Somebody gave a command before its end, so its expectations say nothing.
+    Interrupted,
 }
 
 /// A world, with the scenario that drives it, if there is one.
@@ -41,6 +43,7 @@ pub struct Driver {
     outcome: Option<Outcome>,
     begins: bool,
     is_past_end: bool,
+    is_interrupted: bool,
 }
 
 #[derive(Clone)]
@@ -51,24 +54,23 @@ enum Mover {
 }
 
 impl Driver {
+    fn new(player: Mover) -> Driver {
+        Driver { player, outcome: None, begins: false, is_past_end: false, is_interrupted: false }
+    }
+
     /// A world that only events and commands move.
     pub fn free(spec: WorldSpec) -> Driver {
-        Driver { player: Mover::Free(Box::new(AnyWorld::new(spec))), outcome: None, begins: false, is_past_end: false }
+        Driver::new(Mover::Free(Box::new(AnyWorld::new(spec))))
     }
 
     /// Like [`Driver::free`], for a world that exists already.
     pub fn simulating(world: sim::World) -> Driver {
-        Driver {
-            player: Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))),
-            outcome: None,
-            begins: false,
-            is_past_end: false,
-        }
+        Driver::new(Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))))
     }
 
     /// Real servers.
     pub fn real(world: Box<dyn RealWorld>) -> Driver {
-        Driver { player: Mover::Real(world), outcome: None, begins: false, is_past_end: false }
+        Driver::new(Mover::Real(world))
     }
 
     /// What the servers have reported, if they are real.
@@ -79,7 +81,7 @@ impl Driver {
     /// A scenario.
     pub fn for_scenario(scenario: Scenario) -> Driver {
         let begins = scenario.steps.first().is_some_and(|step| step.note.is_some());
-        Driver { player: Mover::Scenario(Box::new(Player::new(scenario))), outcome: None, begins, is_past_end: false }
+        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::new(scenario)))) }
     }
 
     /// The world.
@@ -102,6 +104,11 @@ impl Driver {
     /// How the scenario ended; `None` while it runs.
     pub fn outcome(&self) -> Option<&Outcome> {
         self.outcome.as_ref()
+    }
+
+    /// Whether somebody gave a command before the end of the scenario. Its steps go on as far as they can.
+    pub fn is_interrupted(&self) -> bool {
+        self.is_interrupted
     }
 
     /// Whether the world has moved on after the end of the scenario.
@@ -140,6 +147,7 @@ impl Driver {
                         self.begins = starts_step;
                         return Some(Moved { quiet: true, starts_step });
                     }
+                    Ok(Progress::Finished) | Err(_) if self.is_interrupted => self.outcome = Some(Outcome::Interrupted),
                     Ok(Progress::Finished) => {
                         self.outcome = Some(Outcome::Met { trace_digest: player.trace_digest() });
                     }
@@ -162,7 +170,11 @@ impl Driver {
         match &mut self.player {
             Mover::Real(_) => Err(CommandError::NotInThisProtocol),
             Mover::Free(world) => world.command(command),
-            Mover::Scenario(player) => player.world_mut().command(command),
+            Mover::Scenario(player) => {
+                player.world_mut().command(command)?;
+                self.is_interrupted |= self.outcome.is_none();
+                Ok(())
+            }
         }
     }
 

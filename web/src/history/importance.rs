@@ -81,13 +81,8 @@ pub fn importance(event: &TraceEvent) -> Importance {
                 Importance::Step
             }
         }
-        TraceEvent::Expected { met, .. } => {
-            if *met {
-                Importance::Small
-            } else {
-                Importance::Highlight
-            }
-        }
+        // A scenario's checks are for its author. Nothing happens in them.
+        TraceEvent::Expected { .. } => Importance::Quiet,
     }
 }
 

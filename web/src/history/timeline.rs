@@ -179,6 +179,11 @@ impl Timeline {
         self.branch.commands.get(..self.applied).unwrap_or_default()
     }
 
+    /// The moment of this branch's first command, which may lie ahead.
+    pub fn first_command_at(&self) -> Option<u64> {
+        self.branch.commands.first().map(|(at, _)| *at)
+    }
+
     /// The digest of this moment. It is kept, to check a later replay.
     pub fn digest(&mut self) -> u64 {
         let digest = self.world().observable_digest();
@@ -276,8 +281,13 @@ impl Timeline {
 
     /// Undoes the last command: a new branch continues from its moment without it. Returns the command.
     pub fn undo(&mut self) -> Option<Command> {
-        let (at, command) = self.commands().last().cloned()?;
-        self.fork_at(at, self.applied - 1);
+        self.undo_from(self.applied.checked_sub(1)?)
+    }
+
+    /// Like [`Timeline::undo`], for the command with this index and all after it.
+    pub fn undo_from(&mut self, index: usize) -> Option<Command> {
+        let (at, command) = self.branch.commands.get(index).cloned()?;
+        self.fork_at(at, index);
         // The event itself is executed again, so that nothing of the command stays in the index.
         self.branch.forget_after(at.saturating_sub(1));
         if at == 0 {

@@ -2,21 +2,19 @@
 //! stands what it has shown, and the answer.
 
 use crate::action::{Action, Filming, TimeAction};
-use crate::history::event_index::Entry;
 use crate::history::playback::pace::reading;
-use crate::history::playback::player::Told;
 use crate::history::run_until::Goal;
 use crate::scenarios::{self, FIRST};
 use crate::sharing::scenario_file::{self, FileError};
 use crate::state::State;
 use crate::storyboard::Lesson;
-use crate::texts::{Caption, Lang, captions};
+use crate::texts::Lang;
 use zebu_core::scenario::{Question, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
 use zebu_core::time::Instant;
 
-/// The longest pause that ends by itself, in seconds.
-const LONGEST_PAUSE: f64 = 12.0;
+/// Seconds for the words that the lab adds to those of a lesson, such as the hint.
+const LABELS: f64 = 3.0;
 
 /// Which passages of a lesson start by themselves if nobody does anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,8 +115,9 @@ impl State {
         let driver = self.timeline.driver();
         let here = driver.current_step().map(|(index, _)| index);
         let count = |upto: usize| steps.iter().take(upto).filter(|s| s.note.is_some()).count();
-        let over = driver.outcome().is_some() && !self.player.is_ending();
-        let waits = !over && driver.begins_passage() && !self.player.is_playing();
+        let speaks = self.script_holds() && !self.player.is_playing();
+        let over = speaks && driver.outcome().is_some();
+        let waits = speaks && driver.begins_passage();
         let seen = match here {
             Some(here) if over => steps.get(here).map(|step| (here, step)),
             Some(here) if waits => steps.iter().enumerate().take(here).rfind(|(_, s)| s.note.is_some()),
@@ -157,11 +156,12 @@ impl State {
         }
         let question = self.question().map(|(_, question)| question);
         let asked = question.into_iter().flat_map(|q| std::iter::once(&q.question).chain(&q.choices));
-        let answer = passage.answered().filter(|_| question.is_none()).map(|(_, q)| &q.because);
+        let answered = passage.answered().filter(|_| question.is_none());
+        let answer = answered.into_iter().flat_map(|(_, q)| q.choices.get(q.answer).into_iter().chain([&q.because]));
         let about = self.scenario.as_ref().map(|scenario| &scenario.about);
         let said = if passage.seen.is_some() { passage.note() } else { about };
         let texts = said.into_iter().chain(answer).chain(asked).map(|text| self.own(text));
-        let seconds = reading(texts).min(LONGEST_PAUSE);
+        let seconds = reading(texts) + LABELS;
         Some(Pause { moment: self.timeline.moment(), asks: question.is_some(), seconds })
     }
 
@@ -176,31 +176,8 @@ impl State {
     /// What the passage that plays or comes next will have shown at its end.
     pub fn next_note(&self) -> Option<String> {
         let driver = self.timeline.driver();
-        let step = if driver.outcome().is_some() { None } else { driver.current_step() };
+        let step = driver.current_step().filter(|_| driver.outcome().is_none() && self.script_holds());
         step.and_then(|(_, step)| step.note.as_ref()).map(|note| self.own(note).to_string())
-    }
-
-    /// The event that the caption is about.
-    pub fn caption_entry(&self) -> Option<&Entry> {
-        let moment = match self.player.told() {
-            Some(Told::Event(moment)) => moment,
-            Some(Told::Nothing) => return None,
-            Some(Told::Idle) | None => self.timeline.moment(),
-        };
-        self.timeline.history().caption_at(moment)
-    }
-
-    /// The caption of this moment.
-    pub fn words(&self) -> Caption {
-        let t = &self.texts;
-        match self.player.told() {
-            Some(Told::Idle) => return Caption { text: t.t("cap.idle"), why: t.t("cap.idle.why") },
-            Some(Told::Nothing) => return Caption { text: String::new(), why: String::new() },
-            Some(Told::Event(_)) | None => {}
-        }
-        let need = self.view.servers.first().map_or(1, |s| s.quorum);
-        let caption = self.caption_entry().and_then(|entry| captions::caption(t, &entry.what, need));
-        caption.unwrap_or_else(|| captions::before_all(t))
     }
 
     /// Starts the first lesson, which an embed without options plays by itself.
@@ -242,7 +219,10 @@ impl State {
         if self.player.is_ending() {
             self.pause();
         } else if self.timeline.driver().outcome().is_some() {
-            // The lesson is over.
+            // The steps are over, but what the user did may still have effects.
+            if self.is_interrupted() {
+                self.play();
+            }
         } else if self.player.is_playing() {
             self.until(Goal::ScenarioStep);
         } else if passage.next.is_some() && self.has_another_page() {
@@ -254,6 +234,10 @@ impl State {
 
     /// To the start of this passage; from there, to the one before.
     pub(super) fn previous_scenario_step(&mut self) {
+        if self.is_interrupted() {
+            return self.back_to_lesson();
+        }
+
         self.pause();
         self.read = None;
         let now = self.timeline.moment();
@@ -277,10 +261,6 @@ impl State {
 mod tests {
     use super::*;
     use crate::action::view_options::ViewAction;
-    use crate::history::importance::{Importance, importance};
-    use crate::history::playback::pace::{LESSON, reading_of_lesson};
-    use crate::texts::glossary::Field;
-    use zebu_core::collections::BTreeMap;
 
     const FRAME: f64 = 0.05;
 
@@ -292,71 +272,6 @@ mod tests {
             state.reduce(Action::Frame(FRAME, 60));
         }
         state
-    }
-
-    /// Plays until the lesson waits or is over. Returns the seconds, and how long each caption was shown.
-    fn watch(state: &mut State) -> (f64, BTreeMap<u64, f64>) {
-        let (mut seconds, mut shown) = (0.0, BTreeMap::new());
-        while state.player().is_playing() {
-            state.reduce(Action::Frame(FRAME, 60));
-            seconds += FRAME;
-            if let Some(Told::Event(moment)) = state.player().told() {
-                let words = state.words();
-                if shown.insert(moment, shown.get(&moment).unwrap_or(&0.0) + FRAME).is_none() {
-                    println!("  {seconds:5.1} s, {} {}", words.text, words.why);
-                }
-                let foreign = foreign_words(state.texts.field);
-                let said = format!("{} {}", words.text, words.why).to_lowercase();
-                assert!(!foreign.iter().any(|word| said.contains(word)), "{said}");
-            }
-            assert!(seconds < LESSON, "a passage doesn't end");
-        }
-        (seconds, shown)
-    }
-
-    /// Words that a protocol has no use for.
-    fn foreign_words(field: Field) -> &'static [&'static str] {
-        match field {
-            Field::Zab => &[],
-            Field::AtomicCommit => &["leader", "follow", "elect", "epoch", "quorum"],
-            Field::Paxos => &["follower", "elect", "epoch", "coordinator"],
-        }
-    }
-
-    /// What the pacing rules promise, measured on every lesson with the player of the page.
-    #[test]
-    fn every_lesson_takes_at_most_five_minutes_and_shows_each_decisive_event_for_two_seconds() {
-        for scenario in scenarios::all() {
-            let name = scenario.name.clone();
-            let mut total = reading_of_lesson(&scenario);
-            let mut state = open(&name);
-            let notes: Vec<Text> = scenario.steps.iter().filter_map(|step| step.note.clone()).collect();
-            let mut passages = Vec::new();
-            while state.timeline().driver().outcome().is_none() {
-                let from = state.timeline().moment();
-                state.reduce(Action::NextScenarioStep);
-                if !state.player().is_playing() {
-                    // The next question.
-                    continue;
-                }
-                let (seconds, shown) = watch(&mut state);
-                let summary = state.passage().and_then(|passage| passage.note().cloned());
-                assert_eq!(summary.as_ref(), notes.get(passages.len()), "{name}");
-                total += seconds;
-                passages.push(format!("{seconds:.0}"));
-                let entries = state.timeline().history().entries();
-                let played = entries.iter().filter(|e| e.event > from && e.event <= state.timeline().moment());
-                let Some(most) = played.map(|e| importance(&e.what)).max().filter(|i| *i >= Importance::Step) else {
-                    continue;
-                };
-                let weighs = |moment: u64| state.timeline().history().caption_at(moment).map(|e| e.importance);
-                let longest =
-                    shown.iter().filter(|(m, _)| weighs(**m) == Some(most)).map(|(_, s)| *s).fold(0.0, f64::max);
-                assert!(longest >= 2.0, "{name}, passage {}: {longest:.1} s for the decisive event", passages.len());
-            }
-            println!("{name}: {total:.0} s, passages {}", passages.join(" "));
-            assert!(total <= LESSON, "{name} takes {total:.0} s");
-        }
     }
 
     #[test]

@@ -4,9 +4,11 @@ pub mod command_input;
 mod error_texts;
 pub mod exercise;
 mod filming;
+mod interruption;
 mod lesson;
 pub mod live;
 mod memory_limit;
+mod narration;
 mod notice;
 mod panels;
 mod reduce;
@@ -28,6 +30,7 @@ use crate::action::view_options::ViewOptions;
 use crate::history::branch_diff::Comparison;
 use crate::history::driver::{Driver, Outcome};
 use crate::history::milestones::Milestone;
+use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunUntil};
 use crate::history::search::Search;
@@ -76,6 +79,8 @@ pub struct TimeState {
 pub struct State {
     timeline: Timeline,
     player: Player,
+    /// The caption of playback outside of a passage, once it has been shown for a frame.
+    commentary: Option<Commentary>,
     /// The picture of the moment.
     pub view: Rc<WorldView>,
     /// The digest of the moment, while paused: it takes too long to compute during playback.
@@ -154,6 +159,7 @@ impl State {
         State {
             timeline,
             player: Player::new(true),
+            commentary: None,
             view,
             digest: None,
             stale: false,
@@ -255,8 +261,7 @@ impl State {
         if self.player.is_playing() && self.stops_at_memory_limit() {
             return true;
         }
-        let told = self.player.told();
-        let frame = self.player.frame(&mut self.timeline, dt, limit);
+        let frame = self.player.frame(&mut self.timeline, &self.texts, dt, limit);
         if frame.rests
             && let Some(live) = self.live()
         {
@@ -269,11 +274,12 @@ impl State {
         }
         self.stale |= frame.moves > 0 || frame.ends_passage;
         if frame.ends_passage {
+            self.begin_captions();
             self.refresh();
         } else if frame.moves > 0 {
             self.fly();
         }
-        frame.moves > 0 || frame.ends_passage || told != self.player.told()
+        frame.moves > 0 || frame.ends_passage
     }
 
     /// Brings the picture up to this moment.
@@ -319,6 +325,7 @@ impl State {
             live.follows = false;
         }
         self.player.set_playing(false);
+        self.begin_captions();
         self.stale = true;
     }
 
@@ -350,6 +357,7 @@ impl State {
         let speed = self.player.speed();
         self.player = Player::new(scenario.is_none());
         self.player.set_speed(speed);
+        self.commentary = None;
         self.texts = Texts::about(self.texts.lang, spec.protocol);
         self.spec = spec;
         self.scenario = scenario;
@@ -462,7 +470,8 @@ impl State {
                     .iter()
                     .map(|r| crate::history::importance::importance(&r.event).seconds())
                     .fold(0.0, f64::max);
-                self.player.disturbed(held);
+                self.player.disturbed(&self.timeline, held);
+                self.commentary = None;
                 self.stale = true;
                 if !self.player.is_playing() {
                     self.refresh();

@@ -22,7 +22,7 @@ impl State {
 
         match action {
             Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
-            Action::Frame(dt, limit) => return self.frame(dt, limit),
+            Action::Frame(dt, limit) => return self.narrated_frame(dt, limit),
 
             Action::Live(action) => return self.reduce_live(action),
             Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
@@ -80,6 +80,7 @@ impl State {
             Action::Continue if self.guide == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),
             Action::PreviousScenarioStep => self.previous_scenario_step(),
+            Action::BackToLesson => self.back_to_lesson(),
             Action::RunToEnd => self.run_to_end(),
 
             Action::Select(id) => self.select(id),
@@ -89,7 +90,7 @@ impl State {
             Action::Hide(panel) => self.panels.close(panel),
             Action::KillSelected => self.kill_or_restart_selected(),
             Action::FreezeSelected => self.pause_or_resume_selected(),
-            Action::Language(lang) => self.texts = Texts::about(lang, self.spec.protocol),
+            Action::Language(lang) => self.change_language(lang),
             Action::ToggleTheme(system_is_dark) => self.toggle_theme(system_is_dark),
             Action::StageMode => self.stage_mode = !self.stage_mode,
             Action::Tools => self.tools = !self.tools,

@@ -1,6 +1,7 @@
 //! The first screen: an ordinary run of free mode, in which the page has client A write again and again.
 
 use crate::action::{Action, Highlight, View};
+use crate::history::playback::pace::reading;
 use crate::state::State;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::WorldSpec;
@@ -42,6 +43,8 @@ pub struct Welcome {
     rest: f64,
     /// Seconds since the visitor's last action.
     unattended: f64,
+    /// Seconds for which the current election has been shown.
+    electing: f64,
     written_at: Instant,
     /// When the visitor last gave a command.
     disturbed_at: Option<Instant>,
@@ -137,11 +140,15 @@ impl State {
             return true;
         }
 
+        welcome.electing = if situation == Situation::Electing { welcome.electing + seconds } else { 0.0 };
         let now = self.view.at.0;
         let is_overdue = is_waiting && now > welcome.written_at.0 + OVERDUE;
         let pace = match situation {
             _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + LONGEST_RECOVERY) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
+            Situation::Electing if welcome.electing < reading([self.texts.t("welcome.electing").as_str()]) => {
+                USUAL_PACE
+            }
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) | Situation::NoQuorum => USUAL_PACE,

@@ -30,9 +30,6 @@ const KEY: u64 = 100;
 /// The most pictures that wait for the encoder: each needs some megabytes.
 const WAITING: usize = 4;
 
-/// The most seconds for a summary.
-const LONGEST_PAUSE: f64 = 5.0;
-
 /// How good still pictures are, 0 to 1. At 1 they would be lossless, which films do not know.
 const QUALITY: f64 = 0.88;
 
@@ -121,7 +118,7 @@ impl Film {
             self.summary = (summary.to_string(), 0);
         }
         self.summary.1 += 1;
-        !summary.is_empty() && f64::from(self.summary.1) * STEP <= reading([summary]).min(LONGEST_PAUSE)
+        !summary.is_empty() && f64::from(self.summary.1) * STEP <= reading([summary])
     }
 
     /// Playback stands where the next picture is to be taken: of the stage, and of these words.

@@ -6,6 +6,7 @@
 use crate::history::ahead::Ahead;
 use crate::history::importance::{Importance, importance};
 use crate::history::timeline::Timeline;
+use crate::texts::{Texts, captions};
 use std::cmp::Reverse;
 use std::mem::{Discriminant, discriminant};
 use std::ops::Range;
@@ -17,14 +18,19 @@ use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::protocol::StepKind;
 use zebu_core::time::Instant;
 
-/// The longest time that a lesson takes if somebody only reads and presses Next, in seconds at normal speed.
-pub const LESSON: f64 = 300.0;
+/// Seconds that the passages of a lesson share, at normal speed.
+const ALL_PASSAGES: f64 = 100.0;
 
-/// The limits of what a passage may take of it. Long lessons have shorter passages.
-const PASSAGE: (f64, f64) = (5.0, 24.0);
+/// The limits of one passage's share. Only the caption of its decisive event can make it longer.
+const PASSAGE: (f64, f64) = (9.0, 20.0);
 
-/// Seconds for which the decisive event of a passage stays on the screen.
-const DECISIVE: f64 = 3.2;
+/// Seconds for a word (200 a minute), for a Chinese character (300 a minute), and to notice a new text.
+const WORD: f64 = 0.3;
+const CHARACTER: f64 = 0.2;
+const GLANCE: f64 = 0.6;
+
+/// The most seconds for routine messages between two captions, unless the first caption needs more.
+const ROUTINE: f64 = 3.0;
 
 /// Seconds of playback time that a message takes from server to server at normal speed.
 pub(super) const FLIGHT: f64 = 0.95;
@@ -41,8 +47,8 @@ const SLOWEST: f64 = 2.5;
 /// Seconds that an event may stay longer than necessary because messages are still in transit.
 const SLACK: f64 = 1.2;
 
-/// Simulated microseconds without any event from which on the caption says so, and the seconds that they take.
-const IDLE: (f64, f64, f64) = (400_000.0, 1.0, 1.5);
+/// Simulated microseconds without any event from which on the caption says so.
+const IDLE: f64 = 400_000.0;
 
 /// Simulated microseconds within which the same step of another server is a repetition.
 const REPEATS: u64 = 1_000_000;
@@ -50,10 +56,28 @@ const REPEATS: u64 = 1_000_000;
 /// The most moves of one look ahead.
 const FARTHEST: usize = 20_000;
 
-/// Seconds to read texts: a fixed part, and a part for each letter. A Chinese character counts like three letters.
+/// Seconds to read texts that appear together.
 pub fn reading<'a>(texts: impl IntoIterator<Item = &'a str>) -> f64 {
-    let letters: usize = texts.into_iter().flat_map(str::chars).map(|c| if c.is_ascii() { 1 } else { 3 }).sum();
-    if letters == 0 { 0.0 } else { 2.0 + letters as f64 * 0.05 }
+    let is_chinese = |letter: char| letter >= '\u{2e80}';
+    let (mut words, mut characters) = (0, 0);
+    for text in texts {
+        words += text.split(is_chinese).flat_map(str::split_whitespace).count();
+        characters += text.matches(is_chinese).count();
+    }
+    if words + characters == 0 { 0.0 } else { GLANCE + words as f64 * WORD + characters as f64 * CHARACTER }
+}
+
+/// Seconds to read the caption of an event, with or without its reason.
+pub fn reading_of_event(texts: &Texts, event: &TraceEvent, with_reason: bool) -> f64 {
+    // The size of a quorum is one word, whatever it is.
+    let Some(caption) = captions::caption(texts, event, 2) else { return 0.0 };
+    reading([caption.text.as_str(), if with_reason { &caption.why } else { "" }])
+}
+
+/// About how many seconds a lesson takes for somebody who reads and watches all of it.
+pub fn seconds_of_lesson(scenario: &Scenario) -> f64 {
+    // Many passages need less than their share.
+    reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * 0.75
 }
 
 /// Seconds to read everything that a lesson shows between its passages, in the language that takes longer.
@@ -71,10 +95,13 @@ pub fn reading_of_lesson(scenario: &Scenario) -> f64 {
     in_language(|text| &text.en).max(in_language(|text| &text.zh))
 }
 
-/// The most seconds for one passage, so that the whole lesson stays within [`LESSON`].
+fn passages(scenario: &Scenario) -> f64 {
+    scenario.steps.iter().filter(|step| step.note.is_some()).count().max(1) as f64
+}
+
+/// The most seconds for one passage.
 fn limit(scenario: &Scenario) -> f64 {
-    let passages = scenario.steps.iter().filter(|step| step.note.is_some()).count().max(1);
-    ((LESSON * 0.95 - reading_of_lesson(scenario)) / passages as f64).clamp(PASSAGE.0, PASSAGE.1)
+    (ALL_PASSAGES / passages(scenario)).clamp(PASSAGE.0, PASSAGE.1)
 }
 
 /// The way to the next move.
@@ -96,6 +123,8 @@ pub struct Pace {
     from: u64,
     ways: Vec<Way>,
     shown: Vec<u64>,
+    /// The moment of the only event whose caption also gives the reason.
+    pub decisive: Option<u64>,
     /// Seconds for which the picture stands still after the last move.
     pub end: f64,
 }
@@ -125,6 +154,9 @@ struct Event {
     first: bool,
     /// Another server has just done the same.
     repeats: bool,
+    /// Seconds to read its caption.
+    seconds: f64,
+    seconds_with_reason: f64,
 }
 
 impl Event {
@@ -164,6 +196,8 @@ pub struct Preview {
     limit: f64,
     /// Seconds that the current caption still needs.
     hold: f64,
+    /// Seconds to read that time passes.
+    idle: f64,
     /// Microseconds that a message usually takes.
     latency: f64,
     /// The kinds of events so far. For each the server that it last concerned, and when.
@@ -173,13 +207,14 @@ pub struct Preview {
 
 impl Preview {
     /// Starts at the current moment. The current caption has to stay for `hold` seconds.
-    pub fn new(timeline: &Timeline, hold: f64) -> Preview {
+    pub fn new(timeline: &Timeline, texts: &Texts, hold: f64) -> Preview {
         let latency = timeline.world().spec().latency;
         Preview {
             ahead: timeline.ahead(),
             from: timeline.moment(),
             limit: timeline.driver().scenario().map_or(PASSAGE.1, limit),
             hold,
+            idle: reading([texts.t("cap.idle").as_str()]),
             latency: (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64,
             kinds: Vec::new(),
             moves: Vec::new(),
@@ -187,7 +222,7 @@ impl Preview {
     }
 
     /// Looks so many moves further. Returns the pace once the end of the passage is reached.
-    pub fn advance(&mut self, moves: usize) -> Option<Pace> {
+    pub fn advance(&mut self, texts: &Texts, moves: usize) -> Option<Pace> {
         for _ in 0..moves {
             let (before, busy) = (self.ahead.driver().world().now(), self.ahead.is_busy());
             let Some((moved, records)) = self.ahead.step() else { return Some(self.pace()) };
@@ -195,7 +230,7 @@ impl Preview {
             let gap = now.0.saturating_sub(before.0) as f64;
             let flow = gap / self.latency * FLIGHT;
             let flow = if busy { flow.min(LONGEST) } else { (flow * 0.4).min(QUIET) };
-            let event = self.event(&records);
+            let event = self.event(texts, &records);
             self.moves.push(Move { at: now.0 as f64, gap, flow, busy, event });
             let over = moved.starts_step || self.ahead.driver().outcome().is_some();
             if over || self.moves.len() >= FARTHEST {
@@ -206,19 +241,26 @@ impl Preview {
     }
 
     /// The event that the caption of a move would be about.
-    fn event(&mut self, records: &[TraceRecord]) -> Option<Event> {
+    fn event(&mut self, texts: &Texts, records: &[TraceRecord]) -> Option<Event> {
         let told = records.iter().filter(|r| importance(&r.event) >= Importance::Step);
         let record = told.max_by_key(|r| importance(&r.event))?;
         let (kind, server) = (kind(&record.event), acting(&record.event));
-        let weight = weight(&record.event);
+        let event = Event {
+            weight: weight(&record.event),
+            first: true,
+            repeats: false,
+            seconds: reading_of_event(texts, &record.event, false),
+            seconds_with_reason: reading_of_event(texts, &record.event, true),
+        };
+
         let Some(known) = self.kinds.iter_mut().find(|(other, ..)| *other == kind) else {
             self.kinds.push((kind, server, record.at));
-            return Some(Event { weight, first: true, repeats: false });
+            return Some(event);
         };
         let soon = record.at.0.saturating_sub(known.2.0) < REPEATS;
         let repeats = soon && server.is_some() && server != known.1;
         (known.1, known.2) = (server, record.at);
-        Some(Event { weight, first: false, repeats })
+        Some(Event { first: false, repeats, ..event })
     }
 
     fn pace(&self) -> Pace {
@@ -251,8 +293,14 @@ impl Preview {
         }
         let shown = shown(fits);
         let (ways, end) = self.ways(&shown, decisive);
-        let shown = shown.into_iter().map(|i| self.from + i as u64 + 1).collect();
-        Pace { from: self.from, ways, shown, end }
+        let moment = |index: usize| self.from + index as u64 + 1;
+        Pace {
+            from: self.from,
+            ways,
+            shown: shown.into_iter().map(moment).collect(),
+            decisive: decisive.map(moment),
+            end,
+        }
     }
 
     /// How the moves follow each other if these events get a caption, and the seconds after the last one.
@@ -269,10 +317,8 @@ impl Preview {
             }
             self.time(&self.part(start..end, hold), &mut ways);
             start = end;
-            hold = next.and_then(|i| self.moves[i].event).map_or(0.0, |event| seconds_of(event.weight));
-            if next.is_some() && next == decisive {
-                hold = DECISIVE;
-            }
+            let event = next.and_then(|i| self.moves[i].event);
+            hold = event.map_or(0.0, |event| if next == decisive { event.seconds_with_reason } else { event.seconds });
         }
         (ways, 0.0)
     }
@@ -282,7 +328,7 @@ impl Preview {
         let first = moves.clone().find(quiet).unwrap_or(moves.end);
         let last = moves.clone().rfind(quiet).map_or(first, |i| i + 1);
         let passed: f64 = (first..last).filter(quiet).map(|i| self.moves[i].gap).sum();
-        let (first, last) = if passed < IDLE.0 { (moves.end, moves.end) } else { (first, last) };
+        let (first, last) = if passed < IDLE { (moves.end, moves.end) } else { (first, last) };
         Part { told: moves.start..first, idle: first..last, rest: last..moves.end, hold }
     }
 
@@ -296,10 +342,10 @@ impl Preview {
             }
         };
         let told = flow(&part.told);
-        let glide = told.min(part.hold + SLACK).max(part.hold.min(told * SLOWEST));
+        let glide = told.min(ROUTINE.max(part.hold + SLACK)).max(part.hold.min(told * SLOWEST));
         stretch(&part.told, glide, false);
         if !part.idle.is_empty() {
-            stretch(&part.idle, flow(&part.idle).clamp(IDLE.1, IDLE.2), true);
+            stretch(&part.idle, self.idle, true);
             stretch(&part.rest, flow(&part.rest).min(LONGEST), true);
         }
         if let Some(way) = ways.get_mut(part.told.start) {
@@ -334,9 +380,4 @@ fn weight(event: &TraceEvent) -> u8 {
             Importance::Highlight => 6,
         },
     }
-}
-
-/// Seconds to read the caption of an event.
-fn seconds_of(weight: u8) -> f64 {
-    if weight <= 2 { 1.8 } else { 2.3 }
 }

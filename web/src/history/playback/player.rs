@@ -3,8 +3,9 @@
 //! screen, and quiet time is skipped. In lessons, [`pace`](crate::history::playback::pace) knows more about it.
 
 use crate::history::importance::{Importance, importance};
-use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET};
+use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET, reading_of_event};
 use crate::history::timeline::{StepResult, Timeline};
+use crate::texts::Texts;
 use zebu_core::time::Instant;
 
 /// How many more moves a frame may look at than it may make.
@@ -32,11 +33,13 @@ struct Gap {
     idle: bool,
 }
 
-/// What the caption of a lesson is about while it plays.
+/// What the caption is about during playback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Told {
     /// The event at this moment.
     Event(u64),
+    /// The same, with its reason.
+    Explained(u64),
     /// Nothing has happened for a while.
     Idle,
     /// A passage has just begun, and nothing has happened in it.
@@ -59,10 +62,8 @@ pub struct Player {
     /// The pace of the current passage of a lesson, and the look ahead that finds it.
     pace: Option<Pace>,
     preview: Option<Preview>,
-    /// The event that has the caption.
-    told: Option<u64>,
-    /// It belongs to the passage before.
-    is_old: bool,
+    /// What the caption of the passage is about.
+    told: Told,
     /// The passage is over: playback time until that is said.
     ending: Option<f64>,
 }
@@ -91,8 +92,7 @@ impl Player {
             skipped: 0,
             pace: None,
             preview: None,
-            told: None,
-            is_old: false,
+            told: Told::Nothing,
             ending: None,
         }
     }
@@ -129,15 +129,9 @@ impl Player {
         self.ending.is_some()
     }
 
-    /// What the caption is about while a lesson plays; `None` if it is simply about the last event.
-    pub fn told(&self) -> Option<Told> {
-        let idle = self.gap.is_some_and(|gap| gap.idle && gap.gone >= gap.still);
-        match self.told {
-            _ if self.playing && self.is_old && self.ending.is_none() => Some(Told::Nothing),
-            Some(_) if self.playing && idle => Some(Told::Idle),
-            Some(moment) if self.playing => Some(Told::Event(moment)),
-            _ => None,
-        }
+    /// What the caption is about while a passage of a lesson plays.
+    pub fn told(&self) -> Told {
+        self.told
     }
 
     /// Sets the speed, within its limits.
@@ -163,20 +157,24 @@ impl Player {
         self.held = 0.0;
         self.skipped = 0;
         self.head = micros(timeline.world().now());
-        self.forget_pace();
-        self.is_old = timeline.driver().begins_passage() && timeline.world().now() > Instant(0);
+        self.plan_again(timeline);
     }
 
     /// To be called after a command: messages may be due at another time now.
-    pub fn disturbed(&mut self, held: f64) {
-        self.gap = None;
+    pub fn disturbed(&mut self, timeline: &Timeline, held: f64) {
         self.held = held;
-        self.forget_pace();
-        self.is_old = false;
+        self.ending = None;
+        self.plan_again(timeline);
     }
 
-    fn forget_pace(&mut self) {
-        (self.pace, self.preview, self.told) = (None, None, None);
+    /// Forgets the pace of the passage. The new one begins with time to read about the last event.
+    pub fn plan_again(&mut self, timeline: &Timeline) {
+        (self.gap, self.pace, self.preview) = (None, None, None);
+
+        let moment = timeline.moment();
+        let follows_command = timeline.commands().last().is_some_and(|(at, _)| *at == moment);
+        let is_old = timeline.driver().begins_passage() && timeline.world().now() > Instant(0) && !follows_command;
+        self.told = if is_old { Told::Nothing } else { Told::Event(moment) };
     }
 
     /// One move at once.
@@ -189,7 +187,7 @@ impl Player {
     }
 
     /// Advances playback by `dt` seconds. Makes at most `limit` moves, so that the page stays responsive at any speed.
-    pub fn frame(&mut self, timeline: &mut Timeline, dt: f64, limit: usize) -> Frame {
+    pub fn frame(&mut self, timeline: &mut Timeline, texts: &Texts, dt: f64, limit: usize) -> Frame {
         let mut frame = Frame::default();
         if let Some((_, gone)) = &mut self.glide {
             *gone += dt;
@@ -200,7 +198,7 @@ impl Player {
         if !self.playing {
             // While somebody reads, there is time to look at the next passage.
             if timeline.driver().begins_passage() {
-                self.knows_pace(timeline, limit);
+                self.knows_pace(timeline, texts, limit);
             }
             return frame;
         }
@@ -213,7 +211,7 @@ impl Player {
             }
             return frame;
         }
-        if !self.knows_pace(timeline, limit) {
+        if !self.knows_pace(timeline, texts, limit) {
             return frame;
         }
         while frame.moves < limit {
@@ -227,6 +225,9 @@ impl Player {
                     self.gap.insert(gap)
                 }
             };
+            if gap.idle && gap.gone + left >= gap.still {
+                self.told = Told::Idle;
+            }
             if gap.gone + left < gap.still + gap.show {
                 gap.gone += left;
                 let share = if gap.gone > gap.still { (gap.gone - gap.still) / gap.show } else { 0.0 };
@@ -247,11 +248,12 @@ impl Player {
             if self.held > 0.0 || timeline.is_busy() {
                 self.skipped = 0;
             }
-            if self.pace.as_ref().is_some_and(|pace| pace.shows(timeline.moment())) {
-                (self.told, self.is_old) = (Some(timeline.moment()), false);
+            let moment = timeline.moment();
+            if let Some(pace) = self.pace.as_ref().filter(|pace| pace.shows(moment)) {
+                self.told = if pace.decisive == Some(moment) { Told::Explained(moment) } else { Told::Event(moment) };
             }
             if happened.moved.starts_step || timeline.driver().outcome().is_some() != was_over {
-                (self.held, self.is_old) = (0.0, timeline.driver().begins_passage());
+                self.held = 0.0;
                 self.ending = self.pace.take().map(|pace| pace.end).filter(|seconds| *seconds > 0.0);
                 if self.ending.is_none() {
                     self.set_playing(false);
@@ -264,18 +266,21 @@ impl Player {
     }
 
     /// Whether it is known how fast to play. A passage of a lesson is looked at before, a part in each frame.
-    fn knows_pace(&mut self, timeline: &Timeline, limit: usize) -> bool {
+    fn knows_pace(&mut self, timeline: &Timeline, texts: &Texts, limit: usize) -> bool {
         if timeline.driver().scenario().is_none() || timeline.driver().outcome().is_some() {
-            self.forget_pace();
+            (self.pace, self.preview) = (None, None);
             return true;
         }
         if self.pace.as_ref().is_some_and(|pace| pace.after(timeline.moment()).is_some()) {
             return true;
         }
-        let preview = self.preview.get_or_insert_with(|| Preview::new(timeline, self.held));
-        self.pace = preview.advance(limit.saturating_mul(LOOK_AHEAD));
+
+        let last = timeline.history().caption_at(timeline.moment()).filter(|_| self.told != Told::Nothing);
+        let hold = last.map_or(0.0, |entry| reading_of_event(texts, &entry.what, false));
+        let preview = self.preview.get_or_insert_with(|| Preview::new(timeline, texts, hold));
+        self.pace = preview.advance(texts, limit.saturating_mul(LOOK_AHEAD));
         if self.pace.is_some() {
-            (self.preview, self.told) = (None, Some(timeline.moment()));
+            self.preview = None;
         }
         self.pace.is_some()
     }
@@ -322,7 +327,14 @@ fn micros(at: Instant) -> f64 {
 mod tests {
     use super::*;
     use crate::history::driver::Driver;
+    use crate::texts::Lang;
+    use std::rc::Rc;
     use zebu_core::sim::WorldSpec;
+
+    fn english() -> Rc<Texts> {
+        thread_local!(static TEXTS: Rc<Texts> = Texts::load(Lang::En));
+        TEXTS.with(Rc::clone)
+    }
 
     fn fresh() -> (Player, Timeline) {
         (Player::new(true), Timeline::new(Driver::free(WorldSpec::default())))
@@ -332,7 +344,7 @@ mod tests {
     fn play(player: &mut Player, timeline: &mut Timeline, seconds: f64) -> usize {
         let mut moves = 0;
         for _ in 0..(seconds * 60.0) as usize {
-            moves += player.frame(timeline, 1.0 / 60.0, 60).moves;
+            moves += player.frame(timeline, &english(), 1.0 / 60.0, 60).moves;
         }
         moves
     }
@@ -344,7 +356,7 @@ mod tests {
         let mut clock = 0.0;
         while clock < 30.0 {
             let before = timeline.history().entries().len();
-            player.frame(&mut timeline, 1.0 / 60.0, 60);
+            player.frame(&mut timeline, &english(), 1.0 / 60.0, 60);
             clock += 1.0 / 60.0;
             for e in &timeline.history().entries()[before..] {
                 if e.importance >= Importance::Turn && seen.last().is_none_or(|(_, t)| *t != clock) {
@@ -365,7 +377,7 @@ mod tests {
             let (mut player, mut timeline) = fresh();
             player.set_speed(speed);
             while timeline.moment() < 200 {
-                player.frame(&mut timeline, 0.1, 60);
+                player.frame(&mut timeline, &english(), 0.1, 60);
             }
             timeline.seek(200);
             ends.push(timeline.world().digest());
@@ -401,7 +413,7 @@ mod tests {
         let (mut player, mut timeline) = fresh();
         let mut last = 0.0;
         for _ in 0..1200 {
-            player.frame(&mut timeline, 1.0 / 60.0, 60);
+            player.frame(&mut timeline, &english(), 1.0 / 60.0, 60);
             assert!(player.head() >= last);
             last = player.head();
             if let Some(next) = timeline.world().next_event_time() {

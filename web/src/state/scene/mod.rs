@@ -102,7 +102,7 @@ impl State {
         }
 
         // After a command, the story is the user's.
-        let highlights = self.timeline.commands().is_empty();
+        let highlights = self.timeline.commands().is_empty() && !self.is_interrupted();
         self.view_options.highlight = if highlights { show.highlight.clone() } else { Highlight::default() };
     }
 
