@@ -15,6 +15,7 @@ pub mod protocol_comparison;
 pub mod root;
 pub mod scenarios;
 pub mod scene;
+pub mod server_settings;
 pub mod sharing;
 pub mod state;
 pub mod storyboard;

@@ -38,7 +38,7 @@ pub fn parse(search: &str) -> Query {
             "lang" => query.lang = Some(value.to_string()).filter(|v| !v.is_empty()),
             "scenario" => scenario = value,
             "run" => run = value,
-            "seed" | "servers" | "observers" | "step" | "paused" => settings.push(pair),
+            "seed" | "servers" | "observers" | "step" | "v" | "paused" => settings.push(pair),
             _ => {}
         }
     }

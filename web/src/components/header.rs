@@ -6,9 +6,9 @@ use crate::components::dialogs::Help;
 use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::{Button, icons};
+use crate::server_settings::new_world;
 use crate::{browser, scenarios};
 use yew::prelude::*;
-use zebu_core::sim::WorldSpec;
 
 /// The part of the lab that a page belongs to.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
     let dialog = match *dialog {
         Some(Dialog::Help) => html! { <Help/> },
         Some(Dialog::Scenarios) => html! { <Scenarios complete={scenarios::are_complete()} current={None::<String>}/> },
-        Some(Dialog::Setup) => html! { <Setup spec={WorldSpec::default()}/> },
+        Some(Dialog::Setup) => html! { <Setup spec={new_world()}/> },
         Some(Dialog::Share | Dialog::Branches) | None => html! {},
     };
     let close = send.clone();

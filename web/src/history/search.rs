@@ -1,6 +1,7 @@
 //! Searches for the shortest run that violates an invariant. It starts from an idle ensemble and tries commands in all
 //! orders, one candidate at a time, so that the page stays responsive. The search is bounded.
 
+use crate::server_settings::new_world;
 use std::collections::VecDeque;
 use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
@@ -54,7 +55,7 @@ const CALM: u64 = 3000;
 impl Search {
     /// Starts a search with a broken rule; `None` if such an ensemble is never idle.
     pub fn new(servers: u32, seed: u64, broken: Option<BrokenRule>) -> Option<Search> {
-        let spec = WorldSpec { servers, seed, broken, ..WorldSpec::default() };
+        let spec = WorldSpec { servers, seed, broken, ..new_world() };
         let mut calm = World::new(spec.clone());
         while !calm.is_agreed() {
             calm.step()?;

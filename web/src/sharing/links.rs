@@ -2,6 +2,7 @@
 
 use crate::action::view_options::Places;
 use crate::scenarios;
+use crate::server_settings::Edition;
 use crate::sharing::address::{FURTHEST, OBSERVERS, SERVERS};
 use crate::sharing::run_text::Run;
 use crate::texts::protocols::PROTOCOLS;
@@ -15,33 +16,46 @@ pub fn short(run: &Run) -> Option<String> {
     if !plain || run.places != Places::default() || run.moment > FURTHEST {
         return None;
     }
+
+    [Edition::Second, Edition::First].into_iter().find_map(|edition| in_edition(run, edition))
+}
+
+/// The short address, if the run has the settings of this edition.
+fn in_edition(run: &Run, edition: Edition) -> Option<String> {
     let spec = &run.spec;
     let mut settings = Vec::new();
     let (path, usual) = match &run.scenario {
-        Some(name) => (format!("s/{name}"), scenarios::find(name)?.world),
+        Some(name) => (format!("s/{name}"), edition.lesson_world(&scenarios::find(name)?)),
         None => {
-            let usual = WorldSpec { servers: spec.servers, observers: spec.observers, ..WorldSpec::default() };
+            let usual = edition.free_world(spec.protocol);
             let known = (SERVERS.0..=SERVERS.1).contains(&spec.servers) && spec.observers <= OBSERVERS;
             let (protocol, _) = PROTOCOLS.iter().find(|(_, protocol)| known && *protocol == spec.protocol)?;
             settings.push(format!("servers={}", spec.servers));
             if spec.observers > 0 {
                 settings.push(format!("observers={}", spec.observers));
             }
-            if spec.protocol != usual.protocol {
+            if !spec.protocol.is_zookeeper() {
                 settings.push(format!("protocol={protocol}"));
             }
-            (String::new(), WorldSpec { protocol: spec.protocol, ..usual })
+            (String::new(), WorldSpec { servers: spec.servers, observers: spec.observers, ..usual })
         }
     };
     if *spec != (WorldSpec { seed: spec.seed, trace: spec.trace, ..usual.clone() }) {
         return None;
     }
-    if spec.seed != usual.seed {
+
+    let names_seed = spec.seed != usual.seed;
+    if names_seed {
         settings.push(format!("seed={}", spec.seed));
     }
-    if run.moment > 0 {
+    // Without a step, the address could begin a new run.
+    if run.moment > 0 || edition == Edition::First {
         settings.push(format!("step={}", run.moment));
     }
+    if edition == Edition::Second && spec.protocol.is_zookeeper() && (names_seed || run.moment > 0) {
+        settings.push("v=2".into());
+    }
+
     let question_mark = if settings.is_empty() { "" } else { "?" };
     Some(format!("#/{path}{question_mark}{}", settings.join("&")))
 }
@@ -129,6 +143,9 @@ mod tests {
         for hash in [
             "#/s/leader-crash?step=300",
             "#/s/leader-crash?seed=9&step=120",
+            "#/s/lock-queue?step=120&v=2",
+            "#/?step=120&v=2",
+            "#/?step=0",
             "#/?servers=3&observers=1&seed=7&step=200",
             "#/?servers=5&protocol=paxos&step=50",
         ] {

@@ -5,12 +5,12 @@ use crate::action::{Action, Filming, TimeAction};
 use crate::history::playback::pace::reading;
 use crate::history::run_until::Goal;
 use crate::scenarios::{self, FIRST};
+use crate::server_settings::new_world;
 use crate::sharing::scenario_file::{self, FileError};
 use crate::state::State;
 use crate::storyboard::Lesson;
 use crate::texts::Lang;
 use zebu_core::scenario::{Question, Step, StepAction, Text};
-use zebu_core::sim::WorldSpec;
 use zebu_core::time::Instant;
 
 /// Seconds for the words that the lab adds to those of a lesson, such as the hint.
@@ -182,7 +182,7 @@ impl State {
 
     /// Starts the first lesson, which an embed without options plays by itself.
     pub(super) fn open(&mut self) {
-        let Some(lesson) = scenarios::lesson(FIRST) else { return self.begin(WorldSpec::default(), None) };
+        let Some(lesson) = scenarios::lesson(FIRST) else { return self.begin(new_world(), None) };
         self.begin(lesson.scenario.world.clone(), Some(lesson));
         self.lead_in();
         self.guide = Guide::All;

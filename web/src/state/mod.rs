@@ -15,11 +15,14 @@ mod reduce;
 mod runs;
 mod scene;
 #[cfg(test)]
+mod settings_tests;
+#[cfg(test)]
 mod tests;
 mod time_travel;
 mod welcome;
 
 use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
+use crate::server_settings::new_world;
 use lesson::Guide;
 pub use lesson::Pause;
 pub use notice::Notice;
@@ -153,7 +156,7 @@ const STILL: f64 = 0.12;
 impl State {
     /// The page as it opens: free mode, playing.
     pub fn new(lang: Lang) -> State {
-        let spec = WorldSpec::default();
+        let spec = new_world();
         let timeline = Timeline::new(Driver::free(spec.clone()));
         let view = Rc::new(timeline.world().view());
         State {
@@ -395,7 +398,7 @@ impl State {
         match saved {
             Ok(route) => self.go(route),
             Err(what) => {
-                self.begin(WorldSpec::default(), None);
+                self.begin(new_world(), None);
                 self.notify("err.link", vec![("what", what)]);
             }
         }
@@ -405,22 +408,22 @@ impl State {
         let settings = route.settings;
         match route.scenario {
             None => {
+                let usual = settings.edition.free_world(settings.protocol);
                 let spec = WorldSpec {
-                    servers: settings.servers.unwrap_or(WorldSpec::default().servers),
+                    servers: settings.servers.unwrap_or(usual.servers),
                     observers: settings.observers.unwrap_or(0),
-                    protocol: settings.protocol,
-                    seed: settings.seed.unwrap_or(WorldSpec::default().seed),
-                    ..WorldSpec::default()
+                    seed: settings.seed.unwrap_or(usual.seed),
+                    ..usual
                 };
                 self.begin(spec, None);
             }
             Some(name) => match scenarios::lesson(&name) {
                 Some(lesson) => {
-                    let seed = settings.seed.unwrap_or(lesson.scenario.world.seed);
-                    self.begin(WorldSpec { seed, ..lesson.scenario.world.clone() }, Some(lesson));
+                    let usual = settings.edition.lesson_world(&lesson.scenario);
+                    self.begin(WorldSpec { seed: settings.seed.unwrap_or(usual.seed), ..usual }, Some(lesson));
                 }
                 None => {
-                    self.begin(WorldSpec::default(), None);
+                    self.begin(new_world(), None);
                     self.notify("err.scenario", vec![("name", name)]);
                     return;
                 }

@@ -6,6 +6,7 @@ use crate::action::TreeAction;
 use crate::action::view_options::ViewAction;
 use crate::history::run_until::Goal;
 use crate::history::search::Search;
+use crate::server_settings::{Edition, new_world};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
 use crate::texts::Texts;
 use zebu_core::config::BrokenRule;
@@ -69,13 +70,14 @@ impl State {
             Action::Members { join, leave } => self.change_members(join, leave),
 
             Action::Setup { servers, observers, seed, broken, protocol, reconfig } => {
-                self.set_up(WorldSpec { servers, observers, seed, broken, protocol, reconfig, ..WorldSpec::default() })
+                let usual = Edition::default().free_world(protocol);
+                self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual })
             }
             Action::Reset => self.reset(),
             Action::Route(hash) => self.route(&hash),
             Action::Scenario(name) => self.choose_scenario(name),
             Action::Leave if self.welcome.is_some() => self.leave_welcome(),
-            Action::Leave => self.begin(WorldSpec::default(), None),
+            Action::Leave => self.begin(new_world(), None),
             Action::NextScenarioStep => self.next_scenario_step(),
             Action::Continue if self.guide == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),

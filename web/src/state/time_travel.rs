@@ -7,6 +7,7 @@ use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunResult, RunUntil};
 use crate::history::timeline::Timeline;
 use crate::scenarios;
+use crate::server_settings::new_world;
 use crate::sharing::address::{Route, SavedRun, Settings};
 use crate::sharing::export;
 use crate::sharing::run_text::{Bookmark, Run, RunError};
@@ -317,8 +318,8 @@ impl State {
         match error {
             RunError::Version { theirs, scenario, seed } => {
                 let scenario = scenario.and_then(|name| scenarios::lesson(&name));
-                let seed = seed.unwrap_or(WorldSpec::default().seed);
-                let spec = scenario.as_ref().map_or_else(WorldSpec::default, |lesson| lesson.scenario.world.clone());
+                let seed = seed.unwrap_or(new_world().seed);
+                let spec = scenario.as_ref().map_or_else(new_world, |lesson| lesson.scenario.world.clone());
                 self.begin(WorldSpec { seed, ..spec }, scenario);
                 self.pause();
                 self.notify("sh.version", vec![("theirs", theirs)]);

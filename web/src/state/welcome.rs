@@ -2,9 +2,9 @@
 
 use crate::action::{Action, Highlight, View};
 use crate::history::playback::pace::reading;
+use crate::server_settings::new_world;
 use crate::state::State;
 use zebu_core::id::{Epoch, ServerId};
-use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::{ClientView, DisplayState, ServerView};
 use zebu_core::time::Instant;
@@ -69,7 +69,7 @@ pub enum Situation {
 impl State {
     /// Opens the first screen, after the election and the first writes.
     pub(super) fn open_welcome(&mut self) {
-        self.begin(WorldSpec::default(), None);
+        self.begin(new_world(), None);
         self.player.set_speed(0);
         self.view_options.view = View::Servers;
         self.view_options.highlight = Highlight { znodes: vec![ZNODE.into()], ..Highlight::default() };
@@ -128,7 +128,7 @@ impl State {
     /// A frame of the first screen. Returns whether anything has changed.
     pub(super) fn welcome_frame(&mut self, seconds: f64, limit: usize) -> bool {
         let situation = self.situation();
-        let is_waiting = self.writer().is_some_and(|writer| !writer.connected || writer.waiting.is_some());
+        let is_away = self.writer().is_some_and(|writer| !writer.connected);
         let is_pending = self.writer().is_some_and(|writer| writer.waiting.is_some());
         let Some(welcome) = self.welcome.as_mut().filter(|_| self.player.is_playing()) else {
             return self.frame(seconds, limit);
@@ -142,7 +142,7 @@ impl State {
 
         welcome.electing = if situation == Situation::Electing { welcome.electing + seconds } else { 0.0 };
         let now = self.view.at.0;
-        let is_overdue = is_waiting && now > welcome.written_at.0 + OVERDUE;
+        let is_overdue = is_away || (is_pending && now > welcome.written_at.0 + OVERDUE);
         let pace = match situation {
             _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + LONGEST_RECOVERY) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,

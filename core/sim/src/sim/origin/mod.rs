@@ -47,6 +47,7 @@ impl World {
             fidelity: Fidelity::Types,
             settles_early: true,
             first_vote: FirstVote::Present,
+            history_from_disk: true,
             ..WorldSpec::default()
         };
         // Otherwise TTL znodes would be deleted as ephemeral znodes without a session.
