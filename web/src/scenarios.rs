@@ -67,6 +67,9 @@ pub const GROUPS: [(&str, &[&str]); 9] = [
     (
         "election",
         &[
+            "one-server",
+            "two-copies",
+            "a-majority",
             "one-after-the-other",
             "fourth-in-grace",
             "id-breaks-ties",

@@ -129,7 +129,7 @@ impl ShowError {
 }
 
 fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
-    let views = || View::ALL.into_iter().filter(|view| view.suits(world.protocol));
+    let views = || View::ALL.into_iter().chain([View::Seat]).filter(|view| view.suits(world.protocol));
     views().find(|view| name.as_str() == Some(view.name())).ok_or_else(|| {
         let names: Vec<&str> = views().map(View::name).collect();
         ShowError::new("storyboard.wrong-view", name).with("views", names.join(", "))

@@ -31,10 +31,12 @@ pub enum View {
     Promises,
     /// The run as lanes over time.
     SpaceTime,
+    /// The sale of a seat, without any term. Only a lesson can choose it.
+    Seat,
 }
 
 impl View {
-    /// All views, in the order in which they are offered.
+    /// The views that any run offers, in their order.
     pub const ALL: [View; 11] = [
         View::Servers,
         View::Tree,
@@ -63,6 +65,7 @@ impl View {
             View::Participants => "participants",
             View::Promises => "promises",
             View::SpaceTime => "space-time",
+            View::Seat => "seat",
         }
     }
 
@@ -77,7 +80,7 @@ impl View {
         let is_paxos = matches!(protocol, Protocol::Paxos { .. });
         match self {
             View::Servers | View::SpaceTime | View::Logs | View::Timers => true,
-            View::Tree | View::Votes | View::Disk | View::Zxid => protocol.is_zookeeper(),
+            View::Tree | View::Votes | View::Disk | View::Zxid | View::Seat => protocol.is_zookeeper(),
             View::Majorities => !is_commit,
             View::Participants => is_commit,
             View::Promises => is_paxos,

@@ -45,7 +45,7 @@ impl App {
         let (state, t) = (&self.state, &self.state.texts);
         html! {
             <div class="picture-bar">
-                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}/>
+                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol} has_seat={state.has_seat()}/>
                 if state.stage_mode {
                     { self.leave_classroom() }
                     <Button class="ghost notes-button" label={t.t("see.notes")} action={Action::Notes}/>

@@ -3,14 +3,14 @@
 use super::App;
 use crate::action::{Action, Target, View};
 use crate::components::picture::Picture;
-use crate::components::stage::Stage;
 use crate::components::stage::lasso::Lasso;
 use crate::components::stage::menu::Menu;
 use crate::components::stage::spacetime::SpaceTime;
+use crate::components::stage::{Stage, with_messages};
 use crate::drawing::{Drawing, point};
 use crate::pictures::legend::Legend as LegendModel;
 use crate::pictures::servers::layout::LayoutCache;
-use crate::pictures::servers::{Marks, Stage as StageModel, home, subject};
+use crate::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
 use crate::scene::space::Point;
 use crate::scene::spacetime::{Diagram, TEXT};
 use crate::state::State;
@@ -26,6 +26,10 @@ const TOO_FAST: i8 = 3;
 
 /// The still part of the stage, as the viewer wants it to stand.
 pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel {
+    if state.view_options.view == View::Seat {
+        return seat::stage(&state.scene());
+    }
+
     let mut marks = Marks {
         has_controls: state.live.as_ref().is_none_or(Live::has_controls),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none(),
@@ -50,6 +54,7 @@ impl App {
             View::Servers => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
+            View::Seat => with_messages(&self.stage, glides, self.painter.root()),
             View::Tree => crate::components::tree::view(s, glides),
             View::SpaceTime => self.spacetime(),
             view => html! { <Picture drawing={s.scene().draw(view)} {glides}/> },
@@ -64,7 +69,9 @@ impl App {
     pub(super) fn update_messages(&mut self, jumped: bool) {
         self.painter.set_too_fast(self.is_too_fast());
         let now = self.state.timeline().world().now();
-        self.painter.update(self.state.in_flight(), now, &self.stage, jumped);
+        let State { view, view_options, texts, .. } = &self.state;
+        let plain = (view_options.view == View::Seat).then(|| seat::messages(self.state.in_flight(), view, texts));
+        self.painter.update(plain.as_deref().unwrap_or(self.state.in_flight()), now, &self.stage, jumped);
     }
 
     pub(super) fn menu(&self) -> Html {

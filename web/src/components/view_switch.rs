@@ -13,13 +13,16 @@ use zebu_core::sim::spec::Protocol;
 pub struct Props {
     pub shown: View,
     pub protocol: Protocol,
+    /// The lesson uses [`View::Seat`].
+    pub has_seat: bool,
 }
 
 /// The views as buttons and as a list. The style sheet shows the list where room is short.
 #[component]
-pub fn ViewSwitch(&Props { shown, protocol }: &Props) -> Html {
+pub fn ViewSwitch(&Props { shown, protocol, has_seat }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
-    let views = || View::ALL.into_iter().filter(|view| view.suits(protocol) || *view == shown);
+    let offered = move || has_seat.then_some(View::Seat).into_iter().chain(View::ALL);
+    let views = || offered().filter(|view| view.suits(protocol) || *view == shown);
     let show = |view| Action::View(ViewAction::Show(view));
 
     // Once somebody has chosen from a list, browsers ignore the attribute `selected`.
@@ -32,7 +35,7 @@ pub fn ViewSwitch(&Props { shown, protocol }: &Props) -> Html {
     });
     let onchange = move |event: Event| {
         let name = event.target_dyn_into::<HtmlSelectElement>().map(|list| list.value());
-        if let Some(view) = View::ALL.into_iter().find(|view| Some(view.name()) == name.as_deref()) {
+        if let Some(view) = offered().find(|view| Some(view.name()) == name.as_deref()) {
             send.emit(show(view));
         }
     };

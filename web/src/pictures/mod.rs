@@ -58,6 +58,7 @@ impl Scene<'_> {
 
             // The space-time diagram scrolls, and has its own component.
             View::Servers | View::SpaceTime => return servers::Stage::still(self).drawing,
+            View::Seat => return servers::seat::stage(self).drawing,
 
             View::Logs => diagrams::logs::draw(self),
             View::Votes => diagrams::votes::draw(self),

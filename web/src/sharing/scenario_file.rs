@@ -75,8 +75,8 @@ fn read_scenario(text: &str) -> Result<Scenario, String> {
     }
     let scenario: Scenario = serde_json::from_str(text).map_err(|e| e.to_string())?;
     let world = &scenario.world;
-    let (low, high) = crate::sharing::address::SERVERS;
-    if !(low..=high).contains(&world.servers)
+    let (_, most) = crate::sharing::address::SERVERS;
+    if !(1..=most).contains(&world.servers)
         || world.observers > crate::sharing::run_text::MOST_OBSERVERS
         || world.tick_ms < 10
     {

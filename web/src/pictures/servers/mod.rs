@@ -12,6 +12,7 @@ pub mod layout;
 mod links;
 mod notes;
 mod quorum;
+pub mod seat;
 #[cfg(test)]
 pub(crate) mod tests;
 

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::action::Highlight;
+use crate::action::{Highlight, View};
 use crate::history::event_index::Entry;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::state::State;
@@ -63,6 +63,11 @@ impl State {
             size: (self.size.0.max(SMALLEST.0), self.size.1.max(SMALLEST.1)),
             smallest_type: if self.stage_mode && self.size.0 >= 680.0 { CLASS_TYPE } else { SMALL_TYPE },
         }
+    }
+
+    /// Whether the lesson shows the sale of a seat.
+    pub fn has_seat(&self) -> bool {
+        (0..).map_while(|number| self.storyboard.passage(number)).any(|show| show.view == View::Seat)
     }
 
     /// Brings the choice of the picture, and the start of the recent events, up to this moment.
