@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 /// The lesson that the first screen leads to.
-const FIRST: &str = "one-after-the-other";
+const FIRST: &str = "one-server";
 
 fn main() {
     let files = Path::new(&env::var("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../static");

@@ -6,6 +6,7 @@ pub mod app;
 pub mod browser;
 pub mod choices;
 pub mod components;
+pub mod course;
 pub mod drawing;
 pub mod handout;
 pub mod history;

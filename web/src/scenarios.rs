@@ -54,135 +54,6 @@ pub fn all() -> Vec<Scenario> {
     names().filter_map(find).collect()
 }
 
-/// The scenario after `name` in teaching order.
-pub fn after(name: &str) -> Option<&'static str> {
-    GROUPS.iter().flat_map(|(_, names)| names.iter().copied()).skip_while(|other| *other != name).nth(1)
-}
-
-/// The group of the exercises.
-pub const EXERCISES: &str = "exercises";
-
-/// The scenarios in groups, in teaching order: the last part of the group's text key, and the scenarios' names.
-pub const GROUPS: [(&str, &[&str]); 9] = [
-    (
-        "election",
-        &[
-            "one-server",
-            "two-copies",
-            "a-majority",
-            "one-after-the-other",
-            "fourth-in-grace",
-            "id-breaks-ties",
-            "zxid-beats-id",
-            "epoch-beats-zxid",
-            "leader-crash",
-            "recovery-and-broadcast",
-            "zxid-64-bits",
-            "epoch-bump",
-            "epoch-skipped",
-        ],
-    ),
-    (
-        "quorum",
-        &[
-            "leader-in-minority",
-            "split-brain-challenge",
-            "majority-in-order",
-            "quorum-lost",
-            "four-tolerate-one",
-            "nine-in-threes",
-            "one-way-link",
-            "slow-follower",
-        ],
-    ),
-    (
-        "recovery",
-        &[
-            "old-leader-truncated",
-            "old-leader-snapshot",
-            "committed-survives",
-            "only-one-had-it",
-            "diff-or-snapshot",
-            "away-and-back",
-            "snapshot-and-replay",
-            "preallocated-log",
-            "rolling-restart",
-            "members-change",
-        ],
-    ),
-    (
-        "service",
-        &[
-            "observers",
-            "reads-scale",
-            "znode-kinds",
-            "memory-model",
-            "session-expiry",
-            "session-moves",
-            "one-shot-watch",
-            "persistent-watch",
-            "containers-and-ttl",
-            "access-lists",
-        ],
-    ),
-    (
-        "recipes",
-        &[
-            "config-push",
-            "unique-ids",
-            "membership",
-            "master-election",
-            "exclusive-lock",
-            "lock-herd",
-            "lock-queue",
-            "shared-lock",
-            "queue",
-            "barriers",
-            "collectors",
-        ],
-    ),
-    (
-        "others",
-        &[
-            "2pc-commit-and-abort",
-            "2pc-blocks",
-            "2pc-decision-in-the-log",
-            "2pc-peers-finish",
-            "3pc-commit-and-abort",
-            "3pc-does-not-block",
-            "3pc-splits",
-            "duelling-proposers",
-            "duelling-back-off",
-            "duelling-leader",
-            "paxos-adopts",
-            "paxos-free",
-            "paxos-learners",
-            "zab-and-paxos",
-            "paper-zab-discovery",
-            "zookeeper-elects-history",
-        ],
-    ),
-    (
-        "raft",
-        &[
-            "raft-election",
-            "raft-equal-timeouts",
-            "raft-short-timeouts",
-            "raft-long-timeouts",
-            "raft-replication",
-            "raft-leader-in-minority",
-            "raft-log-repair",
-            "raft-earlier-term",
-            "raft-counts-earlier-term",
-        ],
-    ),
-    ("crash", &["crash-zookeeper", "crash-paper-zab", "crash-raft", "crash-paxos", "crash-2pc", "crash-3pc"]),
-    (
-        EXERCISES,
-        &["exercise-leader-steps-down", "exercise-two-leaders", "exercise-elect-server-1", "exercise-unknown-result"],
-    ),
-];
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -201,22 +72,10 @@ mod tests {
     }
 
     #[test]
-    fn every_scenario_is_in_one_group() {
-        let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| names.iter().copied()).collect();
-        listed.sort_unstable();
-        let mut all: Vec<&str> = names().collect();
-        all.sort_unstable();
-        assert_eq!(listed, all);
-    }
-
-    #[test]
-    fn the_documentation_lists_every_scenario_with_its_length() {
+    fn the_documentation_lists_every_scenario() {
         let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/lessons.md");
         let page = std::fs::read_to_string(page).unwrap();
-        let row = |s: &Scenario| {
-            let passages = s.steps.iter().filter(|step| step.note.is_some()).count();
-            format!("| `{}` | {} | {} | {passages} |", s.name, s.title.en, s.title.zh)
-        };
+        let row = |lesson: &Scenario| format!("| `{}` | {} | {} |", lesson.name, lesson.title.en, lesson.title.zh);
         let missing: Vec<String> = all().iter().map(row).filter(|row| !page.lines().any(|line| line == row)).collect();
         assert!(missing.is_empty(), "docs/lessons.md needs these lines:\n{}", missing.join("\n"));
     }

@@ -109,7 +109,8 @@ test('a lesson from the list starts by itself, also while the page gets no frame
     window.shows = () => { window.hides = false; kept.splice(0).forEach(frames); };
   });
   const open = async () => {
-    await lab.press('Scenarios');
+    await lab.press('Course');
+    await lab.page.locator('[data-chapter="majority"]').dispatchEvent('click');
     await lab.page.locator('[data-scenario="quorum-lost"]').first().dispatchEvent('click');
     await until(lab, 'its first page', ({ hint }) => /by itself/.test(hint));
   };

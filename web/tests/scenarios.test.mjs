@@ -16,8 +16,13 @@ const digests = new Map(golden.trim().split('\n').map((line) => line.split(/\s+/
 test('every scenario file is in the list of the page, and has a native digest', async () => {
   const files = readdirSync(new URL('../../static/scenarios/', import.meta.url)).filter((name) => name.endsWith('.json'));
   const lab = await fresh(on, { hash: '#/?paused' });
-  await lab.press('Scenarios');
-  const listed = await lab.page.locator('[data-scenario]').evaluateAll((all) => all.map((one) => one.dataset.scenario));
+  await lab.press('Course');
+  const listed = [];
+  for (const chapter of await lab.page.locator('[data-chapter]').evaluateAll((all) => all.map((one) => one.dataset.chapter))) {
+    await lab.go(`#/course/${chapter}`);
+    for (const more of await lab.page.locator('.course-more').all()) await more.dispatchEvent('click');
+    listed.push(...await lab.page.locator('[data-scenario]').evaluateAll((all) => all.map((one) => one.dataset.scenario)));
+  }
   assert.deepEqual([...listed].sort(), files.map((name) => name.replace('.json', '')).sort());
   assert.deepEqual([...digests.keys()].sort(), [...listed].sort());
 });

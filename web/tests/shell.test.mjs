@@ -49,7 +49,7 @@ test('the top bar has the same entries everywhere, and leads from the comparison
   const lab = await fresh(on, { hash: '', viewport: LAPTOP });
   const entries = () => lab.page.locator('.head button:visible').allTextContents();
   const first = await entries();
-  assert.ok(first.includes('Scenarios'), `${first}`);
+  assert.ok(first.includes('Course'), `${first}`);
   for (const hash of ['#/?paused', '#/s/leader-crash?paused', '#/compare']) {
     await lab.go(hash);
     assert.deepEqual(await entries(), first, hash);

@@ -36,7 +36,7 @@ const STATES = {
   events: { hash: '#/?', act: (lab) => tab(lab, 'events') },
   figures: { hash: '#/?', act: (lab) => tab(lab, 'figures') },
   share: { hash: '#/?', act: (lab) => dialog(lab, 'Share') },
-  scenarios: { hash: '#/?', act: (lab) => dialog(lab, 'Scenarios') },
+  scenarios: { hash: '#/?', act: (lab) => dialog(lab, 'Course') },
   setup: { hash: '#/?', act: (lab) => dialog(lab, 'Ensemble') },
   help: { hash: '#/?', act: (lab) => dialog(lab, 'Help') },
   compare: { hash: '#/compare', act: compare },

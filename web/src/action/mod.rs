@@ -9,6 +9,7 @@ pub use panel::Panel;
 pub use tree_options::{MAX_ZOOM, TreeAction, TreeOptions};
 pub use view::{Highlight, View};
 
+use crate::course::page::Page;
 use crate::history::run_until::Goal;
 use crate::texts::Lang;
 use view_options::ViewAction;
@@ -33,8 +34,8 @@ pub enum Theme {
 pub enum Dialog {
     /// Keys and signs.
     Help,
-    /// The list of scenarios.
-    Scenarios,
+    /// A page of the course.
+    Course(Page),
     /// The ensemble's make-up.
     Setup,
     /// This run as a link, a file, a picture.
@@ -120,6 +121,10 @@ pub enum Action {
     Route(String),
     /// A scenario.
     Scenario(String),
+    /// The text in the course's search field has changed.
+    SearchLessons(String),
+    /// Forget which answers were given.
+    ForgetAnswers,
     /// To free mode. The run of the first screen goes on there.
     Leave,
     /// To the scenario's next step; at once, if it is already playing towards it.

@@ -2,7 +2,7 @@
 
 use super::App;
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, Panel, View};
+use crate::action::{Action, Dialog, Panel, View};
 use crate::app::render_schedule::Part;
 use crate::components::caption::{ScenarioText, Steps};
 use crate::components::timeline::controls::{Controls, play_button};
@@ -10,6 +10,7 @@ use crate::components::timeline::{self, TimelineBar, time_travel};
 use crate::components::view_switch::ViewSwitch;
 use crate::components::welcome::Invitation;
 use crate::components::{Button, icons};
+use crate::course::page::Page;
 use crate::state::Situation;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
@@ -25,7 +26,7 @@ impl App {
                     <div class="picture-bar">
                         { play_button(&state.texts, state.player().is_playing(), "round") }
                         { self.remarks() }
-                        if state.stage_mode { { self.leave_classroom() } }
+                        if state.stage_mode { { self.classroom_buttons() } }
                     </div>
                 </footer>
             };
@@ -47,7 +48,7 @@ impl App {
             <div class="picture-bar">
                 <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol} has_seat={state.has_seat()}/>
                 if state.stage_mode {
-                    { self.leave_classroom() }
+                    { self.classroom_buttons() }
                     <Button class="ghost notes-button" label={t.t("see.notes")} action={Action::Notes}/>
                 } else if !state.is_embedded {
                     <Button class="ghost" label={t.t("see.legend")} action={Action::View(ViewAction::Legend)}
@@ -61,10 +62,16 @@ impl App {
         }
     }
 
-    fn leave_classroom(&self) -> Html {
+    fn classroom_buttons(&self) -> Html {
         let label = self.state.texts.t("see.stage.leave");
         let title = format!("{label} (s)");
-        html! { <Button class="icon-only" {label} {title} action={Action::StageMode}>{ icons::leave_frame() }</Button> }
+        html! {
+            <>
+                <Button class="icon-only" label={self.state.texts.t("course.title")}
+                    action={Action::Open(Some(Dialog::Course(Page::Overview)))}>{ icons::course() }</Button>
+                <Button class="icon-only" {label} {title} action={Action::StageMode}>{ icons::leave_frame() }</Button>
+            </>
+        }
     }
 
     /// What needs attention, or else how to change the picture by hand.

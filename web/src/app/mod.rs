@@ -3,6 +3,7 @@
 mod filming;
 mod footer;
 mod live;
+mod navigation;
 mod panels;
 mod picture;
 mod render_schedule;
@@ -10,6 +11,7 @@ mod update;
 
 use crate::action::{Action, Dialog, Panel, Theme, TimeAction};
 use crate::app::render_schedule::{Part, RenderSchedule};
+use crate::browser::address_bar::AddressBar;
 use crate::browser::film::{self, Film};
 use crate::browser::frame_loop::{FrameBudget, FrameLoop};
 use crate::browser::message_painter::Painter;
@@ -21,21 +23,21 @@ use crate::components::caption::{Caption, ScenarioText, scenario};
 use crate::components::context::Lab;
 use crate::components::dialogs::Help;
 use crate::components::dialogs::branch_diff::BranchDiff;
-use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::dialogs::share::{FileKind, Share};
 use crate::components::header::{Header, Section};
+use crate::components::notice::notice;
 use crate::components::stage_text::{self, StageText};
 use crate::components::timeline::time_travel;
-use crate::components::{Button, Dispatch, icons, welcome};
+use crate::components::{Button, Dispatch, welcome};
 use crate::pictures::servers::Stage as StageModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::scenarios;
 use crate::sharing::{export, links};
-use crate::state::{OpenPanels, State};
+use crate::state::{Notice, OpenPanels, State};
 use crate::texts::Caption as Words;
+use crate::texts::Lang;
 use crate::texts::protocols;
-use crate::texts::{Lang, Texts};
 use gloo_events::EventListener;
 use std::rc::Rc;
 use web_sys::{Element, KeyboardEvent};
@@ -45,6 +47,8 @@ use yew::prelude::*;
 pub enum Msg {
     /// A change.
     Do(Action),
+    /// The browser has gone to this address.
+    Address(String),
     /// The scenarios that the page loads later are here.
     Scenarios(String),
     /// A frame, at this time of the browser in milliseconds.
@@ -61,6 +65,11 @@ const SPEECH: f64 = 2500.0;
 /// The page.
 pub struct App {
     state: State,
+    address: AddressBar,
+    /// The other page that closing the course returns to.
+    origin: Option<String>,
+    /// The lesson whose end is on the stage, once that is stored.
+    finished: Option<String>,
     stage: Rc<StageModel>,
     painter: Painter,
     frames: FrameLoop,
@@ -105,20 +114,26 @@ impl Component for App {
         state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
         state.is_embedded = query.embed;
         state.reduce(Action::Route(query.route(browser::hash())));
-        if let Some(action) = browser::handover::handed_over() {
-            state.reduce(action);
-        }
+        let address = navigation::take_over(&mut state);
         let send: Dispatch = ctx.link().callback(Msg::Do);
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
         let laser = browser::follow_pointer("laser");
         let scenarios = browser::on_scenarios(ctx.link().callback(Msg::Scenarios));
-        let listeners =
-            [browser::on_hash(send.reform(Action::Route)), browser::on_key(key_handler(ctx)), around, laser, scenarios];
+        let listeners = [
+            browser::on_hash(ctx.link().callback(Msg::Address)),
+            browser::on_key(key_handler(ctx)),
+            around,
+            laser,
+            scenarios,
+        ];
         browser::remove_loading();
         let mut layout_cache = LayoutCache::default();
         let app = App {
             stage: Rc::new(picture::stage(&state, &mut layout_cache)),
             layout_cache,
+            address,
+            origin: browser::handover::origin(),
+            finished: None,
             parts: RenderSchedule::default(),
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
             spoken: (0.0, String::new()),
@@ -144,10 +159,12 @@ impl Component for App {
     }
 
     fn update(&mut self, ctx: &Context<App>, msg: Msg) -> bool {
-        match msg {
+        let is_changed = match msg {
+            Msg::Address(hash) => self.follow_address(ctx, hash),
+            Msg::Do(Action::Open(None)) if self.origin.is_some() => self.return_to_origin(),
             Msg::Scenarios(lines) => {
                 scenarios::add(&lines);
-                self.state.dialog == Some(Dialog::Scenarios)
+                true
             }
             Msg::Polled(from, result) => self.polled(from, result),
             Msg::Frame(at) => self.frame(ctx, at),
@@ -156,7 +173,10 @@ impl Component for App {
                 true
             }
             Msg::Do(action) => self.act(ctx, action),
-        }
+        };
+
+        self.remember_place();
+        is_changed
     }
 
     fn rendered(&mut self, ctx: &Context<App>, first: bool) {
@@ -212,7 +232,9 @@ impl Component for App {
                 { self.parts.show(Part::Drawer, || self.drawer()) }
                 <StageText rows={stage_text::rows(&s.view)} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
-                { self.dialog() }
+                <ContextProvider<Option<Notice>> context={s.notice.clone()}>
+                    { self.dialog() }
+                </ContextProvider<Option<Notice>>>
                 if s.view_options.laser { <div id="laser" aria-hidden="true"></div> }
                 if s.view_options.black {
                     <button type="button" class="black" aria-label={t.t("see.black.back")} onclick={self.send.reform(|_: MouseEvent| Action::Black)}></button>
@@ -316,18 +338,10 @@ impl App {
         text
     }
 
+    /// An open dialog would cover the notice, and shows it itself.
     fn notice(&self) -> Html {
-        let Some(notice) = &self.state.notice else { return html! {} };
-        let t: &Texts = &self.state.texts;
-        html! {
-            <div class="notice" role="alert" data-testid="notice">
-                <p>{ notice.text(t) }</p>
-                if notice.offers_lessons() {
-                    <Button class="small" label={t.t("head.scenarios")} action={Action::Open(Some(Dialog::Scenarios))}/>
-                }
-                <Button class="icon-only" label={t.t("do.close")} action={Action::Dismiss}>{ icons::close() }</Button>
-            </div>
-        }
+        let shown = self.state.notice.as_ref().filter(|_| self.state.dialog.is_none());
+        shown.map(|shown| notice(&self.state.texts, shown)).unwrap_or_default()
     }
 
     fn dialog(&self) -> Html {
@@ -338,9 +352,7 @@ impl App {
             Some(Dialog::Share) => self.share(),
             Some(Dialog::Branches) => self.compared(),
             Some(Dialog::Setup) => html! { <Setup spec={s.spec().clone()}/> },
-            Some(Dialog::Scenarios) => {
-                html! { <Scenarios complete={scenarios::are_complete()} current={s.scenario().map(|l| l.name.clone())}/> }
-            }
+            Some(Dialog::Course(page)) => self.course(page),
         }
     }
 

@@ -2,11 +2,25 @@
 
 use crate::action::Action;
 use crate::browser;
+use crate::course::page::Page;
 use std::cell::Cell;
 
 thread_local! {
     /// What was chosen on another page, until the lab has opened.
     static HANDED_OVER: Cell<Option<Action>> = const { Cell::new(None) };
+    /// The address of the page on which the course was chosen.
+    static ORIGIN: Cell<Option<String>> = const { Cell::new(None) };
+}
+
+/// Opens the course from another page.
+pub fn open_course(page: Page) {
+    ORIGIN.set(Some(browser::hash()));
+    browser::go(&page.address());
+}
+
+/// The page that the course was opened from, if it wasn't the lab.
+pub fn origin() -> Option<String> {
+    ORIGIN.take()
 }
 
 /// Opens the lab from another page, with an action that has no address.

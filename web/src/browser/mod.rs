@@ -1,5 +1,6 @@
 //! Access to the browser. The browser may refuse any of these; then the page continues without it.
 
+pub mod address_bar;
 pub mod digest_check;
 pub mod embed;
 pub mod film;

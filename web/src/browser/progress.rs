@@ -1,24 +1,47 @@
-//! The exercises that were solved in this browser.
+//! The lessons and puzzles that were done in this browser.
 
+use crate::action::view_options::ViewOptions;
 use crate::browser;
+use crate::course::progress::Progress;
 use zebu_core::collections::BTreeSet;
 
-const KEY: &str = "zebu-solved";
+const FINISHED: &str = "zebu-finished";
+const SOLVED: &str = "zebu-solved";
+const ANSWERS: &str = "zebu-answers";
 
-/// The names of the solved exercises.
-pub fn solved() -> BTreeSet<String> {
-    browser::stored(KEY).unwrap_or_default().split_whitespace().map(ToString::to_string).collect()
+/// Everything that is remembered.
+pub fn load() -> Progress {
+    let mut options = ViewOptions::default();
+    options.take_answers(&browser::stored(ANSWERS).unwrap_or_default());
+
+    let answered = options.answers.keys().map(|(lesson, _)| lesson.clone()).collect();
+    Progress { finished: names(FINISHED), solved: names(SOLVED), answered }
 }
 
-/// Remembers that an exercise was solved.
+/// Remembers that a lesson was played to its end.
+pub fn finish(name: &str) {
+    add(FINISHED, name);
+}
+
+/// Remembers that a puzzle was solved.
 pub fn solve(name: &str) {
-    let mut names = solved();
-    if names.insert(name.to_string()) {
-        browser::store(KEY, &names.into_iter().collect::<Vec<_>>().join(" "));
+    add(SOLVED, name);
+}
+
+/// Forgets everything, for the next student.
+pub fn forget() {
+    for key in [FINISHED, SOLVED, ANSWERS] {
+        browser::store(key, "");
     }
 }
 
-/// Forgets all of them, for the next student.
-pub fn forget() {
-    browser::store(KEY, "");
+fn names(key: &str) -> BTreeSet<String> {
+    browser::stored(key).unwrap_or_default().split_whitespace().map(ToString::to_string).collect()
+}
+
+fn add(key: &str, name: &str) {
+    let mut names = names(key);
+    if names.insert(name.to_string()) {
+        browser::store(key, &names.into_iter().collect::<Vec<_>>().join(" "));
+    }
 }

@@ -3,6 +3,7 @@
 use crate::action::Action;
 use crate::components::Button;
 use crate::components::context::use_lab;
+use crate::components::course::next_lesson::next_lesson;
 use crate::components::interruption::{failure_remark, interruption_card, situation};
 use crate::components::lesson_focus::{Page, use_lesson_focus};
 use crate::components::question::{
@@ -11,8 +12,7 @@ use crate::components::question::{
 };
 use crate::components::term::TextWithTerms;
 use crate::history::driver::Outcome;
-use crate::scenarios;
-use crate::state::State;
+use crate::state::{Onward, State};
 use crate::texts::Caption as Words;
 use crate::texts::Texts;
 use yew::prelude::*;
@@ -41,7 +41,7 @@ pub struct ScenarioText {
     /// It can go on.
     pub more: bool,
     /// The lesson to continue with, once this one is over.
-    pub next_lesson: Option<&'static str>,
+    pub next_lesson: Option<Onward>,
     /// The next question.
     pub question: Option<Question>,
     /// The answer to the last one.
@@ -96,7 +96,7 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         note,
         place: (passage.number, passage.count),
         more: outcome.is_none() || is_interrupted,
-        next_lesson: scenarios::after(&scenario.name).filter(|_| is_met && scenarios::are_complete()),
+        next_lesson: state.onward().filter(|_| is_met),
         // A challenge only begins where its steps end.
         is_finished: is_met && !is_interrupted && scenario.challenge.is_none(),
         failure,
@@ -175,8 +175,8 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
     html! {
         <div class="next-row">
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
-            if let Some(name) = scenario.next_lesson {
-                <Button class="next-lesson" label={t.t("scenario.after")} action={Action::Scenario(name.into())}/>
+            if let Some(onward) = scenario.next_lesson {
+                { next_lesson(t, onward) }
             } else {
                 <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd} disabled={!scenario.more}/>
             }

@@ -1,13 +1,13 @@
 //! The top bar. It has the same entries on every page.
 
 use crate::action::{Action, Dialog, LiveAction};
+use crate::browser;
 use crate::components::context::{Lab, use_lab};
 use crate::components::dialogs::Help;
-use crate::components::dialogs::scenarios::Scenarios;
 use crate::components::dialogs::setup::Setup;
 use crate::components::{Button, icons};
+use crate::course::page::Page;
 use crate::server_settings::new_world;
-use crate::{browser, scenarios};
 use yew::prelude::*;
 
 /// The part of the lab that a page belongs to.
@@ -48,7 +48,8 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
             </Button>
             <h1 class="crumb">{ title }</h1>
             <nav class="head-entries">
-                <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t("head.scenarios")} action={open(Dialog::Scenarios)}/>
+                <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t("course.title")}
+                    action={open(Dialog::Course(Page::Overview))}/>
                 <Button class={class(&[Section::Free])} label={t.t("app.free")} title={t.t("app.free.title")}
                     action={enter(Section::Free, Action::Leave)}/>
                 <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t("live.title")} title={t.t("live.title.about")}
@@ -56,6 +57,8 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
                 <Button class="head-entry" label={t.t("head.setup")} action={open(Dialog::Setup)} disabled={has_real_data}/>
                 <Button class="head-entry" label={t.t("sh.share")} action={open(Dialog::Share)}
                     disabled={has_real_data || *section == Section::Comparison}/>
+                <Button class="head-entry" label={t.t("head.scenarios")} title={t.t("course.search")}
+                    action={open(Dialog::Course(Page::Search))}>{ icons::search() }</Button>
             </nav>
             <Button class="ghost head-classroom" label={t.t("head.stage")} action={Action::StageMode} pressed={*is_classroom}
                 title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
@@ -76,19 +79,18 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
     let dialog = use_state(|| None);
     let show = dialog.setter();
     let send = use_callback((), move |action, ()| match action {
+        Action::Open(Some(Dialog::Course(page))) => browser::handover::open_course(page),
         Action::Open(dialog) => show.set(dialog),
         Action::Language(_) | Action::ToggleTheme(_) | Action::StageMode => page.emit(action),
         Action::Route(hash) => browser::go(&hash),
-        Action::Scenario(name) => browser::go(&format!("#/s/{name}")),
         Action::Live(_) => browser::go(crate::live::ADDRESS),
         action => browser::handover::open_lab_with(action),
     });
 
     let dialog = match *dialog {
         Some(Dialog::Help) => html! { <Help/> },
-        Some(Dialog::Scenarios) => html! { <Scenarios complete={scenarios::are_complete()} current={None::<String>}/> },
         Some(Dialog::Setup) => html! { <Setup spec={new_world()}/> },
-        Some(Dialog::Share | Dialog::Branches) | None => html! {},
+        Some(Dialog::Course(_) | Dialog::Share | Dialog::Branches) | None => html! {},
     };
     let close = send.clone();
     let onkeydown = move |event: KeyboardEvent| {

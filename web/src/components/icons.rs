@@ -47,6 +47,16 @@ pub fn restart() -> Html {
     icon("M13.5 8a5.5 5.5 0 1 1-1.7-4M13.5 1.5V5H10", false)
 }
 
+/// The course: four cards.
+pub fn course() -> Html {
+    icon("M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", true)
+}
+
+/// Search.
+pub fn search() -> Html {
+    icon("M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0M10.5 10.5 14 14", false)
+}
+
 /// Close.
 pub fn close() -> Html {
     icon("M3.5 3.5l9 9M12.5 3.5l-9 9", false)

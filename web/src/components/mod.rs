@@ -2,6 +2,7 @@
 
 pub mod caption;
 pub mod context;
+pub mod course;
 pub mod dialogs;
 mod exercise;
 pub mod faults;
@@ -9,6 +10,7 @@ pub mod header;
 pub mod icons;
 mod interruption;
 mod lesson_focus;
+pub mod notice;
 pub mod panels;
 pub mod picture;
 pub mod question;

@@ -31,7 +31,7 @@ pub struct Props {
     pub offers_ways: bool,
 }
 
-/// The invitation to stop the leader, and after that the three ways on.
+/// The invitation to stop the leader or to begin the course, and after that two more ways on.
 #[component]
 pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
@@ -54,8 +54,8 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     html! {
         <div class="invitation">
             <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
+            { way("welcome.learn", Action::Scenario(FIRST.into())) }
             if *offers_ways {
-                { way("welcome.learn", Action::Scenario(FIRST.into())) }
                 { way("welcome.explore", Action::Leave) }
                 { way("welcome.real", Action::Live(LiveAction::Open)) }
             }

@@ -138,6 +138,29 @@ pub fn saved_run(hash: &str) -> Option<Result<SavedRun<'_>, String>> {
     Some(Ok(run))
 }
 
+/// Adds `key` or `key=value` to an address.
+pub fn with_option(hash: &str, option: &str) -> String {
+    format!("{hash}{}{option}", if hash.contains('?') { '&' } else { '?' })
+}
+
+/// An address without one of its options, and the value of that option.
+pub fn take_option<'a>(hash: &'a str, key: &str) -> (String, Option<&'a str>) {
+    let Some((path, query)) = hash.split_once('?') else { return (hash.into(), None) };
+    let (taken, kept): (Vec<&str>, Vec<&str>) = query.split('&').partition(|pair| pair.split('=').next() == Some(key));
+
+    let value = taken.last().map(|pair| pair.split_once('=').map_or("", |(_, value)| value));
+    (format!("{path}?{}", kept.join("&")), value)
+}
+
+/// Any text as the value of an option.
+pub fn percent_encoded(text: &str) -> String {
+    let encode = |byte: u8| match byte.is_ascii_alphanumeric() {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    text.bytes().map(encode).collect()
+}
+
 fn is_name(name: &str) -> bool {
     !name.is_empty() && name.len() <= 80 && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
 }

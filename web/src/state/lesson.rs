@@ -4,7 +4,7 @@
 use crate::action::{Action, Filming, TimeAction};
 use crate::history::playback::pace::reading;
 use crate::history::run_until::Goal;
-use crate::scenarios::{self, FIRST};
+use crate::scenarios;
 use crate::server_settings::new_world;
 use crate::sharing::scenario_file::{self, FileError};
 use crate::state::State;
@@ -15,6 +15,9 @@ use zebu_core::time::Instant;
 
 /// Seconds for the words that the lab adds to those of a lesson, such as the hint.
 const LABELS: f64 = 3.0;
+
+/// The lesson of an embed without options. Other people's pages rely on it.
+pub(super) const EMBEDDED: &str = "one-after-the-other";
 
 /// Which passages of a lesson start by themselves if nobody does anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,9 +183,9 @@ impl State {
         step.and_then(|(_, step)| step.note.as_ref()).map(|note| self.own(note).to_string())
     }
 
-    /// Starts the first lesson, which an embed without options plays by itself.
+    /// Starts the lesson that an embed without options plays by itself.
     pub(super) fn open(&mut self) {
-        let Some(lesson) = scenarios::lesson(FIRST) else { return self.begin(new_world(), None) };
+        let Some(lesson) = scenarios::lesson(EMBEDDED) else { return self.begin(new_world(), None) };
         self.begin(lesson.scenario.world.clone(), Some(lesson));
         self.lead_in();
         self.guide = Guide::All;
@@ -277,7 +280,7 @@ mod tests {
     #[test]
     fn a_lesson_asks_shows_and_sums_up() {
         let mut state = State::new(Lang::En);
-        state.reduce(Action::Scenario(FIRST.into()));
+        state.reduce(Action::Scenario(EMBEDDED.into()));
         let mut asked = 0;
         for number in 1.. {
             let passage = state.passage().unwrap();
@@ -289,7 +292,7 @@ mod tests {
             match state.question().map(|(step, _)| step) {
                 Some(step) => {
                     asked += 1;
-                    state.reduce(Action::View(ViewAction::Answer(FIRST.into(), step, 0)));
+                    state.reduce(Action::View(ViewAction::Answer(EMBEDDED.into(), step, 0)));
                 }
                 None => {
                     state.reduce(Action::NextScenarioStep);

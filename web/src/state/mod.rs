@@ -9,6 +9,7 @@ mod lesson;
 pub mod live;
 mod memory_limit;
 mod narration;
+mod navigation;
 mod notice;
 mod panels;
 mod reduce;
@@ -25,6 +26,7 @@ use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
 use crate::server_settings::new_world;
 use lesson::Guide;
 pub use lesson::Pause;
+pub use navigation::{Onward, Position, Screen};
 pub use notice::Notice;
 pub use panels::OpenPanels;
 pub use welcome::Situation;
@@ -103,6 +105,8 @@ pub struct State {
     pub menu: Option<Target>,
     /// The open dialog.
     pub dialog: Option<Dialog>,
+    /// The place in the course.
+    pub navigation: navigation::Navigation,
     /// The open panels.
     pub panels: OpenPanels,
     /// Set on the first screen.
@@ -174,6 +178,7 @@ impl State {
             selected: ServerId(1),
             menu: None,
             dialog: None,
+            navigation: navigation::Navigation::default(),
             panels: OpenPanels::default(),
             welcome: None,
             is_embedded: false,
@@ -345,6 +350,7 @@ impl State {
     }
 
     fn begin(&mut self, spec: WorldSpec, lesson: Option<Lesson>) {
+        self.navigation.begin(lesson.as_ref());
         let (scenario, storyboard) = lesson.map(|lesson| (lesson.scenario, lesson.storyboard)).unzip();
         self.storyboard = storyboard.unwrap_or_default();
         self.leave_welcome();

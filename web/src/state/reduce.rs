@@ -22,6 +22,8 @@ impl State {
         let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
 
         match action {
+            // Nothing is missed behind the course.
+            Action::Frame(..) if self.shows_course() && self.goal().is_none() => return false,
             Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
             Action::Frame(dt, limit) => return self.narrated_frame(dt, limit),
 
@@ -74,7 +76,9 @@ impl State {
                 self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual })
             }
             Action::Reset => self.reset(),
-            Action::Route(hash) => self.route(&hash),
+            Action::Route(hash) => self.navigate(&hash),
+            Action::SearchLessons(query) => self.navigation.query = query,
+            Action::ForgetAnswers => self.view_options.answers.clear(),
             Action::Scenario(name) => self.choose_scenario(name),
             Action::Leave if self.welcome.is_some() => self.leave_welcome(),
             Action::Leave => self.begin(new_world(), None),
@@ -210,6 +214,9 @@ impl State {
     fn set_dialog(&mut self, dialog: Option<Dialog>) {
         if dialog == Some(Dialog::Share) {
             self.pause();
+        }
+        if self.shows_course() || matches!(dialog, Some(Dialog::Course(_))) {
+            (self.notice, self.navigation.query) = (None, String::new());
         }
         self.dialog = dialog;
         self.menu = None;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::action::view_options::ViewAction;
-use crate::scenarios::FIRST;
+use crate::state::lesson::EMBEDDED;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {
@@ -15,7 +15,7 @@ fn an_embed_without_options_plays_a_lesson_by_itself() {
     let mut state = State::new(Lang::En);
     state.is_embedded = true;
     state.reduce(Action::Route(String::new()));
-    assert_eq!(state.scenario().map(|l| l.name.as_str()), Some(FIRST));
+    assert_eq!(state.scenario().map(|l| l.name.as_str()), Some(EMBEDDED));
     for _ in 0..200 {
         let pause = state.pause_to_read();
         assert!(pause.is_some() || state.player().is_playing());
@@ -106,13 +106,13 @@ fn black_belongs_to_stage_mode() {
 fn an_answer_is_kept_and_the_solution_appears_after_the_passage() {
     use crate::components::question;
     let mut state = State::new(Lang::En);
-    state.reduce(Action::Scenario(FIRST.into()));
+    state.reduce(Action::Scenario(EMBEDDED.into()));
     while state.question().is_none() {
         state.reduce(Action::NextScenarioStep);
     }
     let step = state.question().map(|(step, _)| step).unwrap();
     assert!(question::current_answer(&state).is_none());
-    state.reduce(Action::View(ViewAction::Answer(FIRST.into(), step, 0)));
+    state.reduce(Action::View(ViewAction::Answer(EMBEDDED.into(), step, 0)));
     assert!(state.player().is_playing() && question::current_question(&state).is_none());
     state.reduce(Action::NextScenarioStep);
     let answer = question::current_answer(&state).unwrap();

@@ -3,16 +3,17 @@
 pub mod branch_diff;
 mod copy_field;
 mod embedding;
-mod lesson_search;
 mod qr_code;
-pub mod scenarios;
 pub mod setup;
 pub mod share;
 
 use crate::action::Action;
 use crate::components::context::{Lab, use_lab};
+use crate::components::notice::notice;
 use crate::components::{Button, icons};
-use web_sys::HtmlElement;
+use crate::state::Notice;
+use wasm_bindgen::JsCast;
+use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
 /// Properties of [`Frame`].
@@ -20,37 +21,57 @@ use yew::prelude::*;
 pub struct FrameProps {
     /// Its title.
     pub title: String,
+    #[prop_or_default]
+    pub class: Classes,
+    /// What stands beside the title.
+    #[prop_or_default]
+    pub tools: Html,
     /// What is in it.
     pub children: Html,
 }
 
-/// A dialog's frame. Takes the focus when it opens; Escape, the button and the paper around it close it.
+/// A dialog's frame. It takes and keeps the focus, and shows the page's notice. Escape, the button and the paper around
+/// it close it.
 #[component]
-pub fn Frame(props: &FrameProps) -> Html {
-    let FrameProps { title, children } = props;
+pub fn Frame(FrameProps { title, class, tools, children }: &FrameProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
+    let message = use_context::<Option<Notice>>().flatten();
     let node = use_node_ref();
-    {
-        let node = node.clone();
-        use_effect_with((), move |()| {
-            if let Some(element) = node.cast::<HtmlElement>() {
-                // Focus is a help, not a condition: a refusal changes nothing.
-                let _ = element.focus();
-            }
-        });
-    }
+    use_effect_with(node.clone(), |node| focus(node, "[data-takes-focus]"));
+
+    let dialog = node.clone();
+    let onfocus = move |_| focus(&dialog, ".dialog-head :is(input, button)");
+    let edge = html! { <span class="sr" tabindex="0" {onfocus}></span> };
     let close = send.reform(|_: MouseEvent| Action::Open(None));
     let stay = Callback::from(|e: MouseEvent| e.stop_propagation());
     html! {
         <div class="veil" onclick={close}>
-            <div class="dialog" role="dialog" aria-modal="true" aria-label={title.clone()} tabindex="-1" ref={node} onclick={stay}>
-                <div class="dialog-head">
-                    <h2>{ title }</h2>
-                    <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)}>{ icons::close() }</Button>
+            { edge.clone() }
+            <div class={classes!("dialog", class.clone())} role="dialog" aria-modal="true" aria-label={title.clone()}
+                tabindex="-1" ref={node} onclick={stay}>
+                <div class="dialog-top">
+                    <div class="dialog-head">
+                        <h2>{ title }</h2>
+                        { tools.clone() }
+                        <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)}>
+                            { icons::close() }
+                        </Button>
+                    </div>
+                    if let Some(message) = &message { { notice(t, message) } }
                 </div>
                 { children.clone() }
             </div>
+            { edge }
         </div>
+    }
+}
+
+/// Gives the focus to an element of the dialog, or else to the dialog.
+fn focus(dialog: &NodeRef, selector: &str) {
+    let Some(dialog) = dialog.cast::<Element>() else { return };
+    let target = dialog.query_selector(selector).ok().flatten().unwrap_or(dialog);
+    if let Some(Err(why)) = target.dyn_ref().map(HtmlElement::focus) {
+        crate::browser::log_error(&why);
     }
 }
 

@@ -1,0 +1,65 @@
+//! The course, the address and the stored progress, as the page connects them with its state.
+
+use super::App;
+use crate::browser::address_bar::AddressBar;
+use crate::browser::{self, handover, progress};
+use crate::components::course::dialog::Course;
+use crate::components::dialogs::Frame;
+use crate::course::page::Page;
+use crate::scenarios;
+use crate::state::State;
+use yew::prelude::*;
+
+/// Applies what was chosen on another page, and begins to keep the address.
+pub(super) fn take_over(state: &mut State) -> AddressBar {
+    let Some(action) = handover::handed_over() else { return AddressBar::new(state) };
+    state.reduce(action);
+
+    let mut address = AddressBar::new(state);
+    address.write(&state.address(), false);
+    address
+}
+
+impl App {
+    pub(super) fn course(&self, page: Page) -> Html {
+        let (state, texts) = (&self.state, &self.state.texts);
+        if !scenarios::are_complete() {
+            return html! {
+                <Frame class="course" title={texts.t("course.title")}><p>{ texts.t("course.loading") }</p></Frame>
+            };
+        }
+
+        // With its own key, each page begins at its top and takes the focus.
+        html! {
+            <Course key={page.name()} {page} query={state.navigation.query.clone()} path={state.path()}
+                current={state.course_lesson().map(String::from)}/>
+        }
+    }
+
+    pub(super) fn follow_address(&mut self, ctx: &Context<App>, hash: String) -> bool {
+        let is_changed = self.act(ctx, self.address.action(&self.state, hash));
+        self.address.adopt(&self.state);
+        is_changed
+    }
+
+    pub(super) fn return_to_origin(&mut self) -> bool {
+        if let Some(origin) = self.origin.take() {
+            browser::go(&origin);
+        }
+        false
+    }
+
+    /// Brings the address and the progress up to the state.
+    pub(super) fn remember_place(&mut self) {
+        self.address.follow(&self.state);
+        if !self.state.shows_course() {
+            self.origin = None;
+        }
+
+        let finished = self.state.finished_lesson();
+        if let Some(lesson) = finished.filter(|_| finished != self.finished.as_deref()) {
+            progress::finish(lesson);
+        }
+        self.finished = finished.map(String::from);
+    }
+}
