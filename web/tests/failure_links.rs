@@ -6,9 +6,10 @@ use zebu_core::scenario::failed_run::{FailedRun, LAST_MOMENT, fragment};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::sweep::{Sweep, SweepOptions};
+use zebu_web::action::{Action, TimeAction};
 use zebu_web::history::driver::Outcome;
 use zebu_web::history::run_until::FARTHEST;
-use zebu_web::state::{Action, State, TimeAction};
+use zebu_web::state::State;
 use zebu_web::texts::Lang;
 
 fn open(action: Action) -> State {

@@ -179,13 +179,14 @@ mod tests {
     fn captions_after_a_fault_can_be_read_on_every_screen() {
         let server = ServerId(5);
         for address in ["#/", "#/?", "#/?protocol=raft", "#/s/id-breaks-ties?run=end", "#/s/quorum-lost"] {
-            for (lang, fault) in [(Lang::En, Command::Kill { server }), (Lang::Zh, Command::Pause { server })] {
+            let faults = [Command::Kill { server }, Command::Pause { server }];
+            for (lang, fault) in faults.into_iter().flat_map(|fault| [(Lang::En, fault.clone()), (Lang::Zh, fault)]) {
                 let mut state = State::new(lang);
                 state.reduce(Action::Route(address.into()));
                 state.arrive();
                 state.reduce(Action::Command(fault));
                 state.reduce(Action::Play);
-                assert!(!watch(&mut state, 30.0).captions.is_empty(), "{address}");
+                assert!(!watch(&mut state, 20.0).captions.is_empty(), "{address}");
             }
         }
     }

@@ -1,7 +1,6 @@
 //! The first screen: an ordinary run of free mode, in which the page has client A write again and again.
 
 use crate::action::{Action, Highlight, View};
-use crate::history::playback::pace::reading;
 use crate::server_settings::new_world;
 use crate::state::State;
 use zebu_core::id::{Epoch, ServerId};
@@ -27,7 +26,7 @@ const UNATTENDED: f64 = 600.0;
 /// How many times faster than free mode it plays: usually, while the ensemble recovers, and until a timeout.
 const USUAL_PACE: usize = 2;
 const RECOVERY_PACE: usize = 6;
-const TIMEOUT_PACE: usize = 16;
+const TIMEOUT_PACE: usize = 13;
 
 /// Simulated microseconds after which a write is overdue, and after which a recovery is no longer expected.
 const OVERDUE: u64 = 150_000;
@@ -43,8 +42,6 @@ pub struct Welcome {
     rest: f64,
     /// Seconds since the visitor's last action.
     unattended: f64,
-    /// Seconds for which the current election has been shown.
-    electing: f64,
     written_at: Instant,
     /// When the visitor last gave a command.
     disturbed_at: Option<Instant>,
@@ -140,15 +137,11 @@ impl State {
             return true;
         }
 
-        welcome.electing = if situation == Situation::Electing { welcome.electing + seconds } else { 0.0 };
         let now = self.view.at.0;
         let is_overdue = is_away || (is_pending && now > welcome.written_at.0 + OVERDUE);
         let pace = match situation {
             _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + LONGEST_RECOVERY) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
-            Situation::Electing if welcome.electing < reading([self.texts.t("welcome.electing").as_str()]) => {
-                USUAL_PACE
-            }
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) | Situation::NoQuorum => USUAL_PACE,
