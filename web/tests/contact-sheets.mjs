@@ -26,7 +26,7 @@ const KEY_PASSAGES = {
   'raft-counts-earlier-term': 7,
   'raft-election': 1,
   'snapshot-and-replay': 3,
-  'znode-kinds': 1,
+  'znode-kinds': 3,
   'zxid-64-bits': 2,
 };
 

@@ -122,8 +122,8 @@ fn timers_name_their_purpose_and_length() {
             ("fourth-in-grace", 1, "", "waits for a better vote · 200 ms"),
             ("raft-equal-timeouts", 1, "server-3", "timed out; new timer: election timeout · 200 ms"),
             ("raft-election", 2, "server-3", "election timeout"),
-            ("session-expiry", 1, "client-A", "3000 ms"),
-            ("session-expiry", 2, "client-A", "session expired"),
+            ("session-expiry", 2, "client-A", "3000 ms"),
+            ("session-expiry", 3, "client-A", "session expired"),
         ],
     );
 }

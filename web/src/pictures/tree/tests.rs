@@ -89,8 +89,8 @@ impl Run {
 #[test]
 fn the_lessons_show_their_subjects() {
     for (lesson, passage, expected) in [
-        ("znode-kinds", 1, &["online = x ephemeral", "order-…2 = x persistent sequential"][..]),
-        ("znode-kinds", 2, &["online deleted", "session closed"]),
+        ("znode-kinds", 3, &["online = x ephemeral", "order-…2 = x persistent sequential"][..]),
+        ("znode-kinds", 4, &["online deleted", "session closed"]),
         ("containers-and-ttl", 2, &["tasks container", "deleted time to live ran out"]),
         ("containers-and-ttl", 3, &["tasks deleted empty container"]),
         ("access-lists", 2, &["only alice", "the ACL forbids it", "3 requests refused"]),
