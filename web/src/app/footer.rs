@@ -78,6 +78,8 @@ impl App {
     fn remarks(&self) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
         let broken = state.view.checks.iter().find(|check| check.broken.is_some()).map(|check| &*check.name);
+        // The picture of the seat shows it without the terms of the rule.
+        let broken = broken.filter(|_| state.view_options.view != View::Seat);
         let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
         let has_gestures =
             state.scenario().is_none() && state.view_options.view == View::Servers && state.takes_commands();

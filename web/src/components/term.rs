@@ -17,7 +17,7 @@ pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
     let TextWithTermsProps { text } = props;
     let t = &use_lab().texts;
     html! {
-        { for parts(t.lang, text).into_iter().map(|part| match part.term {
+        { for parts(t.lang, text).into_iter().map(|part| match part.term.filter(|_| !t.is_about_seat) {
             Some(term) => html! { <Term word={part.text} {term}/> },
             None => html! { { part.text } },
         }) }

@@ -367,8 +367,8 @@ impl State {
         self.player = Player::new(scenario.is_none());
         self.player.set_speed(speed);
         self.commentary = None;
-        self.texts = Texts::about(self.texts.lang, spec.protocol);
         self.spec = spec;
+        self.texts = self.texts_in(self.texts.lang);
         self.scenario = scenario;
         self.menu = None;
         self.jumped = true;

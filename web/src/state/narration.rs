@@ -5,7 +5,8 @@ use crate::history::event_index::Entry;
 use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Told;
 use crate::state::State;
-use crate::texts::{Caption, Lang, Texts, captions};
+use crate::texts::{Caption, Lang, Texts, captions, seat};
+use std::rc::Rc;
 
 impl State {
     /// The caption of this moment.
@@ -23,10 +24,10 @@ impl State {
 
     /// The event that the caption is about.
     pub fn caption_entry(&self) -> Option<&Entry> {
-        match self.told() {
-            Told::Event(moment) | Told::Explained(moment) => self.timeline.history().caption_at(moment),
-            Told::Idle | Told::Nothing => None,
-        }
+        let (Told::Event(moment) | Told::Explained(moment)) = self.told() else { return None };
+        let history = self.timeline.history();
+        let earlier = |entry: &&Entry| history.caption_at(entry.event.checked_sub(1)?);
+        std::iter::successors(history.caption_at(moment), earlier).find(|entry| seat::is_told(&self.texts, &entry.what))
     }
 
     /// Plays a frame. Returns whether the picture or its caption has changed.
@@ -47,8 +48,12 @@ impl State {
     }
 
     pub(super) fn change_language(&mut self, lang: Lang) {
-        self.texts = Texts::about(lang, self.spec.protocol);
+        self.texts = self.texts_in(lang);
         self.begin_captions();
+    }
+
+    pub(super) fn texts_in(&self, lang: Lang) -> Rc<Texts> {
+        if self.has_seat() { Texts::about_seat(lang) } else { Texts::about(lang, self.spec.protocol) }
     }
 
     fn told(&self) -> Told {

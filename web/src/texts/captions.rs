@@ -44,6 +44,10 @@ pub fn before_all(t: &Texts) -> Caption {
 
 /// The caption of `event`; `None` if it has none.
 pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
+    if t.is_about_seat {
+        return super::seat::caption(t, event);
+    }
+
     let brief = |text: &String| members::brief(t, text).unwrap_or_else(|| text.clone());
     let (text, why) = match event {
         TraceEvent::Sent { .. } | TraceEvent::Delivered { .. } | TraceEvent::Lost { .. } => return None,

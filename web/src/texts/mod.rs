@@ -8,6 +8,7 @@ pub mod members;
 pub mod next_event;
 pub mod protocols;
 pub mod recipes;
+pub mod seat;
 pub mod states;
 
 use crate::texts::glossary::Field;
@@ -77,6 +78,8 @@ pub struct Texts {
     pub field: Field,
     /// Whether they are about real servers.
     pub is_real: bool,
+    /// Whether they tell a run as the sale of a seat, without any term.
+    pub is_about_seat: bool,
     /// Raft shares most terms with Zab, but it has no broadcast phase.
     is_raft: bool,
     table: BTreeMap<&'static str, &'static str>,
@@ -85,7 +88,8 @@ pub struct Texts {
 impl PartialEq for Texts {
     /// A language's texts never change, so there is no need to compare them.
     fn eq(&self, other: &Texts) -> bool {
-        (self.lang, self.field, self.is_real, self.is_raft) == (other.lang, other.field, other.is_real, other.is_raft)
+        (self.lang, self.field, self.is_real, self.is_about_seat, self.is_raft)
+            == (other.lang, other.field, other.is_real, other.is_about_seat, other.is_raft)
     }
 }
 
@@ -102,7 +106,7 @@ impl Texts {
         if let Some(replicating) = table.get("cmp.stage.replicating").copied().filter(|_| is_raft) {
             table.insert("cmp.stage.broadcast", replicating);
         }
-        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, is_raft, table })
+        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, is_about_seat: false, is_raft, table })
     }
 
     /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
@@ -115,6 +119,12 @@ impl Texts {
             }
         }
         Rc::new(Texts { is_real: true, table, ..*usual })
+    }
+
+    /// The texts of `lang` for a lesson in which servers sell a seat.
+    pub fn about_seat(lang: Lang) -> Rc<Texts> {
+        let usual = Texts::load(lang);
+        Rc::new(Texts { is_about_seat: true, table: usual.table.clone(), ..*usual })
     }
 
     /// Whether there is a text `key`.

@@ -5,7 +5,7 @@ use crate::history::importance::Importance;
 use crate::history::playback::pace::reading_of_event;
 use crate::history::playback::player::Told;
 use crate::history::timeline::Timeline;
-use crate::texts::Texts;
+use crate::texts::{Texts, seat};
 
 /// The caption that is being read.
 #[derive(Clone, Copy)]
@@ -37,7 +37,7 @@ impl Commentary {
         let entries = timeline.history().entries();
         let up_to = |moment: u64| entries.partition_point(|entry| entry.event <= moment);
         let news = entries.get(up_to(self.moment)..up_to(timeline.moment())).unwrap_or_default();
-        match news.iter().max_by_key(|entry| entry.importance) {
+        match news.iter().filter(|entry| seat::is_told(texts, &entry.what)).max_by_key(|entry| entry.importance) {
             Some(entry) if entry.importance >= Importance::Step => Commentary::at(entry.event, timeline, texts),
             Some(_) | None => Commentary { moment: timeline.moment(), ..self },
         }

@@ -6,7 +6,7 @@
 use crate::history::ahead::Ahead;
 use crate::history::importance::{Importance, importance};
 use crate::history::timeline::Timeline;
-use crate::texts::{Texts, captions};
+use crate::texts::{Texts, captions, seat};
 use std::cmp::Reverse;
 use std::mem::{Discriminant, discriminant};
 use std::ops::Range;
@@ -243,7 +243,7 @@ impl Preview {
     /// The event that the caption of a move would be about.
     fn event(&mut self, texts: &Texts, records: &[TraceRecord]) -> Option<Event> {
         let told = records.iter().filter(|r| importance(&r.event) >= Importance::Step);
-        let record = told.max_by_key(|r| importance(&r.event))?;
+        let record = told.max_by_key(|r| importance(&r.event)).filter(|r| seat::is_told(texts, &r.event))?;
         let (kind, server) = (kind(&record.event), acting(&record.event));
         let event = Event {
             weight: weight(&record.event),

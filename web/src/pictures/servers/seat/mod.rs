@@ -165,8 +165,8 @@ impl Cinema<'_> {
         let (class, key) = sale::status(client).map_or(("soft-text", "seat.customer"), |key| ("bold-text", key));
         customer.text(class, point(0.0, size * 2.2), size, Anchor::Middle, &texts.t(key));
         if sale::has_ticket(client) {
-            // Towards the middle, where there is always room.
-            let side = if place.at.x < self.scene.size.0 / 2.0 - size { 1.0 } else { -1.0 };
+            // On the left if there is room, because the next customer stands on the right.
+            let side = if place.at.x < size * 6.6 { 1.0 } else { -1.0 };
             customer.add(self.ticket().at(point(side * size * 4.1, 0.0)));
         }
         customer

@@ -20,7 +20,7 @@ const BODY: f64 = 16.6;
 pub fn layout(scene: &Scene<'_>) -> Layout {
     let count = scene.view.servers.len() as f64;
     let heading = if count > 2.0 { HEADING } else { 0.6 };
-    let size = scene.type_size((count * 10.0).max(23.0), heading + BODY + 0.3);
+    let size = scene.type_size((count * 10.0).max(24.0), heading + BODY + 0.3);
     let top = (scene.size.1 + (heading - BODY) * size) / 2.0;
     let pitch = ((scene.size.0 - (CARD.0 + 1.6) * size) / (count - 1.0).max(1.0)).min(size * 19.0);
 
@@ -54,8 +54,10 @@ fn customers(scene: &Scene<'_>, servers: &[(ServerId, Area)], y: f64, size: f64)
     let is_crowded =
         wanted.iter().any(|(id, x)| wanted.iter().any(|other| other.0 != *id && (other.1 - x).abs() < size));
 
+    let half = wanted.len() as f64 * width / 2.0;
+    let centre = wanted.first().map_or(middle, |(_, x)| x.max(half).min(scene.size.0 - half));
     let places = wanted.iter().enumerate().map(|(index, (id, x))| {
-        let in_row = middle + (index as f64 - (wanted.len() - 1) as f64 / 2.0) * width;
+        let in_row = centre + (index as f64 - (wanted.len() - 1) as f64 / 2.0) * width;
         let at = point(if is_crowded { in_row } else { *x }, y);
         ClientPlace { id: *id, area: Area::around(at, size * 2.4, size * 2.4), at, has_words: false }
     });

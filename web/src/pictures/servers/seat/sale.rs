@@ -2,9 +2,10 @@
 //! version.
 
 use crate::texts::Texts;
+use crate::texts::seat::{SEAT, is_about_seat};
+use zebu_core::error::ZkError;
 use zebu_core::sim::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
 
-const SEAT: &str = "/seat";
 const FREE: &str = "free";
 
 /// What one server knows about the seat.
@@ -33,10 +34,6 @@ fn buyer(cell: &LogCell) -> Option<&str> {
     cell.label.strip_prefix(SEAT)?.strip_prefix('=').filter(|value| *value != FREE)
 }
 
-fn is_about_seat(line: &str, operation: &str) -> bool {
-    line.starts_with(operation) && line.split(' ').any(|word| word == SEAT)
-}
-
 pub fn has_ticket(customer: &ClientView) -> bool {
     customer.transcript.iter().any(|entry| is_about_seat(&entry.line, "set") && entry.answer.is_some() && !entry.failed)
 }
@@ -56,7 +53,7 @@ pub fn status(customer: &ClientView) -> Option<&'static str> {
 }
 
 fn is_too_late(answer: &str) -> bool {
-    answer == zebu_core::error::ZkError::BadVersion.to_string()
+    answer == ZkError::BadVersion.to_string()
 }
 
 /// The messages in everyday words. Those that aren't about the seat are as small as heartbeats.

@@ -14,7 +14,7 @@ fn the_picture_shows_what_each_server_and_customer_knows() {
     for (lesson, passages, tickets, expected) in [
         ("one-server", 0, 0, &["Server 1|free"][..]),
         ("one-server", 2, 1, &["B|“Already sold”", "Server 1|sold to A"]),
-        ("one-server", 4, 1, &["A|no answer", "Server 1|broken"]),
+        ("one-server", 3, 1, &["A|no answer", "Server 1|broken"]),
         ("two-copies", 4, 2, &["Server 1|sold to A", "Server 2|sold to B"]),
         ("a-majority", 3, 1, &["2 of 3: a majority|1 of 3|", "B|waits", "Server 3|free"]),
         ("a-majority", 5, 1, &["A|“It is yours”", "Server 3|sold to A"]),

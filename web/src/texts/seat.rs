@@ -1,0 +1,73 @@
+//! Captions without any term, for the lessons in which servers sell a seat.
+
+use crate::texts::{Caption, Texts};
+use zebu_core::error::ZkError;
+use zebu_core::id::ServerId;
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+
+/// The znode that stands for the seat.
+pub const SEAT: &str = "/seat";
+
+/// Whether a request is this operation on the seat.
+pub fn is_about_seat(line: &str, operation: &str) -> bool {
+    line.split(' ').next() == Some(operation) && line.split(' ').any(|word| word == SEAT)
+}
+
+/// Whether an event may get a caption. The sale of a seat leaves most of them out.
+pub fn is_told(texts: &Texts, event: &TraceEvent) -> bool {
+    !texts.is_about_seat || caption(texts, event).is_some()
+}
+
+/// `None` for an event that only the terms of the protocol can explain.
+pub(super) fn caption(texts: &Texts, event: &TraceEvent) -> Option<Caption> {
+    let of_server = |key, id: &ServerId| texts.fill(key, &[("id", id)]);
+    let of_customer = |key, id: &ClientId| texts.fill(key, &[("id", id)]);
+
+    let text = match event {
+        TraceEvent::Command { command } => texts.t(command_key(command)?),
+        TraceEvent::Stopped { server, .. } | TraceEvent::Halted { server, .. } => of_server("seat.event.stops", server),
+        TraceEvent::Started { server } => of_server("seat.event.starts", server),
+        TraceEvent::Paused { server } => of_server("seat.event.pauses", server),
+        TraceEvent::Resumed { server } => of_server("seat.event.goes-on", server),
+        TraceEvent::Note { server, what } => of_server(protocol_key(what)?, server),
+        TraceEvent::Violation { .. } => texts.t("seat.event.apart"),
+
+        TraceEvent::Asked { client, line, .. } if is_about_seat(line, "set") => of_customer("seat.event.buys", client),
+        TraceEvent::Asked { client, .. } => of_customer("seat.event.asks", client),
+        TraceEvent::Answered { client, line, error, .. } => of_customer(answer_key(line, *error), client),
+        TraceEvent::Session { client, what: SessionChange::Opened, .. } => of_customer("seat.event.arrives", client),
+        TraceEvent::Session { client, what: SessionChange::Disconnected, .. } => {
+            of_customer("seat.event.searches", client)
+        }
+        _ => return None,
+    };
+    Some(Caption { text, why: String::new() })
+}
+
+fn command_key(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Cut { .. } | Command::Partition { .. } => Some("seat.event.cut"),
+        Command::Heal { .. } | Command::HealAll => Some("seat.event.repaired"),
+        _ => None,
+    }
+}
+
+fn protocol_key(event: &ProtocolEvent) -> Option<&'static str> {
+    match event {
+        ProtocolEvent::Acked { have, need, .. } if have == need && *need > 1 => Some("seat.event.noted"),
+        ProtocolEvent::Established { by, .. } if by.len() == 1 => Some("seat.event.alone"),
+        ProtocolEvent::Established { .. } => Some("seat.event.together"),
+        ProtocolEvent::StoodDown { .. } => Some("seat.event.closes"),
+        _ => None,
+    }
+}
+
+fn answer_key(line: &str, error: Option<ZkError>) -> &'static str {
+    match error {
+        None if is_about_seat(line, "set") => "seat.event.ticket",
+        None => "seat.event.answer",
+        Some(_) => "seat.event.refused",
+    }
+}
