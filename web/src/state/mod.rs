@@ -21,6 +21,8 @@ mod settings_tests;
 mod tests;
 mod time_travel;
 mod welcome;
+#[cfg(test)]
+mod wording_tests;
 
 use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
 use crate::server_settings::new_world;
