@@ -76,8 +76,9 @@ pub fn reading_of_event(texts: &Texts, event: &TraceEvent, with_reason: bool) ->
 
 /// About how many seconds a lesson takes for somebody who reads and watches all of it.
 pub fn seconds_of_lesson(scenario: &Scenario) -> f64 {
-    // Many passages need less than their share.
-    reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * 0.75
+    // Many passages need less than their share, most of all those with hardly a message between servers.
+    let used = if scenario.world.servers < 3 { 0.4 } else { 0.75 };
+    reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * used
 }
 
 /// Seconds to read everything that a lesson shows between its passages, in the language that takes longer.
