@@ -108,3 +108,17 @@ fn a_scenario_with_an_unexpected_outcome_fails_and_names_the_step() {
     assert!(!ok);
     assert!(err.contains("scenario hope, step 2 (expect somebody leads in epoch 7): does not hold"), "{err}");
 }
+
+#[test]
+fn a_misspelt_setting_warns_and_a_misspelt_expectation_fails() {
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("misspelt-scenario.json");
+    for (kind, passes) in [("PROPOSAL", true), ("PROPOSL", false)] {
+        let step = format!(r#"{{"do": {{"expect": {{"handled": {{"at": 1, "kind": "{kind}", "count": 0}}}}}}}}"#);
+        let text = format!(r#"{{"name": "mine", "title": "Mine", "world": {{"severs": 3}}, "steps": [{step}]}}"#);
+        std::fs::write(&file, format!("\u{feff}{text}\r\n")).unwrap();
+
+        let (ok, out, err) = zebu(&["scenario", "run", file.to_str().unwrap()]);
+        assert_eq!((ok, out.contains("passed")), (passes, passes), "{out}{err}");
+        assert!(err.contains("Did you mean “servers”?"), "{err}");
+    }
+}

@@ -31,12 +31,12 @@ async function goesOn(lab) {
 test('a scenario file that is broken, has unknown commands or an impossible world is refused with the reason', async () => {
   const lab = await fresh(on, { hash: '#/?paused' });
   for (const [text, reason] of [
-    ['', /EOF/],
-    ['{"name":', /EOF/],
-    [JSON.stringify(lesson).slice(0, 900), /EOF/],
+    ['', /is empty/],
+    ['{"name":', /ends too early/],
+    [JSON.stringify(lesson).slice(0, 900), /ends too early/],
     [JSON.stringify({ ...lesson, steps: [{ do: { press: { explode: 1 } } }] }), /explode/],
     [JSON.stringify({ ...lesson, steps: [{ do: { until: { condition: { happy: 'A' }, within_ms: 10 } } }] }), /happy/],
-    [JSON.stringify({ ...lesson, world: { servers: 4_000_000 } }), /4000000/],
+    [JSON.stringify({ ...lesson, world: { servers: 4_000_000 } }), /world\.servers.*1–9/],
     [JSON.stringify({ ...lesson, world: { servers: 3, snap_count: 0 } }), /world/],
   ]) {
     assert.match(await opened(lab, text), reason);

@@ -9,6 +9,10 @@ use crate::output::{say, say_error};
 use rust_embed::RustEmbed;
 use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::scenario::{Player, Progress, Scenario};
+use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
+
+/// The messages about mistakes in files, which are those of the lab.
+const MESSAGES: &str = include_str!("../../../static/texts/en/scenario-file.json");
 
 /// The bundled scenarios.
 #[derive(RustEmbed)]
@@ -62,8 +66,8 @@ fn names() -> Vec<String> {
     names
 }
 
-fn read(which: &str) -> Result<Scenario, String> {
-    let text = if let Some(bundled) = Bundled::get(&format!("{which}.json")) {
+fn read(which: &str) -> Result<ScenarioFile, String> {
+    let bytes = if let Some(bundled) = Bundled::get(&format!("{which}.json")) {
         bundled.data.into_owned()
     } else if Path::new(which).exists() {
         fs::read(which).map_err(|e| format!("can't read {which}: {e}"))?
@@ -73,29 +77,56 @@ fn read(which: &str) -> Result<Scenario, String> {
             names().join(", ")
         ));
     };
-    serde_json::from_slice(&text).map_err(|e| format!("{which} is not a scenario: {e}"))
+
+    let text = zebu_scenario_file::decode(&bytes);
+    let mut file = zebu_scenario_file::read(&text)
+        .map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem)))?;
+    if text.len() > LARGEST {
+        file.warnings.push(Problem::of_file(Mistake::TooLarge));
+    }
+    Ok(file)
+}
+
+fn describe(problem: &Problem) -> String {
+    let messages: serde_json::Value = serde_json::from_str(MESSAGES).expect("the bundled messages are JSON");
+    problem.describe(&|key| messages[key].as_str().unwrap_or(key).to_owned())
 }
 
 fn list() -> Result<(), String> {
     for name in names() {
-        say!("{name:34} {}", read(&name)?.title.en);
+        say!("{name:34} {}", read(&name)?.scenario.title.en);
     }
     Ok(())
 }
 
 fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
-    let mut scenario = read(which)?;
+    let ScenarioFile { mut scenario, warnings, .. } = read(which)?;
+    for warning in &warnings {
+        say_error!("zebu scenario: warning: {which}: {}", describe(warning));
+    }
+
     if let Some(seed) = seed {
         scenario.world.seed = seed;
     }
     let is_bundled = names().iter().any(|name| name == which);
-    play(scenario.clone(), trace).map_err(|why| match FailedRun::of_scenario(&scenario, is_bundled) {
+    let player = play(scenario.clone(), trace).map_err(|why| match FailedRun::of_scenario(&scenario, is_bundled) {
         Some(run) => format!("{why}\n{}", link::instructions(&run)),
         None => why,
-    })
+    })?;
+
+    if warnings.iter().any(|warning| matches!(warning.mistake, Mistake::Uncheckable(_))) {
+        return Err(format!("{which} ran to its end, but a condition could not be checked: see the warning above"));
+    }
+    say!(
+        "passed: {} events, {:.1} simulated seconds, trace digest {:016x}",
+        player.world().events(),
+        player.world().now().millis() as f64 / 1000.0,
+        player.trace_digest()
+    );
+    Ok(())
 }
 
-fn play(scenario: Scenario, trace: bool) -> Result<(), String> {
+fn play(scenario: Scenario, trace: bool) -> Result<Player, String> {
     let mut player = Player::new(scenario);
     loop {
         let step = player.position();
@@ -116,11 +147,5 @@ fn play(scenario: Scenario, trace: bool) -> Result<(), String> {
     if let Some((rule, why)) = player.world().violated().filter(|_| !player.scenario().breaks_a_rule()) {
         return Err(format!("{rule}: {why}"));
     }
-    say!(
-        "passed: {} events, {:.1} simulated seconds, trace digest {:016x}",
-        player.world().events(),
-        player.world().now().millis() as f64 / 1000.0,
-        player.trace_digest()
-    );
-    Ok(())
+    Ok(player)
 }

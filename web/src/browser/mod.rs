@@ -118,11 +118,20 @@ pub fn copy(text: &str) -> bool {
     true
 }
 
-/// Reads the file that was chosen, as text.
+/// Reads the file that was chosen, as text. A file that can't be read gives an empty text.
 pub fn read_file(input: &web_sys::HtmlInputElement, read: Callback<String>) {
+    // More than any reader takes, also in UTF-16. So a film that was chosen by mistake is refused without loading it.
+    const MOST_BYTES: i32 = 41_000_000;
+
     let Some(file) = input.files().and_then(|files| files.item(0)) else { return };
-    let done = Closure::once(move |text: wasm_bindgen::JsValue| read.emit(text.as_string().unwrap_or_default()));
-    let _ = file.text().then(&done);
+    // Otherwise the same file could not be chosen again after a correction.
+    input.set_value("");
+    let Ok(start) = file.slice_with_i32_and_i32(0, MOST_BYTES) else { return read.emit(String::new()) };
+
+    let done = Closure::once(move |bytes: wasm_bindgen::JsValue| {
+        read.emit(zebu_scenario_file::decode(&js_sys::Uint8Array::new(&bytes).to_vec()));
+    });
+    let _ = start.array_buffer().then2(&done, &done);
     done.forget();
 }
 

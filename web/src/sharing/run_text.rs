@@ -12,7 +12,6 @@ use zebu_core::id::ServerId;
 use zebu_core::scenario::Scenario;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::spec::Span;
 use zebu_core::sim::sweep;
 
 /// The format version.
@@ -29,7 +28,7 @@ const LONGEST_NAME: usize = 80;
 const LONGEST_LINE: usize = 400;
 
 /// One more than free mode offers, because a lesson has so many.
-pub(super) const MOST_OBSERVERS: u32 = 3;
+const MOST_OBSERVERS: u32 = 3;
 
 /// A named moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -318,23 +317,29 @@ fn places(geometry: Option<&str>, moved: &[(i64, u64, u64)], servers: u32) -> Re
 /// # Errors
 /// It is not.
 pub fn check_spec(spec: &WorldSpec) -> Result<(), RunError> {
-    let within = |n: u64, low: u64, high: u64| (low..=high).contains(&n);
-    let span = |s: Span| s.min_us <= s.max_us && s.max_us <= 60_000_000;
-    let fine = within(spec.servers.into(), 1, SERVERS.1.into())
-        && spec.observers <= MOST_OBSERVERS
-        && span(spec.latency)
-        && span(spec.client_latency)
-        && span(spec.disk_sync)
-        && within(spec.tick_ms.into(), 10, 60_000)
-        && within(spec.init_limit.into(), 1, 1000)
-        && within(spec.sync_limit.into(), 1, 1000)
-        && within(spec.max_notification_ms.into(), 100, 600_000)
-        && within(u64::try_from(spec.session_ms).unwrap_or(0), 100, 3_600_000)
-        && within(spec.snap_count.into(), 1, 10_000_000)
-        && within(spec.commit_log_count as u64, 1, 1_000_000)
-        && spec.drift_ppm <= 500_000
-        && spec.power_loss_ppm <= 1_000_000;
-    if fine { Ok(()) } else { Err(RunError::Broken("w".into())) }
+    if setting_out_of_range(spec).is_none() { Ok(()) } else { Err(RunError::Broken("w".into())) }
+}
+
+/// The first setting that the page can't run: its path in a file, and its lowest and highest value.
+pub(super) fn setting_out_of_range(spec: &WorldSpec) -> Option<(&'static str, u64, u64)> {
+    let settings = [
+        ("servers", spec.servers.into(), 1, SERVERS.1.into()),
+        ("observers", spec.observers.into(), 0, MOST_OBSERVERS.into()),
+        ("latency/max_us", spec.latency.max_us, spec.latency.min_us, 60_000_000),
+        ("client_latency/max_us", spec.client_latency.max_us, spec.client_latency.min_us, 60_000_000),
+        ("disk_sync/max_us", spec.disk_sync.max_us, spec.disk_sync.min_us, 60_000_000),
+        ("tick_ms", spec.tick_ms.into(), 10, 60_000),
+        ("init_limit", spec.init_limit.into(), 1, 1000),
+        ("sync_limit", spec.sync_limit.into(), 1, 1000),
+        ("max_notification_ms", spec.max_notification_ms.into(), 100, 600_000),
+        ("session_ms", u64::try_from(spec.session_ms).unwrap_or(0), 100, 3_600_000),
+        ("snap_count", spec.snap_count.into(), 1, 10_000_000),
+        ("commit_log_count", spec.commit_log_count as u64, 1, 1_000_000),
+        ("drift_ppm", spec.drift_ppm.into(), 0, 500_000),
+        ("power_loss_ppm", spec.power_loss_ppm.into(), 0, 1_000_000),
+    ];
+    let wrong = settings.into_iter().find(|(_, value, low, high)| !(low..=high).contains(&value));
+    wrong.map(|(path, _, low, high)| (path, low, high))
 }
 
 const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";

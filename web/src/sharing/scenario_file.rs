@@ -1,12 +1,15 @@
-//! Recorded runs as scenario files: the commands, each with the number of events before it.
+//! Scenario files in the lab: writes recorded runs, and adds the lab's own checks to the shared reader.
 
+use crate::sharing::run_text::setting_out_of_range;
 use crate::storyboard::{Lesson, ShowError, Storyboard};
+use crate::texts::Texts;
 use zebu_core::scenario::{Condition, Scenario, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
+use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
 
-/// The largest file that is read.
-pub const LARGEST: usize = 2_000_000;
+/// The most warnings in one message.
+const SHOWN_WARNINGS: usize = 3;
 
 fn step(what: StepAction) -> Step {
     Step { note: None, predict: None, textbook: None, what }
@@ -53,39 +56,62 @@ pub fn scenario(
 #[derive(Debug)]
 pub enum FileError {
     /// It is no scenario that the lab can play.
-    Scenario(String),
+    Scenario(Problem),
     /// The picture of a passage is wrong.
     Show(ShowError),
 }
 
-/// Reads a scenario file.
+impl FileError {
+    /// The place, the mistake and the remedy.
+    pub fn describe(&self, texts: &Texts) -> String {
+        match self {
+            FileError::Scenario(problem) => problem.describe(&|key| texts.t(key)),
+            FileError::Show(error) => {
+                let values: Vec<_> = error.values.iter().map(|(name, value)| (*name, value as _)).collect();
+                texts.fill(error.key, &values)
+            }
+        }
+    }
+}
+
+/// The warnings about a file as one message, if there are any.
+pub fn warnings(file: &ScenarioFile, texts: &Texts) -> Option<String> {
+    let shown = file.warnings.iter().take(SHOWN_WARNINGS);
+    let mut parts: Vec<String> = shown.map(|warning| warning.describe(&|key| texts.t(key))).collect();
+    if file.warnings.len() > SHOWN_WARNINGS {
+        parts.push(texts.fill("file.more", &[("value", &(file.warnings.len() - SHOWN_WARNINGS))]));
+    }
+    (!parts.is_empty()).then(|| parts.join(" "))
+}
+
+/// Reads the lesson of a scenario file.
 ///
 /// # Errors
 /// What is wrong with it.
 pub fn read(text: &str) -> Result<Lesson, FileError> {
-    let scenario = read_scenario(text).map_err(FileError::Scenario)?;
-    let json = serde_json::from_str(text).map_err(|error| FileError::Scenario(error.to_string()))?;
-    let storyboard = Storyboard::read(&scenario, &json).map_err(FileError::Show)?;
-    Ok(Lesson { scenario, storyboard })
+    open(text).map(|(lesson, _)| lesson)
 }
 
-fn read_scenario(text: &str) -> Result<Scenario, String> {
+/// Like [`read`], together with the file's JSON and warnings.
+///
+/// # Errors
+/// What is wrong with it.
+pub fn open(text: &str) -> Result<(Lesson, ScenarioFile), FileError> {
+    let file = read_within_limits(text).map_err(FileError::Scenario)?;
+    let storyboard = Storyboard::read(&file.scenario, &file.json).map_err(FileError::Show)?;
+    Ok((Lesson { scenario: file.scenario.clone(), storyboard }, file))
+}
+
+fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
     if text.len() > LARGEST {
-        return Err(format!("{} > {LARGEST}", text.len()));
+        return Err(Problem::of_file(Mistake::TooLarge));
     }
-    let scenario: Scenario = serde_json::from_str(text).map_err(|e| e.to_string())?;
-    let world = &scenario.world;
-    let (_, most) = crate::sharing::address::SERVERS;
-    if !(1..=most).contains(&world.servers)
-        || world.observers > crate::sharing::run_text::MOST_OBSERVERS
-        || world.tick_ms < 10
-    {
-        return Err(format!("servers {}, observers {}, tick {} ms", world.servers, world.observers, world.tick_ms));
+
+    let file = zebu_scenario_file::read(text)?;
+    match setting_out_of_range(&file.scenario.world) {
+        Some((field, low, high)) => Err(Problem::at(text, &format!("/world/{field}"), Mistake::Range(low, high))),
+        None => Ok(file),
     }
-    if crate::sharing::run_text::check_spec(world).is_err() {
-        return Err("world".into());
-    }
-    Ok(scenario)
 }
 
 #[cfg(test)]
@@ -141,7 +167,16 @@ mod tests {
             assert!(read(wrong).is_err(), "{wrong}");
         }
         let unknown = serde_json::to_string(&fine).unwrap().replace("\"events\":3", "\"explode\":3");
-        assert!(matches!(read(&unknown), Err(FileError::Scenario(why)) if why.contains("explode")));
-        assert!(read(&" ".repeat(LARGEST + 1)).is_err());
+        let message = |text: &str| read(text).unwrap_err().describe(&Texts::load(crate::texts::Lang::Zh));
+        assert!(message(&unknown).starts_with("第 1 行，第 2 步，do.explode：这里不能写“explode”。请从中选择：run"));
+        assert!(message(&many).contains("world.servers") && message(&many).contains("1–9"));
+        assert!(message(&" ".repeat(LARGEST + 1)).contains("2 MB"));
+    }
+
+    #[test]
+    fn the_command_line_knows_every_view() {
+        for view in crate::action::View::ALL {
+            assert!(zebu_scenario_file::VIEWS.contains(&view.name()), "{view:?}");
+        }
     }
 }

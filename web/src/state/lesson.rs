@@ -99,16 +99,17 @@ impl State {
     }
 
     pub(super) fn open_file(&mut self, text: &str) {
-        match scenario_file::read(text) {
-            Ok(lesson) => {
+        match scenario_file::open(text) {
+            Ok((lesson, file)) => {
                 self.dialog = None;
                 self.begin(lesson.scenario.world.clone(), Some(lesson));
                 self.lead_in();
-            }
-            Err(FileError::Scenario(what)) => {
-                self.notify("see.file.wrong", vec![("what", what.chars().take(160).collect())])
+                if let Some(what) = scenario_file::warnings(&file, &self.texts) {
+                    self.notify("file.warning", vec![("what", what)]);
+                }
             }
             Err(FileError::Show(error)) => self.notify(error.key, error.values),
+            Err(error) => self.notify("file.refused", vec![("what", error.describe(&self.texts))]),
         }
     }
 

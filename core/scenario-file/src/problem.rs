@@ -1,0 +1,149 @@
+//! A mistake in a file, its place, and its message.
+
+use crate::outline;
+
+/// The most characters of a file that a message repeats.
+const LONGEST_QUOTE: usize = 120;
+
+/// What is wrong.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Mistake {
+    /// The file has no text.
+    Empty,
+    /// It is larger than the lab allows.
+    TooLarge,
+    /// It is neither UTF-8 nor UTF-16.
+    Encoding,
+    /// It was copied together with the Markdown around it.
+    Fence,
+    /// It is a saved run.
+    SavedRun,
+    /// It ends in the middle.
+    CutOff,
+    /// It is not JSON near this text.
+    Syntax(String),
+    /// This field is needed.
+    Missing(String),
+    /// An object has a field twice.
+    Repeated,
+    /// No field or value has this name.
+    Unknown(Name),
+    /// No field has this name, and the file runs without it.
+    Ignored(Name),
+    /// A fault waits for a kind of message that doesn't exist.
+    NeverMatches(Name),
+    /// A condition names a kind of message or an invariant that doesn't exist, so it proves nothing.
+    Uncheckable(Name),
+    /// A value has another form than the one with this key.
+    Form(&'static str),
+    /// A number is not between these two.
+    Range(u64, u64),
+    /// The answer is not one of so many choices.
+    Answer(usize),
+    /// A question is on a step that begins no passage.
+    NoPassage,
+}
+
+/// A wrong name, and the right ones.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Name {
+    found: String,
+    known: Vec<String>,
+}
+
+/// A mistake and its place.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// What is wrong.
+    pub mistake: Mistake,
+    line: Option<usize>,
+    path: String,
+}
+
+impl Problem {
+    /// A mistake of the whole file.
+    pub fn of_file(mistake: Mistake) -> Problem {
+        Problem { mistake, line: None, path: String::new() }
+    }
+
+    /// A mistake in the part of `text` with this JSON pointer.
+    pub fn at(text: &str, path: &str, mistake: Mistake) -> Problem {
+        Problem { mistake, line: outline::line_of(text, path), path: path.into() }
+    }
+
+    pub(crate) fn in_line(line: usize, mistake: Mistake) -> Problem {
+        Problem { line: Some(line), ..Problem::of_file(mistake) }
+    }
+
+    /// The place, the mistake and the remedy. `texts` looks up a key of `static/texts/*/scenario-file.json`.
+    pub fn describe(&self, texts: &dyn Fn(&str) -> String) -> String {
+        let say = |key: &str, value: &str| texts(&format!("file.{key}")).replace("{value}", value);
+        let (place, message) = (self.place(&say), self.mistake.describe(&say));
+        if place.is_empty() { message } else { say("place", &place) + &message }
+    }
+
+    fn place(&self, say: Say<'_>) -> String {
+        let names: Vec<&str> = self.path.split('/').skip(1).collect();
+        let (step, fields) = match names.as_slice() {
+            ["steps", index, fields @ ..] => (index.parse::<usize>().ok(), fields),
+            fields => (None, fields),
+        };
+
+        let mut parts = Vec::new();
+        parts.extend(self.line.map(|line| say("line", &line.to_string())));
+        parts.extend(step.map(|index| say("step", &index.saturating_add(1).to_string())));
+        parts.extend((!fields.is_empty()).then(|| quote(&fields.join("."))));
+        parts.join(&say("comma", ""))
+    }
+}
+
+/// Makes the text with a key, and with a value for its placeholder.
+type Say<'a> = &'a dyn Fn(&str, &str) -> String;
+
+impl Mistake {
+    fn describe(&self, say: Say<'_>) -> String {
+        match self {
+            Mistake::Empty => say("empty", ""),
+            Mistake::TooLarge => say("too-large", ""),
+            Mistake::Encoding => say("encoding", ""),
+            Mistake::Fence => say("fence", ""),
+            Mistake::SavedRun => say("saved-run", ""),
+            Mistake::CutOff => say("cut-off", ""),
+            Mistake::Syntax(near) => say("syntax", &quote(near)),
+            Mistake::Missing(field) => say("missing", field),
+            Mistake::Repeated => say("repeated", ""),
+            Mistake::Unknown(name) => name.describe("unknown", say),
+            Mistake::Ignored(name) => name.describe("ignored", say),
+            Mistake::NeverMatches(name) => name.describe("never-matches", say),
+            Mistake::Uncheckable(name) => name.describe("uncheckable", say),
+            Mistake::Form(form) => say(&format!("form.{form}"), ""),
+            Mistake::Range(low, high) => say("range", &format!("{low}–{high}")),
+            Mistake::Answer(0) => say("no-choices", ""),
+            Mistake::Answer(choices) => say("answer", &(choices - 1).to_string()),
+            Mistake::NoPassage => say("no-passage", ""),
+        }
+    }
+}
+
+impl Name {
+    pub(crate) fn new(found: &str, known: &[&str]) -> Name {
+        Name { found: quote(found), known: known.iter().map(|name| (*name).to_owned()).collect() }
+    }
+
+    fn describe(&self, key: &str, say: Say<'_>) -> String {
+        let found = self.found.to_ascii_lowercase();
+        let distance = |name: &&String| strsim::osa_distance(&found, &name.to_ascii_lowercase());
+        let nearest = self.known.iter().min_by_key(distance);
+
+        let remedy = match nearest.filter(|name| distance(name) <= (name.len() / 3).min(2)) {
+            Some(name) => say("did-you-mean", name),
+            None => say("use-one-of", &self.known.join(", ")),
+        };
+        say(key, &self.found) + &remedy
+    }
+}
+
+/// Without control characters, which a terminal would act on.
+fn quote(text: &str) -> String {
+    text.chars().filter(|character| !character.is_control()).take(LONGEST_QUOTE).collect()
+}

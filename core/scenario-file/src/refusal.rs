@@ -1,0 +1,62 @@
+//! Turns the errors of `serde_json` into mistakes that can be told in any language.
+
+use crate::outline;
+use crate::problem::{Mistake, Name, Problem};
+use serde_json::Error;
+
+/// Bytes that are quoted on each side of a syntax error.
+const CONTEXT: usize = 20;
+
+/// A part of serde's message, and the form that it asks for. Serde has no other way to tell its errors apart.
+const FORMS: [(&str, &str); 12] = [
+    ("server selector", "server"),
+    ("a server's number", "server"),
+    ("is not a client", "client"),
+    ("is not a zxid", "zxid"),
+    ("struct Text", "text"),
+    ("expected a string", "text"),
+    ("expected a boolean", "boolean"),
+    ("expected a sequence", "list"),
+    ("expected struct", "object"),
+    ("expected a step", "object"),
+    ("expected unit", "other"),
+    ("expected u", "number"),
+];
+
+/// Why `text` is not JSON.
+pub(crate) fn of_syntax(text: &str, error: &Error) -> Problem {
+    if text.trim().is_empty() {
+        return Problem::of_file(Mistake::Empty);
+    }
+    if let Some(index) = text.lines().position(|line| line.trim_start().starts_with("```")) {
+        return Problem::in_line(index + 1, Mistake::Fence);
+    }
+    if error.is_eof() {
+        return Problem::in_line(error.line(), Mistake::CutOff);
+    }
+
+    let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+    let near = line.char_indices().filter(|(offset, _)| offset.abs_diff(error.column()) <= CONTEXT);
+    let near: String = near.map(|(_, character)| character).collect();
+    Problem::in_line(error.line(), Mistake::Syntax(near.trim().into()))
+}
+
+/// Why `completed`, which is `text` in one line and with both languages, is no scenario.
+pub(crate) fn of_content(text: &str, completed: &str, error: &Error) -> Problem {
+    let before = completed.as_bytes().get(..error.column()).unwrap_or_default();
+    let mut last = String::new();
+    let ended = outline::walk(before, &mut |part| part.path.clone_into(&mut last));
+
+    let message = error.to_string();
+    let quoted: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
+    let (path, mistake) = match quoted.as_slice() {
+        [field] if message.starts_with("missing field") => (ended, Mistake::Missing((*field).into())),
+        [found, known @ ..] if message.starts_with("unknown ") => (last, Mistake::Unknown(Name::new(found, known))),
+        _ if last.ends_with("/predict/answer") => (last, Mistake::Form("answer")),
+        _ => {
+            let form = FORMS.iter().find(|(part, _)| message.contains(part));
+            (last, Mistake::Form(form.map_or("other", |(_, form)| form)))
+        }
+    };
+    Problem::at(text, &path, mistake)
+}
