@@ -8,6 +8,7 @@ pub mod choices;
 pub mod components;
 pub mod course;
 pub mod drawing;
+pub mod editor;
 pub mod handout;
 pub mod history;
 pub mod live;

@@ -2,6 +2,7 @@
 
 use crate::app::App;
 use crate::browser;
+use crate::editor;
 use crate::handout::page::Handout;
 use crate::protocol_comparison::page::ComparePage;
 use crate::scenarios;
@@ -45,7 +46,8 @@ pub fn Root() -> Html {
     } else if let Some(name) = handout::asked(&hash) {
         html! { <Handout key={name} name={name.to_string()}/> }
     } else {
-        html! { <App/> }
+        // The editor and the lab share no run.
+        html! { <App key={if editor::is_asked(&hash) { "editor" } else { "lab" }}/> }
     }
 }
 

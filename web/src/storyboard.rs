@@ -91,6 +91,11 @@ impl Storyboard {
         }
     }
 
+    /// The `"show"` of the step with this index, as the file has it.
+    pub fn written_at(&self, step: usize) -> Option<&Value> {
+        self.written.iter().find(|(index, _)| *index == step).map(|(_, show)| show)
+    }
+
     /// The picture of a passage, counted from 1, or the opening for 0. A file without any `"show"` leaves the choice to
     /// the user.
     pub fn passage(&self, number: usize) -> Option<&Show> {
@@ -128,8 +133,17 @@ impl ShowError {
     }
 }
 
+/// The view that has this name in a file.
+pub fn view_named(name: &str) -> Option<View> {
+    views_of_files().find(|view| view.name() == name)
+}
+
+fn views_of_files() -> impl Iterator<Item = View> {
+    View::ALL.into_iter().chain([View::Seat])
+}
+
 fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
-    let views = || View::ALL.into_iter().chain([View::Seat]).filter(|view| view.suits(world.protocol));
+    let views = || views_of_files().filter(|view| view.suits(world.protocol));
     views().find(|view| name.as_str() == Some(view.name())).ok_or_else(|| {
         let names: Vec<&str> = views().map(View::name).collect();
         ShowError::new("storyboard.wrong-view", name).with("views", names.join(", "))

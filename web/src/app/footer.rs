@@ -131,11 +131,12 @@ impl App {
         let bookmarks: Vec<u64> = bookmarks.map(|mark| mark.moment).collect();
         let is_zookeeper = state.spec().protocol.is_zookeeper();
         let model = timeline::model(run.history(), &state.servers(), is_zookeeper, (now, frontier), &bookmarks);
+        let preview = html! { <>{ self.editor_page().map(|page| page.pins()) }{ self.preview() }</> };
 
         html! {
             <>
                 <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0}/>
-                <TimelineBar {model} {now} {frontier} time={time.clone()} preview={self.preview()}/>
+                <TimelineBar {model} {now} {frontier} time={time.clone()} {preview}/>
                 <p class="run-position">
                     { time }{ " · " }
                     if let Some(skipped) = player.skipped() {

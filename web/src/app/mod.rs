@@ -1,5 +1,6 @@
 //! The page: holds the state, hands pieces of it to the components, and runs the frames.
 
+mod editor;
 mod filming;
 mod footer;
 mod live;
@@ -53,6 +54,8 @@ pub enum Msg {
     Scenarios(String),
     /// A frame, at this time of the browser in milliseconds.
     Frame(f64),
+    /// A request to the lesson editor.
+    Edit(crate::editor::Edit),
     /// What became of a picture of a film.
     Taken(film::Taken),
     /// The response to a request for the steps of real servers from this position.
@@ -72,6 +75,7 @@ pub struct App {
     finished: Option<String>,
     stage: Rc<StageModel>,
     painter: Painter,
+    editing: Option<editor::Editing>,
     frames: FrameLoop,
     pace: FrameBudget,
     parts: RenderSchedule,
@@ -113,7 +117,10 @@ impl Component for App {
         state.view_options.take_answers(&browser::stored("zebu-answers").unwrap_or_default());
         state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
         state.is_embedded = query.embed;
-        state.reduce(Action::Route(query.route(browser::hash())));
+        let editing = editor::Editing::open(ctx, &mut state);
+        if editing.is_none() {
+            state.reduce(Action::Route(query.route(browser::hash())));
+        }
         let address = navigation::take_over(&mut state);
         let send: Dispatch = ctx.link().callback(Msg::Do);
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
@@ -138,6 +145,7 @@ impl Component for App {
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
             spoken: (0.0, String::new()),
             notes: None,
+            editing,
             timers: Timers::default(),
             is_polling: false,
             painter: Painter::new(NodeRef::default()),
@@ -167,6 +175,7 @@ impl Component for App {
                 true
             }
             Msg::Polled(from, result) => self.polled(from, result),
+            Msg::Edit(edit) => self.edit(edit),
             Msg::Frame(at) => self.frame(ctx, at),
             Msg::Taken(taken) => {
                 self.taken(taken);
@@ -183,6 +192,7 @@ impl Component for App {
         self.notify_parent();
         self.timers.follow(&self.state, &self.send);
         self.shoot();
+        self.move_editor_focus();
         if let Some(panel) = self.opened.take() {
             browser::scroll_to(&format!("[data-panel={}]", panel.name()));
         }
@@ -208,8 +218,8 @@ impl Component for App {
         let centre = s.view_options.view.name();
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.is_embedded.to_string()}
-                data-live={self.live_kind()}>
-                { self.header(scenario.as_ref()) }
+                data-live={self.live_kind()} data-editor={self.editor_page().map(|page| page.layout())}>
+                { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 <main class="centre">
                     { self.live_bar() }
                     if s.welcome.is_some() {
@@ -411,6 +421,9 @@ impl App {
 
     /// The sentence and the reason of this moment.
     fn words(&self) -> Words {
+        if let Some(caption) = self.draft_caption() {
+            return Words { text: caption.into(), why: String::new() };
+        }
         match self.state.welcome {
             Some(_) => Words { text: welcome::sentence(&self.state.texts, self.state.situation()), why: String::new() },
             None => self.state.words(),

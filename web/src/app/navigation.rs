@@ -51,6 +51,10 @@ impl App {
 
     /// Brings the address and the progress up to the state.
     pub(super) fn remember_place(&mut self) {
+        if self.editing.is_some() {
+            return;
+        }
+
         self.address.follow(&self.state);
         if !self.state.shows_course() {
             self.origin = None;

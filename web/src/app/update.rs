@@ -108,7 +108,7 @@ impl App {
         let soon = matches!(action, Action::Ask { .. }) && self.state.player().is_playing();
         let needs = Needs::of(&action);
 
-        let changed = self.state.reduce(action);
+        let changed = self.reduce(action);
         if soon {
             // Playback draws it with its next frame.
             self.pace.hurry();

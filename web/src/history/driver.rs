@@ -50,6 +50,7 @@ pub struct Driver {
 enum Mover {
     Free(Box<AnyWorld>),
     Scenario(Box<Player>),
+    Recording(Box<Player>),
     Real(Box<dyn RealWorld>),
 }
 
@@ -84,19 +85,24 @@ impl Driver {
         Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::new(scenario)))) }
     }
 
+    /// A script that plays like free mode: it has no passages and no outcome.
+    pub fn recording(script: Scenario) -> Driver {
+        Driver::new(Mover::Recording(Box::new(Player::new(script))))
+    }
+
     /// The world.
     pub fn world(&self) -> &dyn World {
         match &self.player {
             Mover::Free(world) => &**world,
             Mover::Real(world) => &**world,
-            Mover::Scenario(player) => player.world(),
+            Mover::Scenario(player) | Mover::Recording(player) => player.world(),
         }
     }
 
     /// The scenario, if there is one.
     pub fn scenario(&self) -> Option<&Scenario> {
         match &self.player {
-            Mover::Free(_) | Mover::Real(_) => None,
+            Mover::Free(_) | Mover::Recording(_) | Mover::Real(_) => None,
             Mover::Scenario(player) => Some(player.scenario()),
         }
     }
@@ -134,6 +140,14 @@ impl Driver {
         let world = match &mut self.player {
             Mover::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
             Mover::Free(world) => world.as_mut(),
+            Mover::Recording(player) => {
+                return match player.advance() {
+                    Ok(Progress::Event(stepped)) => Some(Moved { quiet: stepped.quiet, starts_step: false }),
+                    Ok(Progress::StepDone(_)) => Some(Moved { quiet: true, starts_step: false }),
+                    // Its steps have all been played before, so it only fails if no event is left.
+                    Ok(Progress::Finished) | Err(_) => None,
+                };
+            }
             Mover::Scenario(player) if self.outcome.is_some() => player.world_mut(),
             Mover::Scenario(player) => {
                 match player.advance() {
@@ -170,6 +184,7 @@ impl Driver {
         match &mut self.player {
             Mover::Real(_) => Err(CommandError::NotInThisProtocol),
             Mover::Free(world) => world.command(command),
+            Mover::Recording(player) => player.world_mut().command(command),
             Mover::Scenario(player) => {
                 player.world_mut().command(command)?;
                 self.is_interrupted |= self.outcome.is_none();
@@ -183,7 +198,7 @@ impl Driver {
         match &mut self.player {
             Mover::Real(world) => world.trace(),
             Mover::Free(world) => world.trace(),
-            Mover::Scenario(player) => player.trace(),
+            Mover::Scenario(player) | Mover::Recording(player) => player.trace(),
         }
     }
 }

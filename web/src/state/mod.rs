@@ -12,6 +12,7 @@ mod narration;
 mod navigation;
 mod notice;
 mod panels;
+mod recording;
 mod reduce;
 mod runs;
 mod scene;

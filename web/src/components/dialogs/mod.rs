@@ -1,7 +1,7 @@
 //! The frame of all dialogs, and the help dialog.
 
 pub mod branch_diff;
-mod copy_field;
+pub mod copy_field;
 mod embedding;
 mod qr_code;
 pub mod setup;

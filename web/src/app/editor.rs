@@ -1,0 +1,71 @@
+//! Connects the page with the lesson editor.
+
+use super::{App, Msg};
+use crate::action::Action;
+use crate::browser;
+use crate::editor::browser_storage::BrowserStorage;
+use crate::editor::page::{Page, focus_after};
+use crate::editor::{self, Edit, Editor};
+use crate::state::{OpenPanels, State};
+use wasm_bindgen::JsCast;
+use web_sys::HtmlElement;
+use yew::prelude::*;
+
+/// The editor on the page.
+pub(super) struct Editing {
+    editor: Editor,
+    send: Callback<Edit>,
+    /// The selector of what gets the focus once it is drawn.
+    focus: Option<&'static str>,
+}
+
+impl Editing {
+    /// Opens the editor if the address asks for it.
+    pub(super) fn open(ctx: &Context<App>, state: &mut State) -> Option<Editing> {
+        if !editor::is_asked(&browser::hash()) {
+            return None;
+        }
+
+        // The passages need the room.
+        state.panels = OpenPanels::default();
+        let editor = Editor::new(Box::new(BrowserStorage), state);
+        Some(Editing { editor, send: ctx.link().callback(Msg::Edit), focus: None })
+    }
+}
+
+impl App {
+    /// Applies an action, by way of the editor if it is open.
+    pub(super) fn reduce(&mut self, action: Action) -> bool {
+        match &mut self.editing {
+            Some(editing) => editing.editor.act(action, &mut self.state),
+            None => self.state.reduce(action),
+        }
+    }
+
+    pub(super) fn edit(&mut self, edit: Edit) -> bool {
+        let Some(editing) = &mut self.editing else { return false };
+        let focus = focus_after(&edit);
+        editing.editor.apply(edit, &mut self.state);
+        editing.focus = focus.filter(|_| !editing.editor.has_message());
+
+        self.parts.all();
+        self.picture();
+        true
+    }
+
+    pub(super) fn editor_page(&self) -> Option<Page<'_>> {
+        self.editing.as_ref().map(|editing| Page::new(&editing.editor, &self.state, editing.send.clone()))
+    }
+
+    pub(super) fn draft_caption(&self) -> Option<&str> {
+        self.editing.as_ref()?.editor.caption(&self.state)
+    }
+
+    pub(super) fn move_editor_focus(&mut self) {
+        let selector = self.editing.as_mut().and_then(|editing| editing.focus.take());
+        let element = selector.and_then(|selector| web_sys::window()?.document()?.query_selector(selector).ok()?);
+        if let Some(Err(why)) = element.map(|element| element.unchecked_into::<HtmlElement>().focus()) {
+            browser::log_error(&why);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! What a teacher can do in the editor, and how it changes a draft.
+
+use super::draft::{Draft, Field, NO_ANSWER, Passage};
+use crate::action::View;
+use crate::texts::Lang;
+use serde_json::Value;
+use zebu_core::scenario::{Question, Text};
+use zebu_core::sim::spec::Protocol;
+
+/// A request to the editor.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Edit {
+    ShowDrafts,
+    /// A new draft with so many servers.
+    Record(Protocol, u32),
+    CopyLesson(String),
+    OpenFile(String),
+    OpenDraft(u32),
+    DeleteDraft(u32),
+    /// Goes to a passage, or to the start of the lesson.
+    Select(Option<usize>),
+    Change(Change),
+    /// Agrees that a command replaces what was recorded after it.
+    Replace,
+    Undo,
+    Preview,
+    Share,
+    /// Back to writing.
+    Close,
+}
+
+/// A change of the draft, or of its selected passage. "Here" is the moment on the screen.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Change {
+    /// Sets a text in one language, or in both.
+    Type(Field, Option<Lang>, String),
+    ToggleLanguages,
+    StartHere,
+    AddPassage(View),
+    EndHere,
+    DeletePassage,
+    View(View),
+    RemoveHighlight,
+    RemoveTextbook,
+    AddQuestion,
+    DeleteQuestion,
+    AddChoice,
+    DeleteChoice(usize),
+    Answer(usize),
+}
+
+impl Change {
+    /// Returns the passage to select, or the key of the reason why `now` is not the moment for it.
+    pub(super) fn apply(
+        self,
+        draft: &mut Draft,
+        selected: Option<usize>,
+        now: u64,
+    ) -> Result<Option<usize>, &'static str> {
+        match (self, selected.filter(|index| *index < draft.passages.len())) {
+            (Change::Type(field, lang, typed), _) => match (draft.text_mut(field, selected), lang) {
+                (Some(text), Some(Lang::En)) => text.en = typed,
+                (Some(text), Some(Lang::Zh)) => text.zh = typed,
+                (Some(text), None) => *text = Text { en: typed.clone(), zh: typed },
+                (None, _) => {}
+            },
+            (Change::ToggleLanguages, _) => draft.is_bilingual = !draft.is_bilingual,
+            (Change::StartHere, _) if draft.ended_at(now) > 0 => return Err("editor.refused.start"),
+            (Change::StartHere, _) => draft.start = now,
+            (Change::AddPassage(view), _) => return add_passage(draft, view, now).map(Some),
+            (Change::EndHere, Some(index)) if !draft.may_end(index, now) => return Err("editor.refused.end"),
+            (Change::EndHere, Some(index)) => draft.passages[index].end = now,
+            (Change::DeletePassage, Some(index)) => {
+                draft.passages.remove(index);
+                return Ok(index.checked_sub(1));
+            }
+            (change, Some(index)) => change.apply_to_passage(&mut draft.passages[index]),
+            (_, None) => {}
+        }
+        Ok(selected)
+    }
+
+    fn apply_to_passage(self, passage: &mut Passage) {
+        match (self, &mut passage.question) {
+            (Change::View(view), _) => passage.view = view.name().into(),
+            (Change::RemoveHighlight, _) => passage.highlight = Value::Null,
+            (Change::RemoveTextbook, _) => passage.textbook = None,
+            (Change::AddQuestion, None) => {
+                let (question, because, choices) = (Text::default(), Text::default(), vec![Text::default(); 2]);
+                passage.question = Some(Question { question, choices, answer: NO_ANSWER, because });
+            }
+            (Change::DeleteQuestion, question) => *question = None,
+            (Change::AddChoice, Some(question)) => question.choices.push(Text::default()),
+            (Change::DeleteChoice(index), Some(question)) if index < question.choices.len() => {
+                let is_kept = question.answer != index && question.answer < question.choices.len();
+                question.answer =
+                    if is_kept { question.answer - usize::from(index < question.answer) } else { NO_ANSWER };
+                question.choices.remove(index);
+            }
+            (Change::Answer(index), Some(question)) => question.answer = index,
+            _ => {}
+        }
+    }
+}
+
+fn add_passage(draft: &mut Draft, view: View, end: u64) -> Result<usize, &'static str> {
+    if end <= draft.first_moment() {
+        return Err("editor.refused.early");
+    }
+    if draft.passages.iter().any(|passage| passage.end == end) {
+        return Err("editor.refused.taken");
+    }
+
+    let index = draft.ended_at(end);
+    draft.passages.insert(index, Passage { end, view: view.name().into(), ..Passage::default() });
+    Ok(index)
+}
