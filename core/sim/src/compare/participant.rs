@@ -26,6 +26,32 @@ pub(super) struct Log {
     pub decided: BTreeMap<Zxid, bool>,
 }
 
+/// What makes a coordinator decide.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    AllVotedYes,
+    VotedNo,
+    Timeout,
+    Restart,
+}
+
+impl Cause {
+    pub fn commits(self) -> bool {
+        self == Cause::AllVotedYes
+    }
+
+    /// The value of an abort's step is its reason.
+    pub fn report(self, id: Zxid, heard: &[ServerId], out: &mut Output<'_>) {
+        let (kind, reason) = match self {
+            Cause::AllVotedYes => (StepKind::DecidesCommit, ""),
+            Cause::VotedNo => (StepKind::DecidesAbort, "after a NO"),
+            Cause::Timeout => (StepKind::DecidesAbort, "after a timeout"),
+            Cause::Restart => (StepKind::DecidesAbort, "after a restart"),
+        };
+        out.step(kind, id, reason, heard);
+    }
+}
+
 /// One server.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Participant {

@@ -9,7 +9,7 @@
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{Message, RequestId, ThreePhaseMsg as Msg, Write};
-use crate::compare::participant::{Participant, answer, word};
+use crate::compare::participant::{Cause, Participant, answer, word};
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
 use serde::Serialize;
@@ -109,7 +109,7 @@ impl ThreePhase {
     fn vote(&mut self, from: ServerId, id: Zxid, yes: bool, out: &mut Output<'_>) {
         let Some(coordination) = self.coordinated.get_mut(&id) else { return };
         if !yes {
-            return self.decide(id, false, out);
+            return self.decide(id, Cause::VotedNo, out);
         }
         coordination.yes.insert(from);
         if coordination.yes.len() == self.participant.participants.len() && !coordination.pre_committing {
@@ -129,18 +129,19 @@ impl ThreePhase {
         let Some(coordination) = self.coordinated.get_mut(&id) else { return };
         coordination.acks.insert(from);
         if coordination.acks.len() == self.participant.participants.len() {
-            self.decide(id, true, out);
+            self.decide(id, Cause::AllVotedYes, out);
         }
     }
 
     /// The coordinator decides.
-    fn decide(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
+    fn decide(&mut self, id: Zxid, cause: Cause, out: &mut Output<'_>) {
+        let commit = cause.commits();
         let Some(coordination) = self.coordinated.get(&id).filter(|_| self.participant.decision(id).is_none()) else {
             return;
         };
         let heard: Vec<ServerId> =
             if commit { &coordination.acks } else { &coordination.yes }.iter().copied().collect();
-        out.step(if commit { StepKind::DecidesCommit } else { StepKind::DecidesAbort }, id, "", &heard);
+        cause.report(id, &heard, out);
         self.decided(id, commit, out);
     }
 
@@ -255,10 +256,10 @@ impl Machine for ThreePhase {
     fn on_timer(&mut self, timer: Timer, out: &mut Output<'_>) {
         match timer {
             Timer::Votes(id) if self.coordinated.get(&id).is_some_and(|c| !c.pre_committing) => {
-                self.decide(id, false, out);
+                self.decide(id, Cause::Timeout, out);
             }
             // Participants that haven't acknowledged count as crashed. They will ask when they are back.
-            Timer::Acks(id) if self.coordinated.contains_key(&id) => self.decide(id, true, out),
+            Timer::Acks(id) if self.coordinated.contains_key(&id) => self.decide(id, Cause::AllVotedYes, out),
             Timer::Lock(id) => {
                 if let Some(coordinator) = self.participant.give_up(id, out) {
                     self.decided(id, false, out);

@@ -8,7 +8,7 @@
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{Message, RequestId, TwoPhaseMsg as Msg, Write};
-use crate::compare::participant::{Participant, answer, word};
+use crate::compare::participant::{Cause, Participant, answer, word};
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
 use serde::Serialize;
@@ -59,24 +59,24 @@ impl TwoPhase {
     fn vote(&mut self, from: ServerId, id: Zxid, yes: bool, out: &mut Output<'_>) {
         let Some(coordination) = self.coordinated.get_mut(&id) else { return };
         if !yes {
-            return self.decide(id, false, out);
+            return self.decide(id, Cause::VotedNo, out);
         }
         coordination.yes.insert(from);
         if coordination.yes.len() == self.participant.participants.len() {
-            self.decide(id, true, out);
+            self.decide(id, Cause::AllVotedYes, out);
         }
     }
 
     /// The coordinator writes its decision and then sends it.
-    fn decide(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
+    fn decide(&mut self, id: Zxid, cause: Cause, out: &mut Output<'_>) {
+        let commit = cause.commits();
         let Some(coordination) = self.coordinated.get_mut(&id) else { return };
         if coordination.sent || self.participant.decision(id).is_some_and(|before| before != commit) {
             return;
         }
         coordination.sent = true;
-        let turn = if commit { StepKind::DecidesCommit } else { StepKind::DecidesAbort };
         let yes: Vec<ServerId> = coordination.yes.iter().copied().collect();
-        out.step(turn, id, "", &yes);
+        cause.report(id, &yes, out);
         if let Some(request_id) = coordination.request_id.take() {
             answer(request_id, id, commit, out);
         }
@@ -140,7 +140,7 @@ impl Machine for TwoPhase {
                 }
                 None => {
                     out.step(StepKind::PresumesAbort, id, "", &[]);
-                    self.decide(id, false, out);
+                    self.decide(id, Cause::Restart, out);
                 }
             }
         }
@@ -199,7 +199,7 @@ impl Machine for TwoPhase {
 
     fn on_timer(&mut self, timer: Timer, out: &mut Output<'_>) {
         match timer {
-            Timer::Votes(id) if self.participant.decision(id).is_none() => self.decide(id, false, out),
+            Timer::Votes(id) if self.participant.decision(id).is_none() => self.decide(id, Cause::Timeout, out),
             Timer::Lock(id) => {
                 if let Some(coordinator) = self.participant.give_up(id, out) {
                     self.decided(id, false, out);
