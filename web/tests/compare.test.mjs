@@ -25,7 +25,7 @@ async function comparison(viewport, before) {
   page.on('console', (message) => ['error', 'warning'].includes(message.type()) && complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(String(error)));
   await page.goto(`${on.host.url}#/compare`);
-  await page.getByTestId('outcomes').waitFor();
+  await page.getByTestId('outcomes').waitFor({ state: 'attached' });
   await painted(page);
   const rows = () =>
     page.locator('[data-outcome]').evaluateAll((all) =>
@@ -115,6 +115,30 @@ test('in classroom mode every word of the comparison has 24 pixels', async () =>
   assert.deepEqual(small, []);
   assert.ok((await side.page.locator('.server-value:visible').allTextContents()).includes('prepared'), 'the participants wait for a decision');
   await side.close();
+});
+
+test('the comparison fits a projector and takes the keys of the lab', async () => {
+  const { page, complaints, close } = await comparison({ width: 1280, height: 720 }, pauseAtOnce);
+  const scrolls = () =>
+    page
+      .locator('.side-main, .side-scroll')
+      .evaluateAll((all) => all.some((box) => box.scrollHeight > box.clientHeight + 1));
+  assert.equal(await scrolls(), false);
+
+  for (const [keys, shown] of [
+    [['s'], '.side[data-mode="stage"]'],
+    [['3'], '[data-pane]:nth-child(3)'],
+    [['PageDown', 'PageDown', 'PageDown'], '[data-outcome][data-state="inconsistent"]'],
+    [['?'], '.dialog'],
+    [['Escape', 'PageUp'], '[data-pane="crash-zookeeper"]'],
+    [['b'], '.black'],
+  ]) {
+    for (const key of keys) await page.keyboard.press(key);
+    await page.locator(shown).waitFor();
+    assert.equal(await scrolls(), false, shown);
+  }
+  assert.deepEqual(complaints, []);
+  await close();
 });
 
 test('on a phone the head of the comparison keeps its buttons', async () => {

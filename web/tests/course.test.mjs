@@ -94,12 +94,13 @@ test('a handout fits on paper, with a picture for each explanation and no answer
   const lab = await fresh(on);
   await lab.page.goto(`${on.host.url}#/handout/leader-crash`);
   const pictures = lab.page.locator('.moments .picture');
-  await pictures.first().waitFor();
-  assert.equal(await pictures.count(), lesson.steps.filter((step) => step.note).length);
+  await lab.page.locator('.situation .picture').waitFor();
+  assert.equal(await pictures.count(), 0);
   assert.equal(await lab.page.locator('.questions > ol > li').count(), lesson.steps.filter((step) => step.predict).length);
   assert.equal(await lab.page.locator('.answers').count(), 0);
   await lab.page.getByLabel('With answers').check();
   await lab.page.locator('.answers').waitFor();
+  assert.equal(await pictures.count(), lesson.steps.filter((step) => step.note).length);
   await lab.page.emulateMedia({ media: 'print' });
   assert.equal(await lab.page.locator('.handout-tools').isVisible(), false);
   // A sheet of paper between its margins, at 96 pixels per inch: nothing sticks out.

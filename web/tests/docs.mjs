@@ -61,7 +61,7 @@ async function passageEnd({ lesson, passage, view, classroom, ...options }) {
 async function comparison() {
   const page = await newPage(browser, { viewport: { width: 1920, height: 1080 }, synchronous: true });
   await page.goto(`${host.url}#/compare`);
-  await page.locator('.side-foot > .btn').dispatchEvent('click');
+  await page.locator('.side-foot > .btn').first().dispatchEvent('click');
   await standStill(page);
   return take(page);
 }

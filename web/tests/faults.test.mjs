@@ -71,7 +71,7 @@ test('kill, restart and freeze from the menu and by key', async () => {
   await lab.page.keyboard.press('k');
   await is(2, 'up');
   await lab.page.locator('.server').nth(2).dispatchEvent('click');
-  await lab.press('Kill server 3');
+  await lab.press('Stop server 3');
   await is(3, 'down');
   await lab.press('Restart server 3');
   await is(3, 'up');
@@ -118,7 +118,7 @@ test('latency, jitter, loss and duplication of a link are set, and its numbers s
     ['20 ms slower', '± 15 ms', '30 % lost', '10 % doubled']);
   assert.match(await state(lab), /1 → 2: jitter ± 15 ms, 30 % of packets lost/);
   assert.match(await state(lab), /2 → 1: jitter ± 15 ms, 30 % of packets lost/);
-  await lab.press('Heal all');
+  await lab.press('Repair all links');
   await lab.page.locator('.link-notes text').first().waitFor({ state: 'detached' });
 });
 
@@ -192,7 +192,7 @@ test('the session of a client that is killed runs out, and its ephemeral znode g
   await lab.view('tree');
   const znode = lab.page.locator('.tree-znode.is-present[data-key="/mine"]');
   await znode.waitFor({ state: 'attached' });
-  await lab.press('Kill client A');
+  await lab.press('Stop client A');
   const left = lab.page.locator('[data-client="A"] .session-left');
   const share = async () => Number(/--share:([\d.]+)/.exec(await left.getAttribute('style'))[1]);
   // The client's last message may still have to reach the leader, which extends the session once.

@@ -60,7 +60,7 @@ test('a write on the minority side never commits, the majority goes on, and heal
     assert.equal(split[id - 1].committed, start[id - 1].committed, `server ${id} committed without a majority`);
   }
 
-  await lab.cut(minority, majority, 'Heal');
+  await lab.cut(minority, majority, 'Repair');
   await lab.leader();
   const healed = await lab.until('all logs agree', agreed);
   assert.ok(healed.every((server) => committedOf(server) > committedOf(start[0])));

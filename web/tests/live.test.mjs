@@ -62,7 +62,7 @@ test('the lab shows real writes and a real election, and going back shows the st
   assert.deepEqual(await lab.servers(), before);
   await bar(lab, `znodes: ${znodes}`);
   await tree(lab, 'before');
-  await control(lab, 'Kill', second.id);
+  await control(lab, 'Stop', second.id);
   assert.match(await lab.text('notice'), /looking at the past/);
   await leave(lab);
 });
@@ -71,7 +71,7 @@ test('the buttons control real processes, and a real minority cannot commit', as
   const demo = await zebuDemo(context);
   const lab = await fresh(on, { address: demo.address });
   const first = await lab.leader();
-  await control(lab, 'Kill', first.id);
+  await control(lab, 'Stop', first.id);
   await demo.says(/was killed in the lab/);
   const second = await lab.leader({ after: first.epoch });
   await lab.send('create /a <b>1</b>', second.id);
@@ -87,7 +87,7 @@ test('the buttons control real processes, and a real minority cannot commit', as
   await lab.send('create /lost 1', second.id);
   const third = await lab.leader({ after: second.epoch, of: others });
   await shows(lab, '.talk .failed', '/lost');
-  await lab.cut([second.id], others, 'Heal');
+  await lab.cut([second.id], others, 'Repair');
   await lab.leader({ after: second.epoch });
   assert.doesNotMatch(await demo.cli('ls /'), /lost/);
 
@@ -104,7 +104,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   const lab = await fresh(on, { address: watcher.address });
   const { epoch } = await lab.leader();
   const servers = await allAt(lab, `${epoch}:3`);
-  await control(lab, 'Kill', 1);
+  await control(lab, 'Stop', 1);
   assert.match(await lab.text('notice'), /can only be watched/);
   const [download] = await Promise.all([lab.page.waitForEvent('download'), lab.press('Save')]);
   const saved = readFileSync(await download.path());
@@ -113,7 +113,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await lab.hurry();
   const simulated = await lab.leader();
   await tree(lab, 'real');
-  await control(lab, 'Kill', simulated.id);
+  await control(lab, 'Stop', simulated.id);
   await lab.leader({ after: simulated.epoch });
   assert.equal(await lab.page.locator('.violation').count(), 0);
   await lab.press('Back to the real servers');

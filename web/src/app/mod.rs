@@ -13,13 +13,13 @@ mod update;
 use crate::action::{Action, Dialog, Panel, Theme, TimeAction};
 use crate::app::render_schedule::{Part, RenderSchedule};
 use crate::browser::address_bar::AddressBar;
+use crate::browser::embed;
 use crate::browser::film::{self, Film};
 use crate::browser::frame_loop::{FrameBudget, FrameLoop};
 use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch};
-use crate::browser::{embed, keyboard};
 use crate::components::caption::{Caption, ScenarioText, scenario};
 use crate::components::context::Lab;
 use crate::components::dialogs::Help;
@@ -41,7 +41,7 @@ use crate::texts::Lang;
 use crate::texts::protocols;
 use gloo_events::EventListener;
 use std::rc::Rc;
-use web_sys::{Element, KeyboardEvent};
+use web_sys::Element;
 use yew::prelude::*;
 
 /// A message to the page component.
@@ -128,7 +128,7 @@ impl Component for App {
         let scenarios = browser::on_scenarios(ctx.link().callback(Msg::Scenarios));
         let listeners = [
             browser::on_hash(ctx.link().callback(Msg::Address)),
-            browser::on_key(key_handler(ctx)),
+            browser::on_key(send.clone()),
             around,
             laser,
             scenarios,
@@ -437,29 +437,6 @@ fn message_handler(ctx: &Context<App>) -> Callback<String> {
     Callback::from(move |text: String| {
         if let Some(action) = embed::action(&text) {
             link.send_message(Msg::Do(action));
-        }
-    })
-}
-
-fn key_handler(ctx: &Context<App>) -> Callback<KeyboardEvent, bool> {
-    let link = ctx.link().clone();
-    Callback::from(move |event: KeyboardEvent| {
-        // Dialogs keep their own keys; only Escape and ? are the page's then. The state decides about the rest.
-        let open = web_sys::window()
-            .and_then(|w| w.document())
-            .and_then(|d| d.query_selector(".dialog").ok().flatten())
-            .map(|_| Dialog::Help);
-        let action = if event.alt_key() {
-            keyboard::alt_action(&event.key(), browser::focus(), open)
-        } else {
-            keyboard::action(&event.key(), event.shift_key(), browser::focus(), open)
-        };
-        match action {
-            Some(action) => {
-                link.send_message(Msg::Do(action));
-                true
-            }
-            None => false,
         }
     })
 }

@@ -70,8 +70,12 @@ impl App {
         self.painter.set_too_fast(self.is_too_fast());
         let now = self.state.timeline().world().now();
         let State { view, view_options, texts, .. } = &self.state;
-        let plain = (view_options.view == View::Seat).then(|| seat::messages(self.state.in_flight(), view, texts));
-        self.painter.update(plain.as_deref().unwrap_or(self.state.in_flight()), now, &self.stage, jumped);
+        let flights = self.state.in_flight();
+        let messages = match view_options.view {
+            View::Seat => seat::messages(flights, view, texts),
+            _ => crate::texts::responses::messages(texts, flights),
+        };
+        self.painter.update(&messages, now, &self.stage, jumped);
     }
 
     pub(super) fn menu(&self) -> Html {

@@ -15,6 +15,7 @@ pub mod progress;
 mod svg_painter;
 pub mod timers;
 
+use crate::action::{Action, Dialog};
 use gloo_events::EventListener;
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
@@ -56,19 +57,30 @@ pub fn on_scenarios(loaded: Callback<String>) -> Option<EventListener> {
     Some(EventListener::once(&window, "zebu-scenarios", move |_| loaded.emit(text().unwrap_or_default())))
 }
 
-/// Calls back for every key; the callback says whether the key is used up.
-pub fn on_key(pressed: Callback<KeyboardEvent, bool>) -> Option<EventListener> {
+/// Calls back with the action of each key that has one.
+pub fn on_key(send: Callback<Action>) -> Option<EventListener> {
     let options = gloo_events::EventListenerOptions::enable_prevent_default();
     let window = window()?;
     Some(EventListener::new_with_options(&window, "keydown", options, move |event| {
         if let Some(event) = event.dyn_ref::<KeyboardEvent>()
             && !event.ctrl_key()
             && !event.meta_key()
-            && pressed.emit(event.clone())
+            && let Some(action) = key_action(event)
         {
             event.prevent_default();
+            send.emit(action);
         }
     }))
+}
+
+fn key_action(event: &KeyboardEvent) -> Option<Action> {
+    // Dialogs keep their own keys; only Escape and ? are the page's then.
+    let open = window()?.document()?.query_selector(".dialog").ok().flatten().map(|_| Dialog::Help);
+    if event.alt_key() {
+        keyboard::alt_action(&event.key(), focus(), open)
+    } else {
+        keyboard::action(&event.key(), event.shift_key(), focus(), open)
+    }
 }
 
 /// Calls back with the messages of the surrounding page, as JSON.

@@ -18,8 +18,8 @@ pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
     let t = &use_lab().texts;
     html! {
         { for parts(t.lang, text).into_iter().map(|part| match part.term.filter(|_| !t.is_about_seat) {
-            Some(term) => html! { <Term word={part.text} {term}/> },
-            None => html! { { part.text } },
+            Some(term) if explanation(t, term).is_some() => html! { <Term word={part.text} {term}/> },
+            Some(_) | None => html! { { part.text } },
         }) }
     }
 }

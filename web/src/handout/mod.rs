@@ -23,16 +23,35 @@ struct Moment {
     drawing: Drawing,
 }
 
+/// What a student may know before the questions.
+struct Situation {
+    notes: Vec<Text>,
+    drawing: Drawing,
+}
+
 /// Plays a lesson to its end and returns its key moments, and how it ended.
 fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<Outcome>) {
     let mut state = State::at_start_of(name, lang);
     let mut moments = Vec::new();
     while state.finish_passage() {
         let Some(note) = state.passage().and_then(|passage| passage.note()) else { break };
-        let scene = Scene { size: SIZE, smallest_type: SMALLEST_TYPE, ..state.scene() };
-        moments.push(Moment { note: note.clone(), at: state.view.at, drawing: scene.draw(state.view_options.view) });
+        moments.push(Moment { note: note.clone(), at: state.view.at, drawing: picture(&state, false) });
     }
     (moments, state.timeline().driver().outcome().cloned())
+}
+
+/// The picture at the first question. Later ones would show answers.
+fn situation(name: &str, lang: Lang) -> Situation {
+    let mut state = State::at_start_of(name, lang);
+    let mut notes = Vec::new();
+    while state.question().is_none() && state.finish_passage() {
+        notes.extend(state.passage().and_then(|passage| passage.note()).cloned());
+    }
+    Situation { notes, drawing: picture(&state, true) }
+}
+
+fn picture(state: &State, is_asking: bool) -> Drawing {
+    Scene { size: SIZE, smallest_type: SMALLEST_TYPE, is_asking, ..state.scene() }.draw(state.view_options.view)
 }
 
 #[cfg(test)]
@@ -50,6 +69,14 @@ mod tests {
 
         let views: Vec<&str> = moments.iter().map(|moment| moment.drawing.root.key.as_str()).collect();
         assert_eq!(views, ["servers", "logs", "logs"]);
+    }
+
+    #[test]
+    fn the_sheet_for_students_ends_before_the_first_answer() {
+        let Situation { notes, drawing } = situation("2pc-blocks", Lang::En);
+        let words = crate::drawing::check::words(&drawing);
+        assert_eq!(notes.len(), 1);
+        assert!(words.contains("voted YES") && !words.contains("BLOCKED"), "{words}");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use crate::choices::shuffled;
 use crate::components::context::Lab;
 use crate::components::picture::Picture;
 use crate::components::question::own;
-use crate::handout::{self, Moment};
+use crate::handout::{self, Moment, Situation};
 use crate::history::driver::Outcome;
 use crate::scenarios;
 use crate::texts::{Lang, Texts};
@@ -33,6 +33,7 @@ pub enum Msg {
 pub struct Handout {
     texts: Rc<Texts>,
     lesson: Option<Scenario>,
+    situation: Situation,
     moments: Vec<Moment>,
     outcome: Option<Outcome>,
     answers: bool,
@@ -48,7 +49,8 @@ impl Component for Handout {
         let (moments, outcome) = handout::moments(&ctx.props().name, texts.lang);
 
         browser::remove_loading();
-        let page = Handout { texts, lesson, moments, outcome, answers: false };
+        let situation = handout::situation(&ctx.props().name, texts.lang);
+        let page = Handout { texts, lesson, situation, moments, outcome, answers: false };
         page.apply_language();
         page
     }
@@ -59,6 +61,7 @@ impl Component for Handout {
             Msg::Language(lang) => {
                 self.texts = Texts::load(lang);
                 (self.moments, self.outcome) = handout::moments(&ctx.props().name, lang);
+                self.situation = handout::situation(&ctx.props().name, lang);
                 browser::store("zebu-language", lang.tag());
                 self.apply_language();
             }
@@ -83,6 +86,10 @@ impl Component for Handout {
                 <h1>{ own(t, &lesson.title) }</h1>
                 <p class="lead">{ own(t, &lesson.about) }</p>
                 <p class="name">{ t.t("handout.name") }<span></span>{ t.t("handout.date") }<span></span></p>
+                <section class="situation">
+                    <div class="picture" inert=true><Picture drawing={self.situation.drawing.clone()}/></div>
+                    <div>{ for self.situation.notes.iter().map(|note| html! { <p>{ own(t, note) }</p> }) }</div>
+                </section>
                 if let Some(challenge) = &lesson.challenge {
                     <section><h2>{ t.t("handout.task") }</h2><p>{ own(t, &challenge.goal) }</p><p class="room"></p></section>
                 }
@@ -90,14 +97,14 @@ impl Component for Handout {
                     <h2>{ t.t("handout.questions") }</h2>
                     <ol>{ for questions.iter().map(|question| ask(t, question)) }</ol>
                 </section>
-                <section class="moments">
-                    <h2>{ t.t("handout.moments") }</h2>
-                    if let Some(Outcome::Failed { why }) = &self.outcome {
-                        <p role="alert">{ t.fill("scenario.failed", &[("why", why)]) }</p>
-                    }
-                    <ol>{ for self.moments.iter().map(|moment| self.picture(moment)) }</ol>
-                </section>
                 if self.answers {
+                    <section class="moments">
+                        <h2>{ t.t("handout.moments") }</h2>
+                        if let Some(Outcome::Failed { why }) = &self.outcome {
+                            <p role="alert">{ t.fill("scenario.failed", &[("why", why)]) }</p>
+                        }
+                        <ol>{ for self.moments.iter().map(|moment| self.picture(moment)) }</ol>
+                    </section>
                     <section class="answers">
                         <h2>{ t.t("handout.answers") }</h2>
                         <ol>{ for questions.iter().map(|question| answer(t, question)) }</ol>

@@ -37,6 +37,8 @@ pub struct Scene<'a> {
     pub before: Option<&'a WorldView>,
     pub highlight: &'a Highlight,
     pub options: &'a ViewOptions,
+    /// A question is open, so the stage doesn't say who has a majority or how many ACKs are enough.
+    pub is_asking: bool,
     pub selected: ServerId,
     pub texts: &'a Texts,
     /// Width and height of the picture.

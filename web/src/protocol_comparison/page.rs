@@ -1,22 +1,24 @@
 //! The page that compares six protocols: six stages, one clock, one set of controls, and a table of results.
 
-use crate::action::view_options::ViewOptions;
-use crate::action::{Action, Highlight};
-use crate::browser;
+use crate::action::view_options::{ViewAction, ViewOptions};
+use crate::action::{Action, Dialog, Highlight};
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
+use crate::browser::{self, SizeWatch};
 use crate::components::context::Lab;
+use crate::components::dialogs::Help;
 use crate::components::header::{HeaderWithDialogs, Section};
 use crate::components::stage::with_messages;
 use crate::components::{Button, Dispatch, icons};
-use crate::pictures::Scene;
 use crate::pictures::packets::Motion;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::pictures::servers::{Marks, Stage as StageModel};
+use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::protocol_comparison::{Comparison, Pane, RunStatus};
 use crate::texts::captions;
 use crate::texts::protocols;
-use crate::texts::{Lang, Texts};
+use crate::texts::{Lang, Texts, responses};
+use gloo_events::EventListener;
 use std::rc::Rc;
 use std::time::Duration;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
@@ -24,11 +26,9 @@ use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::time::Instant;
 
-/// A pane's stage, in its own units: about so large it is on a screen, so that every letter has its own size there.
+/// The usual size of a pane's stage, and its smallest type, in the stage's own units.
 const SIZE: (f64, f64) = (590.0, 340.0);
-
-/// Its height in classroom mode, which has only one row of panes.
-const CLASS_HEIGHT: f64 = 440.0;
+const TYPE: f64 = 16.0;
 
 /// The slider's places.
 const PLACES: f64 = 1000.0;
@@ -47,11 +47,17 @@ pub enum Msg {
     Alone(&'static str),
     /// In classroom mode, this place shows another pane.
     Choose(usize, usize),
+    /// The table of results in place of the panes, or the reverse.
+    Results,
+    /// The room of each stage, in pixels.
+    Resized((f64, f64)),
 }
 
 /// The page.
 pub struct ComparePage {
     texts: Rc<Texts>,
+    /// The texts of each pane, with the terms of its protocol.
+    pane_texts: Vec<Rc<Texts>>,
     side: Comparison,
     stages: Vec<StageModel>,
     layouts: Vec<LayoutCache>,
@@ -59,9 +65,16 @@ pub struct ComparePage {
     standings: Vec<RunStatus>,
     frames: FrameLoop,
     stage_mode: bool,
-    /// The panes that the classroom mode shows beside each other. The last one is the table of results.
+    /// The panes that the classroom mode shows beside each other.
     chosen: [usize; 2],
+    shows_results: bool,
+    shows_help: bool,
+    options: ViewOptions,
+    room: (f64, f64),
+    stage_boxes: Vec<NodeRef>,
+    size_watches: Vec<SizeWatch>,
     send: Dispatch,
+    _listeners: [Option<EventListener>; 2],
 }
 
 impl Component for ComparePage {
@@ -76,7 +89,9 @@ impl Component for ComparePage {
         let blocking = side.panes().iter().position(|pane| pane.name == "crash-2pc").unwrap_or(1);
         let mut page = ComparePage {
             texts: Texts::load(lang),
+            pane_texts: pane_texts(&side, lang),
             standings: side.panes().iter().map(Pane::status).collect(),
+            stage_boxes: side.panes().iter().map(|_| NodeRef::default()).collect(),
             side,
             stages: Vec::new(),
             layouts,
@@ -84,7 +99,13 @@ impl Component for ComparePage {
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             stage_mode: false,
             chosen: [0, blocking],
+            shows_results: false,
+            shows_help: false,
+            options: ViewOptions::default(),
+            room: SIZE,
+            size_watches: Vec::new(),
             send: ctx.link().callback(Msg::Do),
+            _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
         };
         page.picture(true);
         browser::remove_loading();
@@ -114,6 +135,7 @@ impl Component for ComparePage {
             }
             Msg::Do(Action::Language(lang)) => {
                 self.texts = Texts::load(lang);
+                self.pane_texts = pane_texts(&self.side, lang);
                 self.picture(true);
                 browser::set_root("lang", Some(lang.tag()));
                 browser::set_title(&self.texts.t("side.title"));
@@ -137,18 +159,16 @@ impl Component for ComparePage {
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
             Msg::Do(Action::Toggle) => {
                 self.side.toggle();
+                self.shows_results = false;
                 self.picture(true);
             }
-            Msg::Do(Action::Step) => {
-                self.side.step();
+            Msg::Do(action) => return self.control(&action),
+            Msg::Results => self.shows_results = !self.shows_results,
+            Msg::Resized(room) if room == self.room => return false,
+            Msg::Resized(room) => {
+                self.room = room;
                 self.picture(true);
             }
-            Msg::Do(Action::StepBack) => {
-                self.side.step_back();
-                self.picture(true);
-            }
-            // Nothing else has a meaning for six runs at once.
-            Msg::Do(_) => return false,
             Msg::Place(place) => {
                 self.side.seek_place(place);
                 self.picture(true);
@@ -161,15 +181,18 @@ impl Component for ComparePage {
                 browser::go(&format!("#/s/{name}"));
                 return false;
             }
-            Msg::Choose(place, pane) => {
-                if self.chosen.contains(&pane) {
-                    self.chosen.reverse();
-                } else if let Some(chosen) = self.chosen.get_mut(place) {
-                    *chosen = pane;
-                }
-            }
+            Msg::Choose(place, pane) => self.choose(place, pane),
         }
         true
+    }
+
+    fn rendered(&mut self, ctx: &Context<ComparePage>, is_first: bool) {
+        if is_first {
+            // A hidden pane has no room.
+            let resized = ctx.link().batch_callback(|room: (f64, f64)| (room.0 > 0.0).then_some(Msg::Resized(room)));
+            let watch = |stage: &NodeRef| SizeWatch::new(&stage.cast()?, resized.clone());
+            self.size_watches = self.stage_boxes.iter().filter_map(watch).collect();
+        }
     }
 
     fn view(&self, ctx: &Context<ComparePage>) -> Html {
@@ -179,19 +202,29 @@ impl Component for ComparePage {
                 <HeaderWithDialogs section={Section::Comparison} title={t.t("side.title")} is_classroom={self.stage_mode}/>
                 <main class="side-main">
                     <p class="side-lead">{ t.t("side.lead") }</p>
-                    <div class="side-panes">
+                    <div class="side-panes" hidden={self.shows_results}>
                         { for self.side.panes().iter().enumerate().map(|(i, pane)| self.pane(ctx, i, pane)) }
-                        { self.table(ctx) }
                     </div>
+                    { self.table() }
                 </main>
                 { self.foot(ctx) }
+                if self.shows_help { <Help/> }
+                if self.options.laser { <div id="laser" aria-hidden="true"></div> }
+                if self.options.black {
+                    <button type="button" class="black" aria-label={t.t("see.black.back")}
+                        onclick={self.send.reform(|_| Action::Black)}></button>
+                }
             </div>
         })
     }
 }
 
+fn pane_texts(side: &Comparison, lang: Lang) -> Vec<Rc<Texts>> {
+    side.panes().iter().map(|pane| Texts::about(lang, pane.protocol)).collect()
+}
+
 /// The still part of a pane.
-fn stage(pane: &Pane, texts: &Texts, large: bool, cache: &mut LayoutCache) -> StageModel {
+fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) -> StageModel {
     let (world, events) = (pane.timeline().world(), pane.timeline().history().entries());
     let scene = Scene {
         world,
@@ -202,22 +235,80 @@ fn stage(pane: &Pane, texts: &Texts, large: bool, cache: &mut LayoutCache) -> St
         before: None,
         highlight: &Highlight::default(),
         options: &ViewOptions::default(),
+        is_asking: false,
         selected: ServerId::NONE,
         texts,
-        size: (SIZE.0, if large { CLASS_HEIGHT } else { SIZE.1 }),
-        smallest_type: 16.0,
+        size,
+        smallest_type: TYPE,
     };
     StageModel::new(&scene, Marks::default(), cache)
 }
 
 impl ComparePage {
+    /// Carries out the action of a key or a button; whether it has a meaning for six runs at once.
+    fn control(&mut self, action: &Action) -> bool {
+        match *action {
+            Action::Step | Action::NextMilestone => _ = self.side.step(),
+            Action::StepBack => _ = self.side.step_back(),
+
+            // A presenter's remote goes from the start to the end, and then to the results.
+            Action::NextScenarioStep if self.side.place() >= 1.0 => self.shows_results = true,
+            Action::NextScenarioStep if self.side.is_playing() => _ = self.side.run_to_end(),
+            Action::NextScenarioStep => self.side.toggle(),
+            Action::PreviousScenarioStep if self.shows_results => self.shows_results = false,
+            Action::PreviousScenarioStep => _ = self.side.seek_place(0.0),
+
+            Action::Select(ServerId(digit)) => self.choose(1, digit as usize - 1),
+            Action::Open(dialog) => self.shows_help = dialog == Some(Dialog::Help),
+            Action::Black => self.options.choose(ViewAction::Black),
+            Action::View(ViewAction::Laser) => self.options.choose(ViewAction::Laser),
+            _ => return false,
+        }
+        self.picture(true);
+        true
+    }
+
+    fn choose(&mut self, place: usize, pane: usize) {
+        if let Some(shown) = self.chosen.iter().position(|chosen| *chosen == pane) {
+            self.chosen.swap(shown, place);
+        } else if pane < self.side.panes().len() {
+            self.chosen[place] = pane;
+        }
+    }
+
+    /// A stage grows with its room. In a small room it says less, so that its type stays legible.
+    fn stage_size(&self) -> (f64, f64) {
+        let (width, height) = self.room;
+        let smallest = if self.stage_mode && width > 450.0 { CLASS_TYPE } else { SMALL_TYPE };
+        let scale = (width / SIZE.0).min(height / SIZE.1).max(smallest / TYPE);
+        ((width / scale).max(320.0), (height / scale).max(240.0))
+    }
+
+    /// The result at the end, and the last event in a pause. Nobody can read six captions while they change.
+    fn words(&self, index: usize, pane: &Pane) -> Option<String> {
+        let (t, status) = (self.pane_texts.get(index)?, self.standings.get(index)?);
+        if self.side.place() >= 1.0 {
+            let name = match result_name(status) {
+                "refused" if !status.outcome.waiting.is_empty() => "waiting",
+                name => name,
+            };
+            return Some(t.t(&format!("side.summary.{name}")));
+        }
+
+        let timeline = pane.timeline();
+        let entry = timeline.history().caption_at(timeline.moment()).filter(|_| !self.side.is_playing())?;
+        let need = timeline.world().view().servers.first()?.quorum;
+        Some(captions::caption(t, &entry.what, need)?.text)
+    }
+
     fn picture(&mut self, jumped: bool) {
         self.standings = self.side.panes().iter().map(Pane::status).collect();
-        let panes = self.side.panes().iter().zip(&mut self.layouts);
-        self.stages = panes.map(|(pane, cache)| stage(pane, &self.texts, self.stage_mode, cache)).collect();
+        let size = self.stage_size();
+        let panes = self.side.panes().iter().zip(&self.pane_texts).zip(&mut self.layouts);
+        self.stages = panes.map(|((pane, texts), cache)| stage(pane, texts, size, cache)).collect();
         for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
             let world = pane.timeline().world();
-            painter.update(&world.flights(), world.now(), stage, jumped);
+            painter.update(&responses::messages(&self.texts, &world.flights()), world.now(), stage, jumped);
         }
     }
 
@@ -230,15 +321,6 @@ impl ComparePage {
         let alone = ctx.link().callback(move |_: MouseEvent| Msg::Alone(name));
         // Whatever is pressed on a small stage: the run alone has all the buttons.
         let open = ctx.link().batch_callback(move |a| matches!(a, Action::Menu(Some(_))).then_some(Msg::Alone(name)));
-        let words = pane.timeline().history().caption_at(pane.timeline().moment());
-        let need = pane.timeline().world().spec().servers as usize / 2 + 1;
-        let words = words.and_then(|e| captions::caption(t, &e.what, need)).map(|c| c.text).unwrap_or_default();
-        let result =
-            self.standings.get(index).filter(|_| self.side.place() >= 1.0).map(|status| match result_name(status) {
-                "refused" if !status.outcome.waiting.is_empty() => "waiting",
-                name => name,
-            });
-        let words = result.map_or(words, |name| t.t(&format!("side.summary.{name}")));
         let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
         html! {
             <section key={name} class={classes!("side-pane", broken.then_some("ill"))} data-pane={name}
@@ -247,10 +329,10 @@ impl ComparePage {
                     { self.title(ctx, index, protocols::protocol(t, pane.protocol)) }
                     <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t("side.alone") }</button>
                 </div>
-                <div class="side-stage">
+                <div class="side-stage" ref={self.stage_boxes.get(index).cloned().unwrap_or_default()}>
                     { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
                 </div>
-                <p class="side-words">{ words }</p>
+                <p class="side-words">{ self.words(index, pane) }</p>
             </section>
         }
     }
@@ -276,21 +358,19 @@ impl ComparePage {
             Some(Msg::Choose(place, chosen))
         });
         html! {
-            <select class="side-choice" aria-label={t.t("side.choose")} {onchange}>
-                { for names.chain([t.t("side.result")]).enumerate().map(|(i, name)| html! {
+            <select key={place} class="side-choice" aria-label={t.t("side.choose")} {onchange}>
+                { for names.enumerate().map(|(i, name)| html! {
                     <option value={i.to_string()} selected={i == index}>{ name }</option>
                 }) }
             </select>
         }
     }
 
-    fn table(&self, ctx: &Context<ComparePage>) -> Html {
+    fn table(&self) -> Html {
         let t = &self.texts;
-        let index = self.side.panes().len();
         let column = |key: &str| html! { <th scope="col">{ t.t(key) }</th> };
         html! {
-            <section class="side-result" aria-label={t.t("side.result")} hidden={self.is_hidden(index)} style={self.order(index)}>
-                { self.title(ctx, index, t.t("side.result")) }
+            <section class="side-result" aria-label={t.t("side.result")} hidden={!self.shows_results}>
                 <div class="side-scroll" tabindex="0" role="group" aria-label={t.t("side.result")}>
                 <table data-testid="outcomes">
                     <thead><tr>
@@ -337,6 +417,8 @@ impl ComparePage {
                     aria-label={t.t("play.timeline")} aria-valuetext={time.clone()}/>
                 <p class="mono" data-testid="side-time">{ time }</p>
                 <button type="button" class="btn" onclick={end}>{ t.t("side.end") }</button>
+                <button type="button" class="btn" aria-pressed={self.shows_results.to_string()}
+                    onclick={ctx.link().callback(|_| Msg::Results)}>{ t.t("side.result") }</button>
             </footer>
         }
     }
@@ -357,12 +439,12 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let RunStatus { outcome, crashed, answered } = status;
     let after = |at: Instant| crashed.map(|c| t.duration(at.0.saturating_sub(c.0)));
     // Of what ZooKeeper says about a znode the version is enough here.
-    let brief = outcome.answer.as_ref().map(|(text, failed)| (text.split(", ").next().unwrap_or(text), *failed));
+    let brief =
+        outcome.answer.as_ref().map(|(text, _)| responses::response(t, text.split(", ").next().unwrap_or(text)));
     let answer = match (brief, answered.and_then(after)) {
         (None, _) => t.t(if crashed.is_some() { "side.answered.not" } else { "side.answered.yet" }),
-        (Some((text, true)), Some(time)) => t.fill("side.answered.no", &[("answer", &text), ("time", &time)]),
-        (Some((text, _)), Some(time)) => t.fill("side.answered.yes", &[("answer", &text), ("time", &time)]),
-        (Some((text, _)), None) => text.into(),
+        (Some(text), Some(time)) => t.fill("side.answered.yes", &[("answer", &text), ("time", &time)]),
+        (Some(text), None) => text,
     };
     let refused = outcome.answer.as_ref().is_some_and(|(_, failed)| *failed);
     let waiting = if outcome.waiting.is_empty() { t.t("side.waiting.nobody") } else { t.ids(&outcome.waiting) };
@@ -377,7 +459,9 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     }
     let values: Vec<String> = values.iter().map(|(v, s)| format!("{v}: {}", t.ids(s))).collect();
     let (agree, why) = match &outcome.broken {
-        Some((rule, why)) => (format!("✗ {}", t.t(&format!("check.{rule}"))), why.clone()),
+        Some((rule, _)) => {
+            (format!("✗ {}", t.t("side.agree.no")), t.fill("bar.violated", &[("rule", &t.t(&format!("check.{rule}")))]))
+        }
         None => (format!("✓ {}", t.t("side.agree.yes")), String::new()),
     };
     let state = result_name(status);

@@ -166,6 +166,8 @@ impl Ledger {
         let committed: BTreeSet<Zxid> = zxids.iter().copied().filter(commits).collect();
         let leader =
             view.servers.iter().filter(|s| s.state == DisplayState::Leading && s.serving).max_by_key(|s| s.epoch);
+        // In Raft an entry that the leader lacks can still win, and the other protocols have no epochs.
+        let leader = leader.filter(|leader| leader.protocol.as_ref().is_none_or(|own| own.badge.is_none()));
         let is_discarded = |s: &ServerView, z: Zxid| leader.is_some_and(|leader| is_discarded(leader, s, z));
         let rows = view
             .servers
@@ -249,7 +251,9 @@ fn cell(s: &ServerView, zxid: Zxid, committed: &BTreeSet<Zxid>, discarded: bool)
     match found(s, zxid) {
         Some(c) => Some(Cell {
             stamp: match (c.committed, c.acked, c.synced) {
-                _ if discarded || s.protocol.as_ref().is_some_and(|m| m.void.contains(&zxid)) => Stamp::Void,
+                _ if discarded || s.protocol.as_ref().is_some_and(|m| m.raft.is_none() && m.void.contains(&zxid)) => {
+                    Stamp::Void
+                }
                 (true, ..) => Stamp::Applied,
                 _ if committed.contains(&zxid) => Stamp::Committed,
                 (_, true, _) => Stamp::Acked,

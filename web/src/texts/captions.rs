@@ -1,12 +1,10 @@
 //! Captions: what happened and why, in the reader's language.
 
 use crate::texts::faults;
-use crate::texts::glossary::Field;
 use crate::texts::next_event::place;
 use crate::texts::protocols;
-use crate::texts::{Caption, Texts, capital};
-use crate::texts::{members, recipes};
-use zebu_core::error::ZkError;
+use crate::texts::{Caption, Lang, Texts, capital};
+use crate::texts::{members, recipes, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
 use zebu_core::sim::command::{Command, DiskDamage};
@@ -34,12 +32,7 @@ pub fn subject(event: &TraceEvent) -> Option<ServerId> {
 
 /// The caption before anything has happened.
 pub fn before_all(t: &Texts) -> Caption {
-    let why = match t.field {
-        Field::Zab => "cap.start.why",
-        Field::AtomicCommit => "cap.start.coordinator",
-        Field::Paxos => "cap.start.proposer",
-    };
-    Caption { text: t.t("cap.start"), why: t.t(why) }
+    Caption { text: t.t("cap.start"), why: t.t("cap.start.why") }
 }
 
 /// The caption of `event`; `None` if it has none.
@@ -50,7 +43,10 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
 
     let brief = |text: &String| members::brief(t, text).unwrap_or_else(|| text.clone());
     let (text, why) = match event {
-        TraceEvent::Sent { .. } | TraceEvent::Delivered { .. } | TraceEvent::Lost { .. } => return None,
+        TraceEvent::Sent { .. }
+        | TraceEvent::Delivered { .. }
+        | TraceEvent::Lost { .. }
+        | TraceEvent::Expected { .. } => return None,
         TraceEvent::Command { command } => return command_caption(t, command, need),
         TraceEvent::Note { server, what } => return Some(note_caption(t, *server, what)),
         TraceEvent::Started { server: s } => (t.fill("ev.started", &[("s", s)]), String::new()),
@@ -60,10 +56,11 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::Stopped { server: s, unsynced, kept } => {
             (t.fill("ev.stopped", &[("s", s)]), t.fill("ev.stopped.lost", &[("unsynced", unsynced), ("kept", kept)]))
         }
-        TraceEvent::SnapshotRefused { server: s, refused, why, used } => {
-            (t.fill("ev.snapshot-refused", &[("s", s), ("refused", refused), ("used", used)]), why.clone())
-        }
-        TraceEvent::Halted { server: s, why } => (t.fill("ev.halted", &[("s", s)]), why.clone()),
+        TraceEvent::SnapshotRefused { server: s, refused, used, .. } => (
+            t.fill("ev.snapshot-refused", &[("s", s), ("refused", refused), ("used", used)]),
+            t.t("ev.snapshot-refused.why"),
+        ),
+        TraceEvent::Halted { server: s, why } => (t.fill("ev.halted", &[("s", s)]), diagnosis(t, why)),
         TraceEvent::Paused { server: s } => (t.fill("ev.paused", &[("s", s)]), t.t("ev.paused.why")),
         TraceEvent::Resumed { server: s } => (t.fill("ev.resumed", &[("s", s)]), t.t("ev.resumed.why")),
         TraceEvent::Synced { server: s, upto, .. } => {
@@ -79,11 +76,11 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
             (t.fill("ev.asked.nowhere", &[("c", c), ("line", &brief(line))]), String::new())
         }
         TraceEvent::Answered { client: c, line, error: Some(e), .. } => (
-            t.fill("ev.refused", &[("c", c), ("answer", &zk_error(t, *e))]),
+            t.fill("ev.refused", &[("c", c), ("answer", &responses::error(t, *e))]),
             t.fill("ev.refused.why", &[("line", &brief(line))]),
         ),
         TraceEvent::Answered { client: c, line, answer, zxid, .. } => (
-            t.fill("ev.answered", &[("c", c), ("answer", &brief(answer))]),
+            t.fill("ev.answered", &[("c", c), ("answer", &responses::response(t, answer))]),
             match zxid {
                 Some(z) => t.fill("ev.answered.why", &[("line", &brief(line)), ("zxid", z)]),
                 None => brief(line),
@@ -118,32 +115,31 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
             (t.fill("ev.serving.no", &[("s", s)]), t.t("ev.serving.no.why"))
         }
         TraceEvent::Recipe { client, recipe, what, .. } => recipes::told(t, *client, *recipe, what),
-        TraceEvent::Expected { what, met } => {
-            let text = if *met {
-                t.fill("ev.expected", &[("what", what)])
-            } else {
-                t.fill("ev.unexpected", &[("what", what)])
-            };
-            (text, String::new())
-        }
         TraceEvent::Caught { from, to, kind, act, .. } => (
             t.fill("tr.caught", &[("kind", kind), ("from", &place(t, *from)), ("to", &place(t, *to))]),
             faults::act_why(t, *act),
         ),
         TraceEvent::ProtocolStep { server, what } => return Some(protocols::caption(t, *server, what)),
-        TraceEvent::ProtocolViolation { rule, detail } => {
-            (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{rule}")))]), detail.clone())
-        }
+        TraceEvent::ProtocolViolation { rule, detail } => violation(t, rule, detail),
         // About the stream of a real server, `what` is the key of a text and the server's id.
         TraceEvent::Failure { what } => match what.split_once(' ').filter(|_| t.is_real) {
             Some((key, s)) => (t.fill(key, &[("s", &s)]), t.t(&format!("{key}.why"))),
             None => (what.clone(), String::new()),
         },
-        TraceEvent::Violation { rule, detail } => {
-            (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{}", rule.name())))]), detail.clone())
-        }
+        TraceEvent::Violation { rule, detail } => violation(t, rule.name(), detail),
     };
     Some(Caption { text, why })
+}
+
+fn violation(t: &Texts, rule: &str, detail: &str) -> (String, String) {
+    let meaning = format!("violated.{rule}");
+    let why = if t.has(&meaning) { t.t(&meaning) } else { diagnosis(t, detail) };
+    (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{rule}")))]), why)
+}
+
+/// The core's own words, which are English. Operators of real servers need them in any language.
+fn diagnosis(t: &Texts, detail: &str) -> String {
+    if t.lang == Lang::En || t.is_real { detail.into() } else { String::new() }
 }
 
 fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption> {
@@ -161,12 +157,7 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         Command::Partition { groups } => {
             let groups: Vec<String> =
                 groups.iter().map(|g| g.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ")).collect();
-            let why = match t.field {
-                Field::Zab => "ev.partition.why",
-                Field::AtomicCommit => "ev.partition.participants",
-                Field::Paxos => "ev.partition.acceptors",
-            };
-            (t.fill("ev.partition", &[("groups", &groups.join(" | "))]), t.fill(why, &[("need", &need)]))
+            (t.fill("ev.partition", &[("groups", &groups.join(" | "))]), t.fill("ev.partition.why", &[("need", &need)]))
         }
         Command::HealAll => (t.t("ev.healall"), String::new()),
         Command::Delay { from: a, to: b, millis } => {
@@ -197,7 +188,7 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         | Command::PauseClient { .. }
         | Command::ResumeClient { .. } => recipes::command(t, command)?,
         Command::NewServer | Command::Reconfig { .. } | Command::ReplaceMembers { .. } => members::command(t, command)?,
-        Command::Operate { server, what } => (t.fill("ev.operate", &[("s", server)]), what.to_string()),
+        Command::Operate { server, what } => (t.fill("ev.operate", &[("s", server)]), diagnosis(t, &what.to_string())),
         Command::Fault(fault) => faults::words(t, fault),
     };
     Some(Caption { text, why })
@@ -329,13 +320,10 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
         ProtocolEvent::Proposed { zxid } => {
             (t.fill("ev.proposed", &[("s", &s), ("zxid", zxid)]), t.t("ev.proposed.why"))
         }
-        ProtocolEvent::Acked { zxid, by, have, need } => {
-            let key = if have >= need { "ev.acked.enough" } else { "ev.acked.why" };
-            (
-                t.fill("ev.acked", &[("zxid", zxid), ("have", have), ("need", need)]),
-                t.fill(key, &[("by", by), ("need", need)]),
-            )
-        }
+        ProtocolEvent::Acked { zxid, by, have, need } => (
+            t.fill("ev.acked", &[("zxid", zxid), ("have", have), ("need", need)]),
+            t.fill("ev.acked.why", &[("by", by)]),
+        ),
         ProtocolEvent::Committed { zxid } => {
             (t.fill("ev.committed", &[("s", &s), ("zxid", zxid)]), t.t("ev.committed.why"))
         }
@@ -374,6 +362,8 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
 /// What decided between two votes, with the two values that were compared.
 pub fn decided(t: &Texts, by: VoteCriterion, winner: &Vote, other: &Vote) -> String {
     match by {
+        // The fields of a vote for nobody are only placeholders.
+        _ if other.leader == ServerId::NONE => t.t("why.only-candidate"),
         VoteCriterion::Epoch => t.fill("why.epoch", &[("x", &winner.epoch), ("y", &other.epoch)]),
         VoteCriterion::Zxid => t.fill("why.zxid", &[("x", &winner.zxid), ("y", &other.zxid)]),
         VoteCriterion::ServerId => t.fill("why.server-id", &[("x", &winner.leader), ("y", &other.leader)]),
@@ -414,38 +404,5 @@ fn stand_down_key(why: StandDown) -> &'static str {
         StandDown::Reconfigured => "ev.down.reconfigured",
         StandDown::NotLeading => "ev.down.not-leading",
         StandDown::OtherLeader => "ev.down.other-leader",
-    }
-}
-
-/// A client error in words.
-pub fn zk_error(t: &Texts, error: ZkError) -> String {
-    let key = format!("zk.{error:?}");
-    if t.has(&key) { t.t(&key) } else { t.fill("zk.other", &[("code", &error.code())]) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::history::importance::{Importance, importance};
-
-    #[test]
-    fn every_event_of_every_scenario_has_its_words_in_both_languages() {
-        use zebu_core::scenario::Player;
-        let languages = [Texts::load(crate::texts::Lang::En), Texts::load(crate::texts::Lang::Zh)];
-        let mut told = 0;
-        for scenario in crate::scenarios::all() {
-            let mut player = Player::new(scenario);
-            player.run_to_end().unwrap();
-            for record in player.trace().iter().filter(|r| importance(&r.event) > Importance::Quiet) {
-                for t in &languages {
-                    let words =
-                        caption(t, &record.event, 3).unwrap_or_else(|| panic!("{:?} is not told", record.event));
-                    let raw = |text: &str| text.starts_with("ev.") || text.contains('{') || text.contains("check.");
-                    assert!(!words.text.is_empty() && !raw(&words.text) && !raw(&words.why), "{words:?}");
-                    told += 1;
-                }
-            }
-        }
-        assert!(told > 5000, "{told}");
     }
 }

@@ -12,26 +12,28 @@ pub enum Field {
     AtomicCommit,
     /// Paxos.
     Paxos,
+    /// Raft.
+    Raft,
 }
 
 impl Field {
     /// The field of a protocol.
     pub fn of(protocol: Protocol) -> Field {
-        if matches!(protocol, Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit) {
-            Field::AtomicCommit
-        } else if matches!(protocol, Protocol::Paxos { .. }) {
-            Field::Paxos
-        } else {
-            Field::Zab
+        match protocol {
+            Protocol::ZooKeeper | Protocol::PaperZab => Field::Zab,
+            Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit => Field::AtomicCommit,
+            Protocol::Paxos { .. } => Field::Paxos,
+            Protocol::Raft { .. } => Field::Raft,
         }
     }
 
-    /// The beginning of the keys of its own explanations.
-    fn key(self) -> &'static str {
+    /// Its name in the keys of its own texts. Those of Zab have none.
+    pub(super) fn name(self) -> Option<&'static str> {
         match self {
-            Field::Zab => "gl",
-            Field::AtomicCommit => "gl.atomic-commit",
-            Field::Paxos => "gl.paxos",
+            Field::Zab => None,
+            Field::AtomicCommit => Some("atomic-commit"),
+            Field::Paxos => Some("paxos"),
+            Field::Raft => Some("raft"),
         }
     }
 }
@@ -47,38 +49,61 @@ const fn term(key: &'static str, en: &'static [&'static str], zh: &'static [&'st
     Term { key, en, zh }
 }
 
-/// All terms; `gl.<key>` is the explanation.
+/// The terms that mean the same in all protocols.
+const COMMON: [&str; 2] = ["partition", "invariant"];
+
+/// Phrases in which a term has another meaning.
+const OTHER_MEANINGS: [&str; 12] = [
+    "disk sync",
+    "next sync",
+    "log source",
+    "log collector",
+    "logs in",
+    "logged in",
+    "addauth digest",
+    "digest:",
+    "日志源",
+    "日志收集",
+    "大多数",
+    "Watch ",
+];
+
+/// All terms. The explanation is `gl.<key>` in Zab, and `gl.<field>.<key>` elsewhere.
 const TERMS: &[Term] = &[
     term("ensemble", &["ensemble"], &["集群"]),
     term("leader", &["leader", "leads", "leading"], &["领导者", "领导"]),
-    term("follower", &["follower", "followers", "follows", "follow"], &["跟随者", "跟随"]),
+    term("follower", &["follower", "followers", "follows"], &["跟随者", "跟随"]),
     term("observer", &["observer", "observers"], &["观察者"]),
     term("looking", &["looking", "looks for a leader"], &["寻找领导者"]),
     term("election", &["election", "elects", "elect", "elected"], &["选举", "当选"]),
     term("vote", &["vote", "votes", "voting"], &["选票", "投票"]),
-    term("round", &["round"], &["轮次", "轮"]),
+    term("round", &["election round", "one round"], &["轮次", "轮选举"]),
     term("epoch", &["epoch", "epochs"], &["纪元"]),
     term("zxid", &["zxid", "zxids"], &["zxid", "事务编号"]),
     term("znode", &["znode", "znodes"], &["znode", "节点"]),
-    term("ephemeral", &["ephemeral", "ephemerals"], &["临时节点", "临时"]),
+    term("ephemeral", &["ephemeral", "ephemerals"], &["临时节点", "临时顺序节点"]),
     term("sequential", &["sequential"], &["顺序节点"]),
-    term("partition", &["partition", "cut"], &["网络分区", "断开"]),
+    term("partition", &["partition"], &["网络分区", "分区"]),
     term("heartbeat", &["heartbeat", "heartbeats", "ping", "pings"], &["心跳"]),
     term("quorum", &["quorum", "majority", "more than half"], &["多数派", "过半数", "过半", "多数"]),
     term("minority", &["minority"], &["少数派"]),
-    term("proposal", &["proposal", "proposals", "proposes", "proposed"], &["提案", "提出"]),
-    term("ack", &["acknowledgement", "acknowledgements", "ACK", "acknowledge", "acknowledges"], &["确认", "ACK"]),
+    term("proposal", &["proposal", "proposals"], &["提案"]),
+    term(
+        "ack",
+        &["acknowledgement", "acknowledgements", "ACK", "ACKs", "acknowledge", "acknowledges"],
+        &["确认", "ACK"],
+    ),
     term("commit", &["commit", "commits", "committed"], &["提交"]),
     term("broadcast", &["broadcast"], &["广播"]),
-    term("discovery", &["discovery"], &["发现阶段", "发现"]),
-    term("synchronisation", &["synchronisation"], &["同步阶段", "同步"]),
+    term("discovery", &["discovery"], &["发现阶段"]),
+    term("synchronisation", &["synchronisation"], &["同步阶段"]),
     term("log", &["log", "logs", "logged"], &["事务日志", "日志"]),
     term("snapshot", &["snapshot", "snapshots"], &["快照"]),
     term("session", &["session", "sessions"], &["会话"]),
     term("expiry", &["expired", "expires", "expiry"], &["过期"]),
     term("watch", &["watch", "watches", "watching"], &["监听"]),
     term("split-brain", &["split brain"], &["脑裂"]),
-    term("invariant", &["invariant", "rule", "rules"], &["不变量", "规则"]),
+    term("invariant", &["invariant", "invariants"], &["不变量"]),
     term("transaction", &["transaction", "transactions"], &["事务"]),
     term("diff", &["DIFF"], &["DIFF"]),
     term("trunc", &["TRUNC"], &["TRUNC"]),
@@ -92,6 +117,20 @@ const TERMS: &[Term] = &[
     term("ttl", &["TTL"], &["TTL"]),
     term("token", &["fencing token"], &["防护令牌"]),
     term("digest", &["digest"], &["摘要"]),
+    term("term", &["term", "terms"], &["任期"]),
+    term("candidate", &["candidate", "candidates"], &["候选者"]),
+    term("entry", &["entry", "entries"], &["条目"]),
+    term("election-timeout", &["election timeout", "election timeouts"], &["选举超时"]),
+    term("coordinator", &["coordinator", "coordinates"], &["协调者"]),
+    term("participant", &["participant", "participants"], &["参与者"]),
+    term("abort", &["abort", "aborts", "aborted"], &["中止", "ABORT"]),
+    term("blocked", &["blocked"], &["阻塞"]),
+    term("pre-commit", &["pre-commit", "pre-committed"], &["预提交", "PRE-COMMIT"]),
+    term("protocol-name", &["two-phase commit", "three-phase commit"], &["两阶段提交", "三阶段提交"]),
+    term("proposer", &["proposer", "proposers"], &["提议者"]),
+    term("acceptor", &["acceptor", "acceptors"], &["接受者"]),
+    term("promise", &["promise", "promises", "promised"], &["承诺"]),
+    term("chosen", &["chosen"], &["选定"]),
 ];
 
 /// A piece of a text.
@@ -112,7 +151,8 @@ pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
     let mut before = ' ';
     while let Some(first) = rest.chars().next() {
         let found = if lang == Lang::En && before.is_ascii_alphanumeric() { None } else { longest(lang, rest) };
-        match found.filter(|(key, _)| !seen.contains(key)) {
+        let other = OTHER_MEANINGS.iter().find(|phrase| rest.starts_with(**phrase)).map(|phrase| phrase.len());
+        match found.filter(|(key, _)| other.is_none() && !seen.contains(key)) {
             Some((key, len)) => {
                 if !plain.is_empty() {
                     parts.push(Part { text: std::mem::take(&mut plain), term: None });
@@ -124,9 +164,11 @@ pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
                 rest = after;
             }
             None => {
-                plain.push(first);
-                before = first;
-                rest = rest.get(first.len_utf8()..).unwrap_or("");
+                // A repeated term is skipped as a whole: there is no "commit" in "pre-commit".
+                let (skipped, after) = rest.split_at(other.or(found.map(|(_, len)| len)).unwrap_or(first.len_utf8()));
+                plain.push_str(skipped);
+                before = skipped.chars().next_back().unwrap_or(' ');
+                rest = after;
             }
         }
     }
@@ -138,10 +180,8 @@ pub fn parts(lang: Lang, text: &str) -> Vec<Part> {
 
 /// The longest term at the beginning of a text, and its length.
 fn longest(lang: Lang, text: &str) -> Option<(&'static str, usize)> {
-    // "Watch the votes" is no watch on a znode.
-    let advice = text.starts_with("Watch ");
     let fits = |form: &str| {
-        let head = !advice && text.get(..form.len()).is_some_and(|head| head.eq_ignore_ascii_case(form));
+        let head = text.get(..form.len()).is_some_and(|head| head.eq_ignore_ascii_case(form));
         let after = text.get(form.len()..).and_then(|rest| rest.chars().next());
         head && (lang == Lang::Zh || after.is_none_or(|c| !c.is_ascii_alphanumeric()))
     };
@@ -154,10 +194,13 @@ fn longest(lang: Lang, text: &str) -> Option<(&'static str, usize)> {
         .max_by_key(|(_, len)| *len)
 }
 
-/// A term's explanation.
-pub fn explanation(t: &Texts, term: &str) -> String {
-    let own = format!("{}.{term}", t.field.key());
-    if t.has(&own) { t.t(&own) } else { t.t(&format!("gl.{term}")) }
+/// A term's explanation; `None` if this protocol has no such term.
+pub fn explanation(t: &Texts, term: &str) -> Option<String> {
+    let key = match t.field.name() {
+        Some(field) if !COMMON.contains(&term) => format!("gl.{field}.{term}"),
+        Some(_) | None => format!("gl.{term}"),
+    };
+    t.has(&key).then(|| t.t(&key))
 }
 
 #[cfg(test)]
@@ -179,6 +222,15 @@ mod tests {
     }
 
     #[test]
+    fn a_word_is_only_explained_by_the_meaning_that_it_has() {
+        let raft = Texts::about(Lang::En, Protocol::RAFT);
+        assert!(explanation(&raft, "commit").unwrap().contains("own term"));
+        assert_eq!(explanation(&raft, "discovery"), None);
+        assert_eq!(terms(Lang::En, "A disk sync, PRE-COMMIT and PRE-COMMIT"), ["pre-commit"]);
+        assert!(terms(Lang::Zh, "它发现轮到这个日志源了").is_empty());
+    }
+
+    #[test]
     fn the_longest_form_wins() {
         assert_eq!(parts(Lang::Zh, "事务日志")[0].text, "事务日志");
         assert_eq!(terms(Lang::En, "a split brain"), ["split-brain"]);
@@ -188,9 +240,9 @@ mod tests {
     #[test]
     fn every_term_resolves_in_both_languages() {
         for lang in [Lang::En, Lang::Zh] {
-            let t = Texts::load(lang);
+            let all = crate::texts::protocols::PROTOCOLS.map(|(_, protocol)| Texts::about(lang, protocol));
             for term in TERMS {
-                assert!(t.has(&format!("gl.{}", term.key)), "{} has no explanation", term.key);
+                assert!(all.iter().any(|t| explanation(t, term.key).is_some()), "{} has no explanation", term.key);
                 assert!(!term.en.is_empty() && !term.zh.is_empty());
             }
         }

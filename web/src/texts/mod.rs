@@ -8,8 +8,11 @@ pub mod members;
 pub mod next_event;
 pub mod protocols;
 pub mod recipes;
+pub mod responses;
 pub mod seat;
 pub mod states;
+#[cfg(test)]
+mod wording_tests;
 
 use crate::texts::glossary::Field;
 use std::rc::Rc;
@@ -80,16 +83,14 @@ pub struct Texts {
     pub is_real: bool,
     /// Whether they tell a run as the sale of a seat, without any term.
     pub is_about_seat: bool,
-    /// Raft shares most terms with Zab, but it has no broadcast phase.
-    is_raft: bool,
     table: BTreeMap<&'static str, &'static str>,
 }
 
 impl PartialEq for Texts {
     /// A language's texts never change, so there is no need to compare them.
     fn eq(&self, other: &Texts) -> bool {
-        (self.lang, self.field, self.is_real, self.is_about_seat, self.is_raft)
-            == (other.lang, other.field, other.is_real, other.is_about_seat, other.is_raft)
+        (self.lang, self.field, self.is_real, self.is_about_seat)
+            == (other.lang, other.field, other.is_real, other.is_about_seat)
     }
 }
 
@@ -99,25 +100,21 @@ impl Texts {
         Texts::about(lang, Protocol::ZooKeeper)
     }
 
-    /// The texts of `lang`, with the terms of a protocol.
+    /// The texts of `lang`, with the terms of a protocol: in Raft, `in-raft.KEY` replaces `KEY`.
     pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
         let mut table: BTreeMap<_, _> = KEYS.split('\n').zip(lang.source().split('\n')).collect();
-        let is_raft = matches!(protocol, Protocol::Raft { .. });
-        if let Some(replicating) = table.get("cmp.stage.replicating").copied().filter(|_| is_raft) {
-            table.insert("cmp.stage.broadcast", replicating);
+        let field = Field::of(protocol);
+        if let Some(name) = field.name() {
+            prefer(&mut table, &format!("in-{name}."));
         }
-        Rc::new(Texts { lang, field: Field::of(protocol), is_real: false, is_about_seat: false, is_raft, table })
+        Rc::new(Texts { lang, field, is_real: false, is_about_seat: false, table })
     }
 
     /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
     pub fn about_real_servers(lang: Lang) -> Rc<Texts> {
         let usual = Texts::load(lang);
         let mut table = usual.table.clone();
-        for (key, text) in &usual.table {
-            if let Some(replaced) = key.strip_prefix("real.").and_then(|key| table.get_mut(key)) {
-                *replaced = text;
-            }
-        }
+        prefer(&mut table, "real.");
         Rc::new(Texts { is_real: true, table, ..*usual })
     }
 
@@ -137,11 +134,19 @@ impl Texts {
         self.table.get(key).map_or(key, |text| text).to_string()
     }
 
-    /// The text `key` with `{name}` replaced by values.
+    /// The text `key` with `{name}` replaced by a value, and `{name|byte|bytes}` by the form that suits the value.
     pub fn fill(&self, key: &str, values: &[(&str, &dyn std::fmt::Display)]) -> String {
-        let mut text = self.t(key);
-        for (name, value) in values {
-            text = text.replace(&format!("{{{name}}}"), &value.to_string());
+        let mut pieces = self.table.get(key).map_or(key, |text| text).split('{');
+        let mut text = pieces.next().unwrap_or_default().to_string();
+        for piece in pieces {
+            match piece.split_once('}').and_then(|(inside, rest)| Some((placeholder(inside, values)?, rest))) {
+                // A Chinese list ends with a space, which only belongs before a word.
+                Some((value, rest)) if rest.starts_with(['。', '，', '：', '；']) => {
+                    text.extend([value.trim_end(), rest])
+                }
+                Some((value, rest)) => text.extend([&value, rest]),
+                None => text.extend(["{", piece]),
+            }
         }
         text
     }
@@ -166,14 +171,33 @@ impl Texts {
 
     /// A length of time for people: `240 ms`, `2.1 s`.
     pub fn duration(&self, micros: u64) -> String {
-        if micros < 1_000_000 {
+        if micros < 999_500 {
             let ms = micros as f64 / 1000.0;
-            let n = if ms < 10.0 { format!("{ms:.1}") } else { format!("{ms:.0}") };
+            let n = if (0.05..10.0).contains(&ms) { format!("{ms:.1}") } else { format!("{ms:.0}") };
             self.fill("time.ms", &[("n", &n)])
         } else {
             self.fill("time.s", &[("n", &format!("{:.1}", micros as f64 / 1e6))])
         }
     }
+}
+
+/// Lets each text whose key begins with `prefix` replace the text whose key is the rest.
+fn prefer(table: &mut BTreeMap<&'static str, &'static str>, prefix: &str) {
+    let preferred: Vec<_> = table.iter().filter_map(|(key, text)| Some((key.strip_prefix(prefix)?, *text))).collect();
+    for (key, text) in preferred {
+        table.insert(key, text);
+    }
+}
+
+/// What stands for `name` or `name|one|many`.
+fn placeholder(inside: &str, values: &[(&str, &dyn std::fmt::Display)]) -> Option<String> {
+    let (name, forms) = inside.split_once('|').unwrap_or((inside, ""));
+    let value = values.iter().find(|(known, _)| *known == name)?.1.to_string();
+    Some(match forms.split_once('|') {
+        Some((one, _)) if value == "1" => one.into(),
+        Some((_, many)) => many.into(),
+        None => value,
+    })
 }
 
 /// The first letter as a capital, for a sentence that begins with a list.
@@ -192,7 +216,7 @@ mod tests {
     use zebu_core::collections::BTreeSet;
 
     fn holes(text: &str) -> BTreeSet<&str> {
-        text.split('{').skip(1).filter_map(|rest| rest.split('}').next()).collect()
+        text.split('{').skip(1).filter_map(|rest| rest.split(['}', '|']).next()).collect()
     }
 
     #[test]
@@ -234,6 +258,15 @@ mod tests {
         let [zab, raft] = [Protocol::PaperZab, Protocol::RAFT].map(|protocol| Texts::about(Lang::En, protocol));
         assert_eq!([&zab, &raft].map(|texts| texts.t("cmp.stage.broadcast")), ["broadcast", "replication"]);
         assert_ne!(zab, raft, "components are drawn again when the protocol changes");
+    }
+
+    #[test]
+    fn words_agree_with_numbers_and_values_stay_text() {
+        let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
+        assert_eq!([1, 2].map(|n| en.fill("request.more-clients", &[("n", &n)])), ["+1 client", "+2 clients"]);
+        assert_eq!(en.fill("ev.answered.why", &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
+        assert_eq!(zh.fill("mb.observe", &[("servers", &zh.servers(&[ServerId(1)]))]), "观察者：服务器 1。");
+        assert_eq!([0, 40_000, 999_900].map(|micros| en.duration(micros)), ["0 ms", "40 ms", "1.0 s"]);
     }
 
     #[test]

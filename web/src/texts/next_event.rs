@@ -1,6 +1,6 @@
 //! The next event in words.
 
-use crate::texts::{Lang, Texts};
+use crate::texts::{Lang, Texts, responses};
 use zebu_core::sim::fault::Upcoming;
 use zebu_core::sim::view::{Flight, Place, WorldView};
 use zebu_core::status::Deadline;
@@ -17,7 +17,8 @@ pub fn place(t: &Texts, place: Place) -> String {
 pub fn upcoming(t: &Texts, coming: &Upcoming, flights: &[Flight]) -> String {
     let at = place(t, coming.event.place);
     if let Some(f) = flights.iter().find(|f| Some(f.id) == coming.message) {
-        let text = t.fill("next.arrives", &[("kind", &f.kind), ("label", &f.label), ("place", &at)]);
+        let text =
+            t.fill("next.arrives", &[("kind", &f.kind), ("label", &responses::label(t, &f.label)), ("place", &at)]);
         return text.replace("  ", " ");
     }
     match coming.timer {
@@ -47,7 +48,8 @@ pub fn text(t: &Texts, view: &WorldView) -> Option<String> {
     let next = view.next.as_ref()?;
     let at = place(t, next.place);
     if let Some(f) = view.flights.iter().find(|f| f.due == next.at && f.to == next.place && !f.lost) {
-        let text = t.fill("next.arrives", &[("kind", &f.kind), ("label", &f.label), ("place", &at)]);
+        let text =
+            t.fill("next.arrives", &[("kind", &f.kind), ("label", &responses::label(t, &f.label)), ("place", &at)]);
         return Some(text.replace("  ", " "));
     }
     let deadline = match next.place {

@@ -1,22 +1,32 @@
 //! Texts of the compared protocols.
 
 use crate::texts::{Caption, Texts, capital};
+use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{Protocol, Retry};
 use zebu_core::sim::view::ProtocolView;
-use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage};
+use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage, StepKind};
 
 /// The caption of a turn.
 pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
-    let by = t.servers(&note.by);
+    let mut by = note.by.clone();
+    order::sort(&mut by);
+    let by = t.servers(&by);
+
     let (key, id) = match note.raft() {
         Some((step, about)) => (format!("cmp.raft.{}", step.name()), about),
         None => (format!("cmp.turn.{}", note.kind.name()), &*note.id),
     };
     let values: [(&str, &dyn std::fmt::Display); 4] =
         [("s", &server), ("id", &id), ("value", &note.value), ("by", &by)];
-    let text = t.fill(&key, &values).trim_end().to_string();
-    Caption { text: capital(&text), why: capital(&t.fill(&format!("{key}.why"), &values)) }
+    let reason = match (note.kind, note.value.as_str()) {
+        (StepKind::DecidesAbort, "after a NO") => "no",
+        (StepKind::DecidesAbort, "after a timeout") => "timeout",
+        (StepKind::DecidesAbort, "after a restart") => "restart",
+        (StepKind::Promises, "") if note.raft().is_none() => "first",
+        _ => "why",
+    };
+    Caption { text: capital(&t.fill(&key, &values)), why: capital(&t.fill(&format!("{key}.{reason}"), &values)) }
 }
 
 /// The role of a server, in a word.
@@ -125,7 +135,7 @@ pub fn protocol(t: &Texts, protocol: Protocol) -> String {
 mod tests {
     use super::*;
     use crate::texts::Lang;
-    use zebu_core::sim::view::protocol::{RaftStep, Role, StepKind};
+    use zebu_core::sim::view::protocol::{RaftStep, Role};
 
     /// The names are made of parts, so that only a run through all of them shows a gap.
     #[test]

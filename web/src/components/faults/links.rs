@@ -60,7 +60,7 @@ pub fn Links(props: &Props) -> Html {
                     value={text} oninput={typed} spellcheck="false" autocomplete="off" maxlength="80"/>
                 <button type="submit" class="btn">{ t.t("do.partition") }</button>
                 <Button label={t.t("fl.lasso")} title={t.t("fl.lasso.hint")} action={Action::Lasso} pressed={Some(*lasso)}/>
-                <Button label={t.t("do.healall")} action={Action::Command(Command::HealAll)}/>
+                <Button label={t.t("bar.repair")} action={Action::Command(Command::HealAll)}/>
             </form>
             <details class="single"><summary>{ t.t("lk.links.single") }</summary>
             <div class="matrices">

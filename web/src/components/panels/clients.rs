@@ -5,7 +5,7 @@ use crate::components::context::{Lab, use_lab};
 use crate::components::panels::recipes::{RecipeForm, RecipeRow, fault_buttons};
 use crate::components::{Button, icons};
 use crate::texts::Texts;
-use crate::texts::members;
+use crate::texts::{members, responses};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
@@ -136,7 +136,7 @@ fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
         Some(short) => html! {
             <details class="brief"><summary>{ show(short) }</summary><p class="mono">{ text }</p></details>
         },
-        None => show(text.into()),
+        None => show(responses::label(t, text)),
     }
 }
 

@@ -55,7 +55,7 @@ pub fn Ledger(props: &Props) -> Html {
                 </ul>
                 <Button class="tiny ghost" label={t.t("panel.close")} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
             </div>
-            <div class="ledger-scroll" ref={scroller} tabindex="0" role="group" aria-label={t.t("ledger.title")}>
+            <div class="ledger-scroll" ref={scroller} tabindex="0" role="group" aria-label={t.t(ledger.title)}>
                 <table class={classes!("ledger", many.then_some("many"))}>
                     // All children of a row have keys: then those that stay are found, however many come or go.
                     <thead><tr>
@@ -94,7 +94,7 @@ fn head(t: &Texts, place: usize, c: &Column) -> Html {
             { for [c.acks, c.joint].into_iter().flatten().map(|(have, need)| html! {
                 <span class="meter" data-acks={format!("{have}/{need}")}>
                     <span class="cells" aria-hidden="true">{ for (0..need).map(|i| html! { <i class={classes!((i < have).then_some("on"))}></i> }) }</span>
-                    { t.fill("see.meter", &[("have", &have), ("need", &need)]) }
+                    { t.fill(if have < need { "see.meter" } else { "see.meter.full" }, &[("have", &have), ("need", &need)]) }
                 </span>
             }) }
         </th>

@@ -4,10 +4,12 @@ use crate::action::view_options::{Pick, ViewAction};
 use crate::action::{Action, Target};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch};
+use crate::drawing;
 use crate::scene::spacetime::{Diagram, Dot, Fate, Lane, MessageEdge};
-use crate::texts::Texts;
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;
+use crate::texts::{Texts, responses};
+use std::ops::Range;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
@@ -72,7 +74,7 @@ pub fn SpaceTime(props: &Props) -> Html {
                             { background(t, d, width, scrolled) }
                             <g>{ for d.lines.iter().map(|l| line(t, l, *pick, send)) }</g>
                             // Texts last: no line crosses one.
-                            <g>{ for d.lines.iter().filter_map(|l| label(d, l)) }</g>
+                            <g>{ for d.lines.iter().filter_map(|l| label(t, d, l, scrolled..scrolled + width - names)) }</g>
                             <g>{ for d.dots.iter().map(|event| dot(t, event, *need, *pick, send, reveal(event.at.0))) }</g>
                         </g>
                         { lane_names(t, d, send) }
@@ -103,7 +105,7 @@ fn text(class: Classes, (x, y): (f64, f64), size: f64, anchor: &'static str, con
 /// The time scale, the long waits and the lanes.
 fn background(t: &Texts, d: &Diagram, width: f64, scrolled: f64) -> Html {
     // A time that the names half cover would read as another time.
-    let is_whole = |x: f64| x - d.text * 2.4 >= scrolled;
+    let is_whole = |x: f64| x - d.text * 2.4 >= scrolled && x + d.text * (2.4 + NAMES) <= scrolled + width;
     let top = d.text * 1.8;
     let rule = |class: &'static str, data: String| html! { <path {class} d={data}/> };
     let mut parts = Vec::new();
@@ -159,9 +161,17 @@ fn lane_name(t: &Texts, d: &Diagram, lane: &Lane, send: &Dispatch) -> Html {
     }
 }
 
-fn label(d: &Diagram, message: &MessageEdge) -> Option<Html> {
+/// A label at the edge of the `visible` part is left out: half a zxid would read as another one.
+fn label(t: &Texts, d: &Diagram, message: &MessageEdge, visible: Range<f64>) -> Option<Html> {
+    let words = match message.text.split_once(' ') {
+        Some((kind, label)) => format!("{kind} {}", responses::label(t, label)),
+        None => message.text.clone(),
+    };
+    let half = drawing::text::width(&words, d.text) / 2.0;
+    let at = message.tag.filter(|(x, _)| visible.contains(&(x - half)) && visible.contains(&(x + half)))?;
+
     let class = classes!("space-time-label", message.fate.class(), message.lit.map(|side| side.class()));
-    Some(text(class, message.tag?, d.text, "middle", message.text.clone()))
+    Some(text(class, at, d.text, "middle", words))
 }
 
 /// What is picked, in words.

@@ -6,7 +6,7 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::pictures::Scene;
 use crate::scene::space::{Area, Point};
-use crate::texts::{Texts, recipes};
+use crate::texts::{Texts, recipes, responses};
 use zebu_core::collections::order;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
@@ -204,7 +204,7 @@ fn request(t: &Texts, client: &ClientView) -> String {
     match line {
         // The addresses of the members would fill the picture.
         Some(line) if line.starts_with("reconfig") => "reconfig".into(),
-        line => line.cloned().unwrap_or_default(),
+        line => line.map(|line| responses::label(t, line)).unwrap_or_default(),
     }
 }
 
@@ -231,9 +231,11 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
     match &entry.answer {
         None => t.t(if entry.event { "request.notified" } else { "request.waiting" }),
         // Paxos may have chosen the value of another client.
-        Some(answer) if answer.starts_with("chosen") => answer.replacen("chosen", &t.t("cmp.stage.chosen"), 1),
+        Some(answer) if answer.starts_with("chosen") => responses::response(t, answer),
         Some(_) if is_write => t.t("request.done"),
-        Some(answer) => answer.rsplit_once(" (version ").map_or(answer.as_str(), |(value, _)| value).into(),
+        Some(answer) => {
+            answer.rsplit_once(" (version ").map_or_else(|| responses::response(t, answer), |(value, _)| value.into())
+        }
     }
 }
 
@@ -249,5 +251,8 @@ fn error(t: &Texts, answer: &str) -> String {
         ("no majority", "request.no-majority"),
         ("aborted", "cmp.stage.aborted"),
     ];
-    known.iter().find(|(error, _)| answer.starts_with(error)).map_or_else(|| answer.into(), |(_, key)| t.t(key))
+    known
+        .iter()
+        .find(|(error, _)| answer.starts_with(error))
+        .map_or_else(|| responses::response(t, answer), |(_, key)| t.t(key))
 }

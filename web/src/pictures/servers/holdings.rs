@@ -202,6 +202,7 @@ impl Canvas<'_> {
     pub(super) fn transaction(&self, label: &str) -> String {
         match path_of(label) {
             Some(path) if path.len() > 8 => label.replacen(path, &last_name(path), 1),
+            None if label == "error" => self.scene.texts.t("logs.refusal"),
             None if is_session(label) => self.scene.texts.t("server.session"),
             None if label.starts_with("/zookeeper/config") => self.scene.texts.t("server.members"),
             Some(_) | None => label.into(),

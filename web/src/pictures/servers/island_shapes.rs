@@ -76,14 +76,14 @@ impl Canvas<'_> {
             room -= width + size * 0.3;
         }
 
-        let needs_majority = View::Majorities.suits(self.scene.world.spec().protocol);
-        let is_minority = needs_majority && running * 2 <= all;
+        let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
+        let is_minority = names_majority && running * 2 <= all;
         let has_healed =
             self.layout.islands.len() == 1 && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
         let verdict = match is_minority {
             true => t.t("island.minority"),
             false if has_healed => t.t("island.healed"),
-            false if needs_majority && running < all => t.t("island.majority"),
+            false if names_majority && running < all => t.t("island.majority"),
             false => String::new(),
         };
         let long = count(if all < self.scene.view.servers.len() { "island.voters" } else { "island.servers" });

@@ -44,7 +44,8 @@ impl Canvas<'_> {
         let left = timer.at.0.saturating_sub(self.scene.view.at.0);
         let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
         let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
-        is_urgent.then(|| self.scene.texts.fill("server.timeout", &[("time", &self.scene.texts.duration(left))]))
+        let key = if left < 1000 { "server.timeout.now" } else { "server.timeout" };
+        is_urgent.then(|| self.scene.texts.fill(key, &[("time", &self.scene.texts.duration(left))]))
     }
 
     fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {

@@ -39,6 +39,7 @@ impl Tally {
 impl Canvas<'_> {
     pub(super) fn quorum(&mut self, island: &Island<'_>, place: &IslandPlace) -> Group {
         let tallies = match island.leader {
+            Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
             Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
             Some(leader) => self.last_decision(leader, island).into_iter().collect(),
             None => votes(island).or_else(|| raft_votes(island)).into_iter().collect(),
@@ -82,7 +83,8 @@ impl Canvas<'_> {
         if meter > 0.0 {
             group.add(parts::meter("meter", &tally.names, tally.need, tally.slots, size));
         }
-        let class = if matches!(tally.kind, "committed" | "elected") { "good-text" } else { "bold-text" };
+        let class =
+            if matches!(tally.kind, "committed" | "elected" | "established") { "good-text" } else { "bold-text" };
         group.text(class, point(meter, 0.0), words_size, Anchor::Start, words);
         self.taken.area(Area::new(start.x, start.y - size * 0.7, whole(choice), size * 1.4));
         group
@@ -98,8 +100,9 @@ impl Canvas<'_> {
 
         let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.label));
         let (kind, about) = match self.epoch_word() {
+            None if by.len() >= leader.quorum => ("enough-replies", leader.id.to_string()),
             None => ("replies", leader.id.to_string()),
-            Some(_) if by.len() >= leader.quorum => ("held-back", about),
+            Some(_) if by.len() >= leader.quorum || zxid.epoch() < leader.epoch => ("held-back", about),
             Some(_) => ("acks", about),
         };
         let tally = Tally::new(kind, about, by, leader, island);
@@ -125,6 +128,9 @@ impl Canvas<'_> {
             },
             TraceEvent::ProtocolStep { server, what } if *server == leader.id && self.epoch_word().is_some() => {
                 match what.kind {
+                    StepKind::Established if what.raft().is_none() => {
+                        Some(("established", leader.id.to_string(), what.by.clone()))
+                    }
                     StepKind::Established => Some(("elected", leader.id.to_string(), what.by.clone())),
                     StepKind::IsChosen => Some(("committed", what.value.clone(), what.by.clone())),
                     _ => None,

@@ -2,7 +2,7 @@
 
 use super::activity::{self, Activity, Request};
 use super::{Facts, Line, names, recipes};
-use crate::texts::Texts;
+use crate::texts::{Texts, responses};
 use zebu_core::error::ZkError;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::{SessionChange, TraceEvent};
@@ -109,10 +109,7 @@ fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
     let (class, result) = match (request.answer, request.error) {
         (None, _) => ("soft-text", texts.t("znodes.result.pending")),
         (Some(_), Some(ZkError::NoAuth)) => ("alarm-text", texts.t("znodes.result.no-permission")),
-        (Some(answer), error) if request.has_failed => {
-            let key = error.map(|error| format!("zk.{error:?}")).filter(|key| texts.has(key));
-            ("alarm-text", key.map_or_else(|| answer.into(), |key| texts.t(&key)))
-        }
+        (Some(answer), _) if request.has_failed => ("alarm-text", responses::response(texts, answer)),
         (Some(answer), _) => ("good-text", success(texts, operation, answer)),
     };
 
@@ -135,7 +132,9 @@ fn success(texts: &Texts, operation: &str, answer: &str) -> String {
             texts.fill("znodes.result.read", &[("value", &value)])
         }
         "stat" => texts.t("znodes.result.exists"),
-        "getAcl" | "getAllChildrenNumber" | "getEphemerals" | "multi" | "multiRead" | "whoami" => answer.into(),
+        "getAcl" | "getAllChildrenNumber" | "getEphemerals" | "multi" | "multiRead" | "whoami" => {
+            responses::response(texts, answer)
+        }
         _ => texts.t("znodes.result.done"),
     }
 }

@@ -58,11 +58,22 @@ impl State {
             before: earlier.and_then(|earlier| earlier.view.as_deref()),
             highlight: &self.view_options.highlight,
             options: &self.view_options,
+            is_asking: self.question().is_some() || self.is_at_first_question(),
             selected: self.selected,
             texts: &self.texts,
             size: (self.size.0.max(SMALLEST.0), self.size.1.max(SMALLEST.1)),
             smallest_type: if self.stage_mode && self.size.0 >= 680.0 { CLASS_TYPE } else { SMALL_TYPE },
         }
+    }
+
+    /// It already holds while the last caption before the question is still being read.
+    fn is_at_first_question(&self) -> bool {
+        let driver = self.timeline.driver();
+        let first =
+            self.scenario.as_ref().and_then(|lesson| lesson.steps.iter().position(|step| step.predict.is_some()));
+        self.script_holds()
+            && driver.begins_passage()
+            && driver.current_step().is_some_and(|(step, _)| Some(step) == first)
     }
 
     /// Whether the lesson shows the sale of a seat.

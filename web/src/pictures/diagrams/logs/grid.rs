@@ -113,6 +113,7 @@ fn shortened(scene: &Scene<'_>, label: &str) -> String {
     const KEPT: usize = 9;
     let path = label.split('=').next().unwrap_or_default().chars().count();
     match label {
+        "error" => scene.texts.t("logs.refusal"),
         "+session" => scene.texts.t("logs.session-opened"),
         "−session" => scene.texts.t("logs.session-closed"),
         _ if path <= KEPT + 3 => label.into(),
