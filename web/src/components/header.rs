@@ -57,7 +57,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
                 <Button class="head-entry" label={t.t("head.setup")} action={open(Dialog::Setup)} disabled={has_real_data}/>
                 <Button class="head-entry" label={t.t("sh.share")} action={open(Dialog::Share)}
                     disabled={has_real_data || *section == Section::Comparison}/>
-                <Button class="head-entry" label={t.t("head.scenarios")} title={t.t("course.search")}
+                <Button class="head-entry head-search" label={t.t("head.scenarios")} title={t.t("course.search")}
                     action={open(Dialog::Course(Page::Search))}>{ icons::search() }</Button>
             </nav>
             <Button class="ghost head-classroom" label={t.t("head.stage")} action={Action::StageMode} pressed={*is_classroom}

@@ -85,7 +85,7 @@ pub static CHAPTERS: [Chapter; 8] = [
             "majority",
             "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one",
         ),
-        cover: "leader-crash",
+        cover: "leader-in-minority",
         optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link slow-follower",
     },
     Chapter {
@@ -151,7 +151,7 @@ pub static PATHS: [Path; 3] = [
                  diff-or-snapshot recovery-and-broadcast exercise-unknown-result",
             ),
             section("data", "znode-kinds session-expiry session-moves one-shot-watch"),
-            section("uses", "config-push exclusive-lock lock-queue master-election"),
+            section("uses", "exclusive-lock lock-herd lock-queue master-election"),
             section("operation", "observers reads-scale snapshot-and-replay rolling-restart"),
             section("protocols", "2pc-commit-and-abort 2pc-blocks paxos-learners raft-election"),
         ],

@@ -1,6 +1,7 @@
 //! From an address to what is on screen, and back.
 
 use crate::action::Dialog;
+use crate::action::view_options::Places;
 use crate::course::outline::{self, Path};
 use crate::course::page::Page;
 use crate::history::driver::Outcome;
@@ -47,6 +48,7 @@ pub struct Position {
     branch: u32,
     commands: usize,
     bookmarks: usize,
+    places: Places,
     paused_at: Option<u64>,
     asks: bool,
     query: String,
@@ -117,6 +119,7 @@ impl State {
             branch: self.timeline.branch(),
             commands: self.timeline.commands().len(),
             bookmarks: self.time.bookmarks.len(),
+            places: self.view_options.places(),
             paused_at: (!self.player.is_playing()).then(|| self.timeline.moment()),
             asks: self.question().is_some(),
             query: self.navigation.query.clone(),

@@ -72,6 +72,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
 
 fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) -> Html {
     let texts = cards.texts;
+    let language = texts.lang.other();
     let send = cards.send.clone();
     let oninput = move |event: InputEvent| {
         if let Some(field) = event.target_dyn_into::<HtmlInputElement>() {
@@ -90,6 +91,9 @@ fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) 
                 <button type="button" class="btn" onclick={cards.go(Page::Overview.address())}>
                     { texts.t("course.overview") }
                 </button>
+            } else {
+                <button type="button" class="btn" lang={language.tag()} title={texts.t("head.lang.label")}
+                    onclick={cards.send.reform(move |_| Action::Language(language))}>{ texts.t("head.lang") }</button>
             }
         </div>
     }
