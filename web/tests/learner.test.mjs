@@ -72,7 +72,7 @@ for (const [place, query] of [
 ]) {
   test(`an interrupted lesson in ${place} tells what really happens, and can be resumed`, async () => {
     const lab = await fresh(on, { hash: query + LESSON });
-    const firstPage = await lab.page.locator('.caption').innerText();
+    const firstPage = await lab.page.locator('.caption').textContent();
     for (const key of ['4', 'k', 'PageDown']) await lab.key(key);
     await lab.press('To the end');
     assert.match(await lab.text('interruption'), /Server 3 leads now/);
@@ -80,6 +80,6 @@ for (const [place, query] of [
 
     await lab.button('Back to the lesson').click();
     await lab.until('all servers run', (servers) => servers.every(({ state }) => state !== 'down'));
-    assert.equal(await lab.page.locator('.caption').innerText(), firstPage);
+    assert.equal(await lab.page.locator('.caption').textContent(), firstPage);
   });
 }

@@ -12,13 +12,11 @@ use crate::components::question::{
 };
 use crate::components::term::TextWithTerms;
 use crate::history::driver::Outcome;
+use crate::history::playback::pace::seconds_of_lesson;
 use crate::state::{Onward, State};
 use crate::texts::Caption as Words;
 use crate::texts::Texts;
 use yew::prelude::*;
-
-/// Seconds per step, to estimate the remaining time.
-const PASSAGE: usize = 20;
 
 /// A caption of more bytes gets smaller type, to fit its band.
 const LONG: usize = 80;
@@ -32,6 +30,10 @@ pub struct ScenarioText {
     pub note: String,
     /// The passage that is played or comes next, and how many there are.
     pub place: (usize, usize),
+    /// An estimate for the rest of the lesson; 0 if there is none.
+    minutes_left: usize,
+    /// Its steps have not yet ended.
+    has_steps: bool,
     /// It has ended as planned.
     pub is_finished: bool,
     /// Why its own steps have failed.
@@ -91,6 +93,9 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         None => begins.then_some("lesson.hint.next"),
     };
     let textbook = passage.seen.and_then(|(_, step)| step.textbook.as_ref());
+    let share_left = (passage.count + 1 - passage.number.max(1)) as f64 / passage.count.max(1) as f64;
+    let minutes_left = (seconds_of_lesson(scenario) * share_left / 60.0).round() as usize;
+
     Some(ScenarioText {
         title: own(t, &scenario.title),
         note,
@@ -99,6 +104,8 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         next_lesson: state.onward().filter(|_| is_met),
         // A challenge only begins where its steps end.
         is_finished: is_met && !is_interrupted && scenario.challenge.is_none(),
+        minutes_left: if outcome.is_some() || is_interrupted { 0 } else { minutes_left },
+        has_steps: outcome.is_none(),
         failure,
         interruption: is_interrupted.then(|| situation(state)),
         question,
@@ -178,7 +185,8 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
             if let Some(onward) = scenario.next_lesson {
                 { next_lesson(t, onward) }
             } else {
-                <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd} disabled={!scenario.more}/>
+                <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd}
+                    disabled={!scenario.has_steps}/>
             }
             <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
             <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep} disabled={!scenario.more}
@@ -191,8 +199,8 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
 fn of(t: &Texts, scenario: &ScenarioText) -> Html {
     let (n, all) = scenario.place;
     let place = t.fill("scenario.of", &[("n", &n), ("all", &all)]);
-    let minutes = (all.saturating_sub(n) * PASSAGE).div_ceil(60);
+    let minutes = scenario.minutes_left;
     html! {
-        <>{ place } if scenario.more && minutes > 0 { <span>{ " · " }{ t.fill("see.left", &[("n", &minutes)]) }</span> }</>
+        <>{ place } if minutes > 0 { <span>{ " · " }{ t.fill("see.left", &[("n", &minutes)]) }</span> }</>
     }
 }

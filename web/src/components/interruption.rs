@@ -19,7 +19,8 @@ pub(super) fn situation(state: &State) -> String {
         state.view.servers.iter().filter(|server| holds(server)).map(|server| server.id).collect()
     };
     let mut sentences = Vec::new();
-    if state.spec().protocol.is_zookeeper() {
+    // The prologue begins before anybody knows what a leader is.
+    if state.spec().protocol.is_zookeeper() && !t.is_about_seat {
         let leaders = servers(|server| server.state == DisplayState::Leading);
         let key = match leaders.len() {
             0 => "interruption.no-leader",
@@ -40,7 +41,7 @@ pub(super) fn situation(state: &State) -> String {
 pub(super) fn interruption_card(t: &Texts, situation: &str) -> Html {
     html! {
         <section class="interruption" data-testid="interruption">
-            <p><b>{ t.t("interruption.title") }</b>{ " " }{ situation }</p>
+            <p><b>{ t.t("interruption.title") }</b><br/>{ situation }</p>
             <div>
                 <Button label={t.t("interruption.back")} action={Action::BackToLesson}/>
                 <span>{ t.t("interruption.hint") }</span>
