@@ -14,6 +14,7 @@ pub mod history;
 pub mod live;
 pub mod pictures;
 pub mod protocol_comparison;
+pub mod puzzle;
 pub mod root;
 pub mod scenarios;
 pub mod scene;

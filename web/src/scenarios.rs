@@ -86,7 +86,8 @@ mod tests {
             let name = &scenario.name;
             let asked: Vec<usize> =
                 (0..scenario.steps.len()).filter(|i| scenario.steps[*i].predict.is_some()).collect();
-            assert!(asked.iter().any(|i| i + 1 < scenario.steps.len()), "{name} asks nothing");
+            let asks = asked.iter().any(|i| i + 1 < scenario.steps.len());
+            assert!(asks || scenario.challenge.is_some(), "{name} asks nothing");
             for (i, ask) in asked.iter().map(|i| (i, scenario.steps[*i].predict.as_ref().unwrap())) {
                 assert!(scenario.steps[*i].note.is_some(), "{name}: a question belongs to a passage");
                 assert!(ask.choices.len() >= 2 && ask.answer < ask.choices.len(), "{name}");

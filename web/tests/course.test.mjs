@@ -1,4 +1,4 @@
-// What a teacher takes out of the lab: embeds, QR codes, handouts, films and exercises.
+// What a teacher takes out of the lab: embeds, QR codes, handouts, films and puzzles.
 
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
@@ -131,7 +131,7 @@ test('ten seconds of film are exported', { timeout: 300_000 }, async (context) =
   context.diagnostic(`10 s of film took ${took.toFixed(1)} s`);
 });
 
-test('an exercise refuses other faults, notices that it is solved, and the list remembers it', async () => {
+test('a puzzle refuses other faults, notices that it is solved, and the list remembers it', async () => {
   const lab = await fresh(on, { hash: '#/s/exercise-leader-steps-down?run=end' });
   await lab.leader();
   await lab.press('Stop server 5');
@@ -139,7 +139,7 @@ test('an exercise refuses other faults, notices that it is solved, and the list 
   await lab.cut([1, 2, 3], [5]);
   await lab.play();
   await lab.hurry();
-  await lab.page.locator('[data-testid="challenge"] [data-reached="true"]').filter({ hasText: 'goal reached' }).waitFor({ state: 'attached' });
+  await lab.page.locator('[data-testid="challenge"] [data-reached="true"]').filter({ hasText: 'Solved' }).waitFor({ state: 'attached' });
   await lab.pause();
   await lab.page.waitForFunction(() => localStorage.getItem('zebu-solved'));
   await lab.page.reload();

@@ -82,7 +82,7 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
       await lab.go(`#/s/${name}?paused`);
       const next = lab.page.locator('.next-row .primary');
       for (let over = false, clicks = 0; !over; clicks += 1) {
-        over = await next.isDisabled();
+        over = (await next.isDisabled()) || (await lab.page.locator('.puzzle').isVisible());
         // A short passage may end by itself and save a click. That must not change the sizes of later lessons.
         for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[(number + clicks) % SIZES.length]]) {
           for (const found of await look(lab, size, least)) {
@@ -109,7 +109,6 @@ for (const [language, showSolution] of [['en', 'Show the solution'], ['zh-CN', '
     const lab = await fresh(on, { hash: '#/?paused', reducedMotion: 'reduce', before: `localStorage.setItem('zebu-language', '${language}')` });
     for (let i = 0; i < 6; i += 1) await lab.key('[');
     await lab.key('s');
-    const next = lab.page.locator('.next-row .primary');
     const card = lab.page.getByTestId('challenge');
     const wrong = [];
     const lookInAllSizes = async (what) => {
@@ -118,12 +117,7 @@ for (const [language, showSolution] of [['en', 'Show the solution'], ['zh-CN', '
       }
     };
     for (const name of challenges) {
-      await lab.go(`#/s/${name}?paused`);
-      for (let clicks = 0; await next.isEnabled(); clicks += 1) {
-        assert.ok(clicks < MOST_CLICKS, `${name} doesn't end`);
-        await next.dispatchEvent('click');
-        await lab.arrived();
-      }
+      await lab.go(`#/s/${name}?run=end`);
       await lab.still();
       await lookInAllSizes(name);
       await lab.press(showSolution);

@@ -43,7 +43,8 @@ for (let from = 0; from < names.length; from += 10) {
       );
       assert.equal(await lab.text('trace-digest'), digests.get(name), name);
       const spoken = scenario.steps.filter((step) => step.note).length;
-      assert.match(await lab.text('chapter'), new RegExp(`^${spoken} / ${spoken}`), `${name} has spoken all its passages`);
+      const place = scenario.challenge?.allowed ? /^Puzzle/ : new RegExp(`^${spoken} / ${spoken}`);
+      assert.match(await lab.text('chapter'), place, `${name} has spoken all its passages`);
       const twin = await look(lab);
       let seen = 0;
       for (const condition of atTheEnd(scenario.steps)) {

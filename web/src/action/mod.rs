@@ -57,11 +57,26 @@ pub enum Target {
     Client(ClientId),
 }
 
+/// What a student can ask for in a puzzle, besides moves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PuzzleAction {
+    /// The next hint.
+    Hint,
+    /// Back to the start of the student's turn, without any move.
+    TryAgain,
+    /// Load the known solution, ready to be played.
+    ShowSolution,
+    /// Play this attempt from its start.
+    Replay,
+}
+
 /// An action of the viewer, or of the page itself.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     /// A frame of so many seconds, in which at most so many moves may be made.
     Frame(f64, usize),
+    /// Something about the puzzle on the stage.
+    Puzzle(PuzzleAction),
     /// Play.
     Play,
     /// Pause.

@@ -5,6 +5,7 @@ use crate::action::view_options::ViewAction;
 use crate::action::{Action, Dialog, Panel, View};
 use crate::app::render_schedule::Part;
 use crate::components::caption::{ScenarioText, Steps};
+use crate::components::puzzle::controls::time_buttons;
 use crate::components::timeline::controls::{Controls, play_button};
 use crate::components::timeline::{self, TimelineBar, time_travel};
 use crate::components::view_switch::ViewSwitch;
@@ -37,7 +38,11 @@ impl App {
             <footer class={classes!("foot", is_detailed.then_some("is-detailed"))}>
                 { self.picture_bar() }
                 { self.parts.show(Part::Foot, || self.playback()) }
-                if let Some(scenario) = scenario { <Steps {scenario}/> }
+                if let Some(referee) = state.referee() {
+                    { time_buttons(state, referee) }
+                } else if let Some(scenario) = scenario {
+                    <Steps {scenario}/>
+                }
             </footer>
         }
     }

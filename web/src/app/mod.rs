@@ -28,6 +28,7 @@ use crate::components::dialogs::setup::Setup;
 use crate::components::dialogs::share::{FileKind, Share};
 use crate::components::header::{Header, Section};
 use crate::components::notice::notice;
+use crate::components::puzzle::band::band;
 use crate::components::stage_text::{self, StageText};
 use crate::components::timeline::time_travel;
 use crate::components::{Button, Dispatch, welcome};
@@ -73,6 +74,8 @@ pub struct App {
     origin: Option<String>,
     /// The lesson whose end is on the stage, once that is stored.
     finished: Option<String>,
+    /// The solution of the puzzle on the stage is remembered already.
+    has_solved: bool,
     stage: Rc<StageModel>,
     painter: Painter,
     editing: Option<editor::Editing>,
@@ -141,6 +144,7 @@ impl Component for App {
             address,
             origin: browser::handover::origin(),
             finished: None,
+            has_solved: false,
             parts: RenderSchedule::default(),
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
             spoken: (0.0, String::new()),
@@ -224,6 +228,8 @@ impl Component for App {
                     { self.live_bar() }
                     if s.welcome.is_some() {
                         <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
+                    } else if let Some(referee) = s.referee() {
+                        { band(s, referee) }
                     } else {
                         <Caption words={self.words()} scenario={scenario.clone()}/>
                     }

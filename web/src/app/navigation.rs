@@ -65,5 +65,11 @@ impl App {
             progress::finish(lesson);
         }
         self.finished = finished.map(String::from);
+
+        let solved = self.state.solved_puzzle();
+        if let Some(puzzle) = solved.filter(|_| !self.has_solved) {
+            progress::solve(puzzle);
+        }
+        self.has_solved = solved.is_some();
     }
 }

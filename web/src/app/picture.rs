@@ -3,6 +3,7 @@
 use super::App;
 use crate::action::{Action, Target, View};
 use crate::components::picture::Picture;
+use crate::components::puzzle;
 use crate::components::stage::lasso::Lasso;
 use crate::components::stage::menu::Menu;
 use crate::components::stage::spacetime::SpaceTime;
@@ -32,7 +33,8 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
 
     let mut marks = Marks {
         has_controls: state.live.as_ref().is_none_or(Live::has_controls),
-        is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none(),
+        is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
+            || state.referee().is_some_and(|referee| referee.puzzle.is_some()),
         spoken: state.caption_entry().and_then(|entry| captions::subject(&entry.what)),
         ..Marks::default()
     };
@@ -88,7 +90,8 @@ impl App {
         let at = self.place_of(target).unwrap_or(point(s.size.0 / 2.0, s.size.1 / 2.0));
         html! {
             <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
-                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}/>
+                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}
+                puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
     }
 

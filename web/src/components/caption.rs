@@ -54,6 +54,8 @@ pub struct ScenarioText {
     pub begins: bool,
     /// What a textbook says, and what the code does.
     pub textbook: Option<(String, String)>,
+    /// The steps lead to a puzzle.
+    pub prepares_puzzle: bool,
     /// A challenge.
     pub challenge: Option<Challenge>,
 }
@@ -113,6 +115,7 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         hint: hint.map(|key| t.t(key)),
         begins,
         textbook: textbook.map(|b| (own(t, &b.says), own(t, &b.does))),
+        prepares_puzzle: state.timeline().driver().referee().is_some() && !is_interrupted,
         challenge: current_challenge(state),
     })
 }
@@ -184,6 +187,8 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
             if let Some(onward) = scenario.next_lesson {
                 { next_lesson(t, onward) }
+            } else if scenario.prepares_puzzle {
+                <Button class="to-the-end" label={t.t("puzzle.start")} action={Action::RunToEnd}/>
             } else {
                 <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd}
                     disabled={!scenario.has_steps}/>

@@ -4,10 +4,8 @@ use crate::action::Action;
 use crate::action::view_options::ViewAction;
 use crate::choices::shuffled;
 use crate::components::Button;
-use crate::components::exercise::{self, Exercise};
 use crate::components::term::TextWithTerms;
 use crate::state::State;
-use crate::state::exercise::names;
 use crate::texts::{Lang, Texts};
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;
@@ -84,6 +82,12 @@ pub struct Answer {
     because: String,
 }
 
+impl Answer {
+    pub(super) fn was_given(&self) -> bool {
+        self.verdict != Verdict::Open
+    }
+}
+
 /// The answer that the last passage has shown. It makes room for the next question.
 pub fn current_answer(state: &State) -> Option<Answer> {
     let (step, asked) = state.passage()?.answered().filter(|_| state.question().is_none())?;
@@ -151,25 +155,18 @@ pub struct Challenge {
     reached: bool,
     broken: bool,
     proof: Option<String>,
-    exercise: Option<exercise::Props>,
 }
 
-/// The challenge of the scenario on the stage.
+/// The challenge of the scenario on the stage, unless it is a puzzle.
 pub fn current_challenge(state: &State) -> Option<Challenge> {
-    let challenge = state.scenario()?.challenge.as_ref()?;
-    let reached = state.is_goal_reached();
-    let exercise = (!challenge.allowed.is_empty()).then(|| exercise::Props {
-        name: state.scenario().map(|s| s.name.clone()).unwrap_or_default(),
-        allowed: names(&state.texts, &challenge.allowed),
-        reached,
-    });
+    let challenge = state.scenario()?.challenge.as_ref().filter(|challenge| challenge.allowed.is_empty())?;
+    let reached = challenge.is_reached(&state.view);
     let broken = state.timeline().world().spec().broken.is_some();
     Some(Challenge {
         goal: own(&state.texts, &challenge.goal),
         attempts: state.view_options.attempts,
         reached,
         broken,
-        exercise,
         proof: (state.view_options.given_up || reached).then(|| own(&state.texts, &challenge.proof)),
     })
 }
@@ -178,17 +175,11 @@ pub fn current_challenge(state: &State) -> Option<Challenge> {
 pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
     let switch = if challenge.broken { t.t("see.challenge.mend") } else { t.t("see.challenge.break") };
-    let status = match (&challenge.exercise, challenge.reached) {
-        (Some(_), true) => t.t("exercise.reached"),
-        (Some(_), false) => t.t("exercise.open"),
-        (None, true) => t.t("see.challenge.reached"),
-        (None, false) => t.t("see.challenge.not"),
-    };
+    let status = if challenge.reached { t.t("see.challenge.reached") } else { t.t("see.challenge.not") };
     html! {
-        <section class={classes!("challenge", challenge.exercise.is_some().then_some("exercise"), challenge.reached.then_some("reached"))} data-testid="challenge">
+        <section class={classes!("challenge", challenge.reached.then_some("reached"))} data-testid="challenge">
             <h2>{ t.t("see.challenge") }</h2>
             <p>{ &challenge.goal }</p>
-            if let Some(props) = &challenge.exercise { <Exercise ..props.clone()/> }
             <p class="state" data-reached={challenge.reached.to_string()}>
                 { t.fill("see.challenge.attempt", &[("n", &challenge.attempts)]) }{ " · " }
                 { status }
@@ -196,10 +187,8 @@ pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
             if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms text={proof.clone()}/></p> }
             <div class="choices">
                 <Button label={t.t("see.challenge.again")} action={Action::Reset}/>
-                if challenge.exercise.is_none() {
-                    <Button label={t.t("see.search")} action={Action::Search}/>
-                    <Button label={switch} action={Action::Command(Command::Break { rule })}/>
-                }
+                <Button label={t.t("see.search")} action={Action::Search}/>
+                <Button label={switch} action={Action::Command(Command::Break { rule })}/>
                 if challenge.proof.is_none() {
                     <Button label={t.t("see.challenge.giveup")} action={Action::View(ViewAction::GiveUp)}/>
                 }

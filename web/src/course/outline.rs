@@ -127,7 +127,9 @@ pub static CHAPTERS: [Chapter; 8] = [
     Chapter {
         main: section(
             "puzzles",
-            "exercise-leader-steps-down exercise-two-leaders exercise-elect-server-1 exercise-unknown-result",
+            "puzzle-no-majority exercise-leader-steps-down exercise-two-leaders puzzle-stale-read \
+             puzzle-two-lock-holders puzzle-block-2pc exercise-unknown-result puzzle-discarded-write \
+             puzzle-lose-a-write exercise-elect-server-1 puzzle-split-3pc puzzle-stop-all-writes",
         ),
         cover: "exercise-two-leaders",
         optional: "split-brain-challenge",

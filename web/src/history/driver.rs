@@ -1,6 +1,7 @@
 //! Drives a run: free mode, where only events and the user's commands move the world, a scenario with its own steps, or
 //! what real servers have reported.
 
+use crate::puzzle::referee::{Referee, Verdict};
 use crate::world::{RealWorld, World};
 use zebu_core::compare::AnyWorld;
 use zebu_core::scenario::{Player, Progress, Scenario, Step};
@@ -44,6 +45,7 @@ pub struct Driver {
     begins: bool,
     is_past_end: bool,
     is_interrupted: bool,
+    referee: Option<Referee>,
 }
 
 #[derive(Clone)]
@@ -56,7 +58,7 @@ enum Mover {
 
 impl Driver {
     fn new(player: Mover) -> Driver {
-        Driver { player, outcome: None, begins: false, is_past_end: false, is_interrupted: false }
+        Driver { player, outcome: None, begins: false, is_past_end: false, is_interrupted: false, referee: None }
     }
 
     /// A world that only events and commands move.
@@ -88,6 +90,21 @@ impl Driver {
     /// A script that plays like free mode: it has no passages and no outcome.
     pub fn recording(script: Scenario) -> Driver {
         Driver::new(Mover::Recording(Box::new(Player::new(script))))
+    }
+
+    /// The same run as a puzzle, if there is a referee.
+    pub fn judged_by(self, referee: Option<Referee>) -> Driver {
+        Driver { referee, ..self }
+    }
+
+    /// The referee of a puzzle.
+    pub fn referee(&self) -> Option<&Referee> {
+        self.referee.as_ref()
+    }
+
+    /// How a puzzle stands, once it is the student's turn.
+    pub fn verdict(&self) -> Option<Verdict> {
+        self.referee().filter(|referee| referee.start.is_some()).map(|referee| referee.verdict)
     }
 
     /// The world.
@@ -137,6 +154,14 @@ impl Driver {
 
     /// One event, or one step of the scenario that needs none; `None` when nothing will ever happen again.
     pub fn advance(&mut self) -> Option<Moved> {
+        let moved = self.move_world()?;
+        if let (Some(referee), Mover::Scenario(player)) = (&mut self.referee, &self.player) {
+            referee.after_event(player.world(), matches!(self.outcome, Some(Outcome::Met { .. })));
+        }
+        Some(moved)
+    }
+
+    fn move_world(&mut self) -> Option<Moved> {
         let world = match &mut self.player {
             Mover::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
             Mover::Free(world) => world.as_mut(),
@@ -186,7 +211,12 @@ impl Driver {
             Mover::Free(world) => world.command(command),
             Mover::Recording(player) => player.world_mut().command(command),
             Mover::Scenario(player) => {
+                let judged = self.referee.as_mut().map(|referee| (referee, player.world().view()));
                 player.world_mut().command(command)?;
+                if let Some((referee, before)) = judged {
+                    referee.after_command(command, before, player.world());
+                }
+
                 self.is_interrupted |= self.outcome.is_none();
                 Ok(())
             }

@@ -1,8 +1,10 @@
 //! Runs until a condition holds, in small parts, so that the page stays responsive.
 
 use crate::history::driver::Driver;
+use crate::history::importance::{Importance, importance};
 use crate::history::milestones::{Milestone, milestones};
 use crate::history::timeline::{StepResult, Timeline};
+use crate::puzzle::referee::Verdict;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::DisplayState;
@@ -17,6 +19,8 @@ pub enum Goal {
     Moves(u64),
     /// The next milestone, or the next step of the scenario.
     Milestone,
+    /// The next event with a caption, or a new verdict in a puzzle.
+    Caption,
     /// A client gets a response.
     Reply,
     /// A leader of a later epoch than this is established.
@@ -41,6 +45,9 @@ pub const FARTHEST: u64 = 200_000;
 /// The same for goals that are reached soon or never.
 const NEARBY: u64 = 5_000;
 
+/// The same for a caption, when only heartbeats may be left.
+const NEXT_CAPTION: u64 = 1_000;
+
 /// A run towards a goal.
 #[derive(Clone, Debug)]
 pub struct RunUntil {
@@ -48,6 +55,7 @@ pub struct RunUntil {
     pub goal: Goal,
     start: u64,
     left: u64,
+    verdict: Option<Verdict>,
 }
 
 /// The result of one part of the run.
@@ -68,9 +76,10 @@ impl RunUntil {
     pub fn new(goal: Goal, timeline: &Timeline) -> RunUntil {
         let left = match goal {
             Goal::Milestone | Goal::Reply | Goal::Message(_) => NEARBY,
+            Goal::Caption => NEXT_CAPTION,
             _ => FARTHEST,
         };
-        RunUntil { goal, start: timeline.moment(), left }
+        RunUntil { goal, start: timeline.moment(), left, verdict: timeline.driver().verdict() }
     }
 
     /// Whether the goal holds where the run stands, without a move.
@@ -83,7 +92,7 @@ impl RunUntil {
             Goal::Leader(after) => leads_after(timeline.driver(), after),
             Goal::End => timeline.driver().outcome().is_some(),
             Goal::Passed(at) => timeline.world().next_event_time().is_none_or(|next| next > at),
-            Goal::Milestone | Goal::Reply | Goal::ScenarioStep | Goal::Message(_) => false,
+            Goal::Milestone | Goal::Caption | Goal::Reply | Goal::ScenarioStep | Goal::Message(_) => false,
         }
     }
 
@@ -92,6 +101,10 @@ impl RunUntil {
             Goal::Milestone => {
                 let milestones = milestones(&happened.records, timeline.world().leader());
                 (!milestones.is_empty() || happened.moved.starts_step).then_some(milestones)
+            }
+            Goal::Caption => {
+                let is_told = happened.records.iter().any(|record| importance(&record.event) >= Importance::Step);
+                (is_told || timeline.driver().verdict() != self.verdict).then(Vec::new)
             }
             Goal::Reply => {
                 happened.records.iter().any(|r| matches!(r.event, TraceEvent::Answered { .. })).then(Vec::new)
@@ -230,7 +243,7 @@ mod tests {
         ask(&mut t, "create /a 1");
         assert_eq!(go(&mut t, Goal::Broken), RunResult::Reached(Vec::new()));
         let mut well = fresh(WorldSpec::default());
-        let mut run_until = RunUntil { goal: Goal::Broken, start: 0, left: 2000 };
+        let mut run_until = RunUntil { goal: Goal::Broken, start: 0, left: 2000, verdict: None };
         assert_eq!(run_until.advance(&mut well, 1500), RunResult::Unfinished);
         assert_eq!(run_until.advance(&mut well, 1500), RunResult::NotFound);
         assert_eq!(well.moment(), 2000);

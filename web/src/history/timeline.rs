@@ -184,6 +184,11 @@ impl Timeline {
         self.branch.commands.first().map(|(at, _)| *at)
     }
 
+    /// Whether a command of this branch lies at this moment or ahead.
+    pub fn has_commands_from_now(&self) -> bool {
+        self.branch.commands.last().is_some_and(|(at, _)| *at >= self.moment)
+    }
+
     /// The digest of this moment. It is kept, to check a later replay.
     pub fn digest(&mut self) -> u64 {
         let digest = self.world().observable_digest();

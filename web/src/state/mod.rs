@@ -2,7 +2,6 @@
 
 pub mod command_input;
 mod error_texts;
-pub mod exercise;
 mod filming;
 mod interruption;
 mod lesson;
@@ -12,6 +11,7 @@ mod narration;
 mod navigation;
 mod notice;
 mod panels;
+pub mod puzzle;
 mod recording;
 mod reduce;
 mod runs;
@@ -110,6 +110,8 @@ pub struct State {
     pub dialog: Option<Dialog>,
     /// The place in the course.
     pub navigation: navigation::Navigation,
+    /// The attempt at a puzzle.
+    pub attempt: puzzle::Attempt,
     /// The open panels.
     pub panels: OpenPanels,
     /// Set on the first screen.
@@ -182,6 +184,7 @@ impl State {
             menu: None,
             dialog: None,
             navigation: navigation::Navigation::default(),
+            attempt: puzzle::Attempt::default(),
             panels: OpenPanels::default(),
             welcome: None,
             is_embedded: false,
@@ -361,11 +364,6 @@ impl State {
         self.view_options.begin(name(&scenario) == name(&self.scenario) && spec == self.spec);
         (self.guide, self.read) = (Guide::Off, None);
         (self.live, self.what_if) = (None, None);
-        let driver = match &scenario {
-            Some(scenario) => Driver::for_scenario(Scenario { world: spec.clone(), ..scenario.clone() }),
-            None => Driver::free(spec.clone()),
-        };
-        self.timeline = Timeline::new(driver);
         let speed = self.player.speed();
         self.player = Player::new(scenario.is_none());
         self.player.set_speed(speed);
@@ -373,6 +371,8 @@ impl State {
         self.spec = spec;
         self.texts = self.texts_in(self.texts.lang);
         self.scenario = scenario;
+        self.timeline = Timeline::new(self.driver());
+        self.attempt = puzzle::Attempt::default();
         self.menu = None;
         self.jumped = true;
         self.notice = None;
@@ -478,6 +478,7 @@ impl State {
         }
         match self.timeline.command(command) {
             Ok(records) => {
+                self.attempt.received_until = self.attempt.received_until.min(self.timeline.moment());
                 let held = records
                     .iter()
                     .map(|r| crate::history::importance::importance(&r.event).seconds())

@@ -139,6 +139,11 @@ impl State {
     }
 
     fn address_of_run(&self) -> Option<String> {
+        // After a reload, the known solution would pass for the student's own.
+        if let Some(name) = self.course_lesson().filter(|_| self.attempt.is_demonstration) {
+            return Some(format!("#/s/{name}?run=end"));
+        }
+
         let run = self.run();
         let mut address = self.address_of_start(&run).or_else(|| links::short(&run)).or_else(|| {
             let link = run.to_link();

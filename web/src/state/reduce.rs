@@ -82,6 +82,8 @@ impl State {
             Action::Scenario(name) => self.choose_scenario(name),
             Action::Leave if self.welcome.is_some() => self.leave_welcome(),
             Action::Leave => self.begin(new_world(), None),
+            Action::Puzzle(action) => self.reduce_puzzle(action),
+            Action::NextScenarioStep if self.referee().is_some() => self.next_event(),
             Action::NextScenarioStep => self.next_scenario_step(),
             Action::Continue if self.guide == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),
@@ -181,9 +183,10 @@ impl State {
     }
 
     fn command_from_user(&mut self, command: Command) {
-        // In an exercise, the menu would cover the next link or server to click.
+        // In a puzzle, the menu would cover the next link or server to click.
         if self.scenario.as_ref().is_some_and(|scenario| scenario.challenge.is_some()) {
             self.menu = None;
+            self.wait_for_moves();
         }
         self.command(command);
     }
@@ -206,6 +209,9 @@ impl State {
     fn set_menu(&mut self, target: Option<Target>) {
         if let Some(Target::Server(id)) = target {
             self.selected = id;
+        }
+        if target.is_some() {
+            self.wait_for_moves();
         }
         self.menu = target;
         self.view_options.tree.opened = None;

@@ -260,9 +260,10 @@ impl State {
         }
     }
 
-    fn driver(&self) -> Driver {
+    pub(super) fn driver(&self) -> Driver {
         match &self.scenario {
-            Some(scenario) => Driver::for_scenario(Scenario { world: self.spec.clone(), ..scenario.clone() }),
+            Some(scenario) => Driver::for_scenario(Scenario { world: self.spec.clone(), ..scenario.clone() })
+                .judged_by(self.new_referee()),
             None => Driver::free(self.spec.clone()),
         }
     }
@@ -304,6 +305,7 @@ impl State {
         self.view_options.take_places(&run.places);
         self.pause();
         self.timeline = Timeline::with_branches(self.driver(), run.branches, run.current);
+        self.attempt.received_until = self.timeline.end();
         let speed = self.player.speed();
         self.player = Player::new(false);
         self.player.set_speed(speed);

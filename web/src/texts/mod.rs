@@ -7,6 +7,7 @@ pub mod glossary;
 pub mod members;
 pub mod next_event;
 pub mod protocols;
+pub mod puzzles;
 pub mod recipes;
 pub mod responses;
 pub mod seat;

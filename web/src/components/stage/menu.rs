@@ -41,6 +41,8 @@ pub struct Props {
     pub home: Option<ServerId>,
     /// The name that a new client gets.
     pub free_client: ClientId,
+    /// What a puzzle offers in place of the usual content.
+    pub puzzle_moves: Option<Html>,
 }
 
 /// The menu.
@@ -76,7 +78,7 @@ pub fn Menu(props: &Props) -> Html {
                 { title(t, view, *target) }
                 <Button class="icon-only tiny ghost" label={t.t("do.close")} action={Action::Menu(None)}>{ icons::close() }</Button>
             </p>
-            { inside }
+            { props.puzzle_moves.clone().unwrap_or(inside) }
         </div>
     }
 }

@@ -3,3 +3,4 @@
 pub mod commentary;
 pub mod pace;
 pub mod player;
+mod puzzle;

@@ -4,6 +4,7 @@
 
 use crate::history::importance::{Importance, importance};
 use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET, reading_of_event};
+use crate::history::playback::puzzle;
 use crate::history::timeline::{StepResult, Timeline};
 use crate::texts::Texts;
 use zebu_core::time::Instant;
@@ -237,6 +238,7 @@ impl Player {
             left -= gap.still + gap.show - gap.gone;
             self.head = gap.to;
             self.gap = None;
+            let verdict = timeline.driver().verdict();
             let was_over = timeline.driver().outcome().is_some();
             let Some(happened) = timeline.step() else {
                 frame.rests = true;
@@ -252,7 +254,10 @@ impl Player {
             if let Some(pace) = self.pace.as_ref().filter(|pace| pace.shows(moment)) {
                 self.told = if pace.decisive == Some(moment) { Told::Explained(moment) } else { Told::Event(moment) };
             }
-            if happened.moved.starts_step || timeline.driver().outcome().is_some() != was_over {
+            if happened.moved.starts_step
+                || timeline.driver().outcome().is_some() != was_over
+                || puzzle::stops(timeline, verdict, &happened)
+            {
                 self.held = 0.0;
                 self.ending = self.pace.take().map(|pace| pace.end).filter(|seconds| *seconds > 0.0);
                 if self.ending.is_none() {
@@ -305,7 +310,7 @@ impl Player {
         if !timeline.is_busy() && scaled > QUIET * 2.0 {
             self.skipped += (to - from) as u64;
         }
-        Some(Gap { from, to, still: 0.0, show: flow.max(self.held), gone: 0.0, idle: false })
+        Some(Gap { from, to, still: 0.0, show: puzzle::seconds(timeline, flow, self.held), gone: 0.0, idle: false })
     }
 }
 

@@ -1,0 +1,183 @@
+//! What the built-in puzzles have besides their files. Their hints and reasons are in `static/texts/*/puzzles.json`.
+
+use super::facts::{A, B, copies, count, has_new_leader, has_on_disk, holds_lock, in_stage, is_confirmed, runs};
+use Step::{Ask, Cut, Kill, PauseClient, Repair, Restart, Until};
+use std::rc::Rc;
+use zebu_core::collections::BTreeMap;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::protocol::Stage;
+use zebu_core::sim::view::{DisplayState, WorldView};
+
+/// The number of hints of each puzzle.
+pub const HINTS: usize = 2;
+
+/// For each client, the world in which the student last let it send a request.
+pub(super) type LastRequests = BTreeMap<ClientId, Rc<WorldView>>;
+
+/// A built-in puzzle.
+pub struct Puzzle {
+    pub name: &'static str,
+    /// The solution with the fewest known moves.
+    pub solution: &'static [Step],
+    /// What the menus of clients offer.
+    pub(super) requests: &'static [(ClientId, &'static str)],
+    /// Where the goal is about data, other writes could fake it.
+    pub(super) allows_other_writes: bool,
+    /// The part of the goal that a file's condition can't express.
+    pub(super) also_needs: fn(&WorldView, &LastRequests) -> bool,
+    /// Seconds of the run for which the goal has to hold without a further command.
+    pub(super) lasts: u64,
+    /// The typical miss, which has its own explanation.
+    pub(super) is_missed: fn(&WorldView) -> bool,
+}
+
+/// A step of a solution.
+#[derive(Clone, Copy)]
+pub enum Step {
+    /// Press "Next event" until this holds.
+    Until(fn(&WorldView) -> bool),
+    Kill(i64),
+    Restart(i64),
+    Cut(i64, i64),
+    Repair(i64, i64),
+    PauseClient(ClientId),
+    Ask(ClientId, &'static str),
+}
+
+impl Puzzle {
+    pub fn named(name: &str) -> Option<&'static Puzzle> {
+        LADDER.iter().find(|puzzle| puzzle.name == name)
+    }
+
+    /// Its place in the ladder, from 1.
+    pub fn number(&self) -> usize {
+        LADDER.iter().take_while(|other| other.name != self.name).count() + 1
+    }
+
+    pub fn fewest_moves(&self) -> usize {
+        self.solution.iter().filter(|step| matches!(step, Kill(_) | Cut(..) | PauseClient(_))).count()
+    }
+
+    pub fn text_key(&self, part: &str) -> String {
+        format!("puzzle.{}.{part}", self.name)
+    }
+}
+
+impl Step {
+    pub fn command(self) -> Option<Command> {
+        Some(match self {
+            Until(_) => return None,
+            Kill(id) => Command::Kill { server: ServerId(id) },
+            Restart(id) => Command::Restart { server: ServerId(id) },
+            Cut(from, to) => Command::Cut { from: ServerId(from), to: ServerId(to), both: true },
+            Repair(from, to) => Command::Heal { from: ServerId(from), to: ServerId(to), both: true },
+            PauseClient(client) => Command::PauseClient { client },
+            Ask(client, line) => Command::Ask { client, line: line.into(), via: None },
+        })
+    }
+}
+
+const fn puzzle(name: &'static str, solution: &'static [Step]) -> Puzzle {
+    Puzzle {
+        name,
+        solution,
+        requests: &[],
+        allows_other_writes: false,
+        also_needs: |_, _| true,
+        lasts: 0,
+        is_missed: |_| false,
+    }
+}
+
+const SET_PRICE: &str = "set /price new";
+const GET_PRICE: &str = "get /price";
+const ORDER: &str = "create /order 1";
+const WRITE: &str = "create /x 1";
+
+/// From easy to hard.
+pub static LADDER: [Puzzle; 12] = [
+    Puzzle {
+        allows_other_writes: true,
+        also_needs: |view, _| count(view, runs) < 3,
+        is_missed: |view| !view.servers.last().is_some_and(runs),
+        ..puzzle("puzzle-no-majority", &[Kill(1), Kill(2), Kill(3)])
+    },
+    Puzzle { allows_other_writes: true, ..puzzle("exercise-leader-steps-down", &[Cut(1, 5), Cut(2, 5), Cut(3, 5)]) },
+    Puzzle {
+        allows_other_writes: true,
+        is_missed: |view| view.servers.last().is_some_and(|server| server.state != DisplayState::Leading),
+        ..puzzle("exercise-two-leaders", &[Cut(2, 5), Cut(3, 5), Cut(4, 5)])
+    },
+    Puzzle {
+        requests: &[(A, SET_PRICE), (B, GET_PRICE)],
+        // A read that began before the confirmation isn't stale.
+        also_needs: |_, requests| requests.get(&B).is_some_and(|then| is_confirmed(then, SET_PRICE)),
+        is_missed: |view| copies(view, "/price", "new") == view.servers.len(),
+        ..puzzle(
+            "puzzle-stale-read",
+            &[Cut(1, 3), Ask(A, SET_PRICE), Until(|view| is_confirmed(view, SET_PRICE)), Ask(B, GET_PRICE)],
+        )
+    },
+    Puzzle {
+        also_needs: |view, _| holds_lock(view, A) && holds_lock(view, B),
+        is_missed: |view| holds_lock(view, B),
+        ..puzzle("puzzle-two-lock-holders", &[PauseClient(A)])
+    },
+    Puzzle {
+        is_missed: |view| {
+            let knows = |stage| matches!(stage, Stage::Committed | Stage::Aborted);
+            view.servers.iter().skip(1).filter_map(|server| server.protocol.as_ref()).any(|state| knows(state.stage))
+        },
+        ..puzzle("puzzle-block-2pc", &[Until(|view| in_stage(view, Stage::Prepared) == 3), Kill(1)])
+    },
+    Puzzle {
+        is_missed: |view| is_confirmed(view, ORDER),
+        ..puzzle(
+            "exercise-unknown-result",
+            &[Until(|view| count(view, |server| has_on_disk(server, "/order")) > 0), Kill(5)],
+        )
+    },
+    Puzzle {
+        is_missed: |view| copies(view, "/order", "1") > 0,
+        ..puzzle("puzzle-discarded-write", &[Cut(1, 3), Cut(2, 3), Until(has_new_leader), Repair(1, 3), Repair(2, 3)])
+    },
+    Puzzle {
+        also_needs: |view, _| is_confirmed(view, ORDER),
+        is_missed: |view| count(view, |server| has_on_disk(server, "/order")) >= 2,
+        ..puzzle(
+            "puzzle-lose-a-write",
+            &[Until(|view| is_confirmed(view, ORDER)), Kill(1), Kill(2), Kill(3), Restart(1), Restart(2), Restart(3)],
+        )
+    },
+    Puzzle {
+        requests: &[(A, WRITE)],
+        allows_other_writes: true,
+        ..puzzle(
+            "exercise-elect-server-1",
+            &[
+                Kill(2),
+                Kill(3),
+                Ask(A, WRITE),
+                Until(|view| is_confirmed(view, WRITE)),
+                Kill(4),
+                Kill(5),
+                Restart(2),
+                Restart(3),
+            ],
+        )
+    },
+    Puzzle {
+        is_missed: |view| in_stage(view, Stage::Committed).max(in_stage(view, Stage::Aborted)) == view.servers.len(),
+        ..puzzle(
+            "puzzle-split-3pc",
+            &[Until(|view| in_stage(view, Stage::PreCommitting) > 0), Cut(1, 4), Cut(2, 4), Cut(3, 4)],
+        )
+    },
+    Puzzle {
+        allows_other_writes: true,
+        // Longer than two attempts to join a leader, so that an ordinary election doesn't count.
+        lasts: 15,
+        ..puzzle("puzzle-stop-all-writes", &[Cut(1, 2), Cut(1, 5), Cut(2, 5), Cut(3, 5)])
+    },
+];
