@@ -90,3 +90,17 @@ fn captions_and_pictures_of_the_prologue_have_no_term_but_majority() {
         }
     }
 }
+
+#[test]
+fn no_right_choice_stands_out_by_its_length() {
+    let width = |text: &String| text.chars().map(|c| if c.is_ascii() { 1 } else { 2 }).sum::<usize>();
+    for lesson in scenarios::all() {
+        for asked in lesson.steps.iter().filter_map(|step| step.predict.as_ref()) {
+            let mut widths: Vec<_> = asked.choices.iter().map(|choice| [&choice.en, &choice.zh].map(width)).collect();
+            for (language, right) in widths.remove(asked.answer).into_iter().enumerate() {
+                let has_equal = widths.iter().any(|wrong| right <= wrong[language] * 5 / 4 + 3);
+                assert!(has_equal, "{}: {:?}", lesson.name, asked.choices);
+            }
+        }
+    }
+}
