@@ -4,7 +4,6 @@ use crate::action::view_options::{Pick, ViewAction};
 use crate::action::{Action, Target};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch};
-use crate::drawing;
 use crate::scene::spacetime::{Diagram, Dot, Fate, Lane, MessageEdge};
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;
@@ -167,7 +166,8 @@ fn label(t: &Texts, d: &Diagram, message: &MessageEdge, visible: Range<f64>) -> 
         Some((kind, label)) => format!("{kind} {}", responses::label(t, label)),
         None => message.text.clone(),
     };
-    let half = drawing::text::width(&words, d.text) / 2.0;
+    // In this font, all Latin letters are equally wide.
+    let half = words.chars().map(|letter| if letter.is_ascii() { 0.31 } else { 0.5 }).sum::<f64>() * d.text;
     let at = message.tag.filter(|(x, _)| visible.contains(&(x - half)) && visible.contains(&(x + half)))?;
 
     let class = classes!("space-time-label", message.fate.class(), message.lit.map(|side| side.class()));
