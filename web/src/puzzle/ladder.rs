@@ -59,7 +59,7 @@ impl Puzzle {
         self.solution.iter().filter(|step| matches!(step, Kill(_) | Cut(..) | PauseClient(_))).count()
     }
 
-    pub fn text_key(&self, part: &str) -> String {
+    pub fn key_of(&self, part: &str) -> String {
         format!("puzzle.{}.{part}", self.name)
     }
 }

@@ -59,7 +59,7 @@ fn success(state: &State, referee: &Referee) -> Html {
         Some(Ordering::Greater) | None => t.t("puzzle.solved"),
     };
     let reason = match referee.puzzle {
-        Some(puzzle) => t.t(&puzzle.text_key("reason")),
+        Some(puzzle) => t.t(&puzzle.key_of("reason")),
         None => own(t, &referee.challenge.proof),
     };
     html! { <p><b>{ heading }</b>{ " " }{ reason }</p> }
@@ -68,7 +68,7 @@ fn success(state: &State, referee: &Referee) -> Html {
 fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
     let t = &state.texts;
     let reason = match (miss, referee.puzzle) {
-        (Miss::Typical, Some(puzzle)) => t.t(&puzzle.text_key("miss")),
+        (Miss::Typical, Some(puzzle)) => t.t(&puzzle.key_of("miss")),
         (Miss::Typical | Miss::Waiting, _) => t.t("puzzle.missed.waiting"),
         (Miss::Forbidden, _) => t.t("puzzle.missed.forbidden"),
     };
@@ -86,7 +86,7 @@ fn help(state: &State, referee: &Referee) -> Html {
         (Help::Hint, Some(puzzle), _) => {
             let number = state.attempt.hints.saturating_sub(1) % HINTS + 1;
             let heading = t.fill("puzzle.hint.number", &[("n", &number), ("all", &HINTS)]);
-            (heading, t.t(&puzzle.text_key(&format!("hint.{number}"))))
+            (heading, t.t(&puzzle.key_of(&format!("hint.{number}"))))
         }
         (Help::Moves, ..) => {
             let names: Vec<String> = referee.moves.iter().filter_map(|command| move_name(t, command)).collect();

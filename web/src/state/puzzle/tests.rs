@@ -86,7 +86,7 @@ fn the_course_lists_the_ladder_and_each_puzzle_has_its_texts() {
 
     let texts = Texts::load(Lang::Zh);
     for part in (1..=HINTS).map(|number| format!("hint.{number}")).chain(["reason".into()]) {
-        assert!(LADDER.iter().all(|puzzle| texts.has(&puzzle.text_key(&part))), "{part}");
+        assert!(LADDER.iter().all(|puzzle| texts.has(&puzzle.key_of(&part))), "{part}");
     }
 }
 
@@ -112,7 +112,7 @@ fn no_puzzle_is_solved_by_waiting() {
         let mut state = turn(puzzle.name);
         assert_eq!(verdict(&state), Verdict::Open, "{}", puzzle.name);
         if run(&mut state) == Verdict::Missed(Miss::Typical) {
-            assert!(state.texts.has(&puzzle.text_key("miss")), "{}", puzzle.name);
+            assert!(state.texts.has(&puzzle.key_of("miss")), "{}", puzzle.name);
         }
 
         while state.timeline.world().now().0 < 30_000_000 && state.timeline.step().is_some() {}
@@ -201,7 +201,7 @@ fn killing_the_holder_or_the_leader_is_a_miss_with_a_reason() {
         let mut state = turn(name);
         choose(&mut state, command);
         assert_eq!(run(&mut state), Verdict::Missed(Miss::Typical));
-        assert!(state.texts.has(&Puzzle::named(name).unwrap().text_key("miss")));
+        assert!(state.texts.has(&Puzzle::named(name).unwrap().key_of("miss")));
     }
 }
 
