@@ -76,5 +76,5 @@ test('a full storage is told, and the draft can still be kept as a file', async 
   await choose(Buffer.from(['```json', text, '```'].join('\n')));
   await told(lab, /Line 1: .* Markdown/);
   await choose(Buffer.from(`\ufeff${text}`, 'utf16le'));
-  assert.equal(await field(lab, 'Title').inputValue(), '我的课');
+  assert.equal(await field(lab, 'Title (Chinese)').inputValue(), '我的课');
 });

@@ -51,7 +51,8 @@ impl App {
         let (state, t) = (&self.state, &self.state.texts);
         html! {
             <div class="picture-bar">
-                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol} has_seat={state.has_seat()}/>
+                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}
+                    has_seat={state.has_seat() || state.view_options.view == View::Seat}/>
                 if state.stage_mode {
                     { self.classroom_buttons() }
                     <Button class="ghost notes-button" label={t.t("see.notes")} action={Action::Notes}/>

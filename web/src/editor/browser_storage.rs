@@ -10,6 +10,8 @@ const OPEN_DRAFT: &str = "zebu-open-draft";
 struct Unsaved {
     key: String,
     text: String,
+    /// What the browser had instead. If that changes, another tab has written it.
+    stored: Option<String>,
     _asks_before_closing: Option<EventListener>,
 }
 
@@ -29,15 +31,21 @@ impl Storage for BrowserStorage {
     }
 
     fn get(&self, key: &str) -> Option<String> {
-        let unsaved = UNSAVED.with_borrow(|all| Some(all.iter().find(|unsaved| unsaved.key == key)?.text.clone()));
-        unsaved.or_else(|| browser::stored(key))
+        let stored = browser::stored(key);
+        let is_newer = |unsaved: &&Unsaved| unsaved.key == key && unsaved.stored == stored;
+        UNSAVED.with_borrow(|all| Some(all.iter().find(is_newer)?.text.clone())).or(stored)
     }
 
     fn set(&self, key: &str, text: &str) -> bool {
         forget_unsaved(key);
         let is_stored = local().is_some_and(|storage| storage.set_item(key, text).is_ok());
         if !is_stored {
-            let unsaved = Unsaved { key: key.into(), text: text.into(), _asks_before_closing: ask_before_closing() };
+            let unsaved = Unsaved {
+                key: key.into(),
+                text: text.into(),
+                stored: browser::stored(key),
+                _asks_before_closing: ask_before_closing(),
+            };
             UNSAVED.with_borrow_mut(|all| all.push(unsaved));
         }
         is_stored
