@@ -27,7 +27,7 @@ pub fn list(controls: &Controls, draft: &Draft, selected: Option<usize>, now: u6
 
 /// The sign of the start or of a passage, in the list and on the timeline.
 pub fn sign(index: Option<usize>) -> Html {
-    index.map_or_else(icons::play, |index| html! { { index + 1 } })
+    html! { { index.map_or(0, |index| index + 1) } }
 }
 
 /// The name of the start or of a passage.
