@@ -19,7 +19,7 @@ test('on the first screen one click stops the leader, writes resume, and Explore
   assert.deepEqual(await lab.page.locator('.way-on b').allTextContents(), ['Learn', 'Explore', 'Real servers']);
   assert.deepEqual(await picture(lab), before);
 
-  await lab.button('Explore').click();
+  await lab.page.getByRole('button', { name: /^Explore / }).click();
   await lab.button('Break something').waitFor();
   assert.equal((await lab.servers())[first.id - 1].state, 'down');
 });

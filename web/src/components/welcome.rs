@@ -45,9 +45,10 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     let onclick = move |_: MouseEvent| commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
 
     let way = |key: &str, action: Action| {
+        let (name, about) = (texts.t(key), texts.t(&format!("{key}.about")));
         html! {
-            <Button class="way-on" label={texts.t(key)} {action}>
-                <b>{ texts.t(key) }</b><span>{ texts.t(&format!("{key}.about")) }</span>
+            <Button class="way-on" label={format!("{name} {about}")} {action}>
+                <b>{ &name }</b>{ " " }<span>{ &about }</span>
             </Button>
         }
     };
