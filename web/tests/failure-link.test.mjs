@@ -7,7 +7,7 @@ import { fresh, suite } from './suite.mjs';
 
 const on = suite();
 
-for (const options of ['commit-without-quorum', 'old-quorum-only --reconfig --model']) {
+for (const options of ['commit-without-quorum --model', 'old-quorum-only --reconfig']) {
   test(`the link of zebu sim --break ${options} opens one step before the violation`, async () => {
     assert.ok(process.env.ZEBU, 'ZEBU names the native program');
     const { stdout } = spawnSync(process.env.ZEBU, ['sim', '--break', ...options.split(' ')], { encoding: 'utf8' });
