@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use zebu_server::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
 use zebu_server::kerberos::Acceptor;
 use zebu_server::store::dir::Dirs;
-use zebu_server::tls::Tls;
+use zebu_server::tls::{PortTls, Severity};
 
 /// Arguments of `zebu migrate`.
 #[derive(clap::Args, Debug)]
@@ -36,6 +36,7 @@ enum Command {
 }
 
 struct Report {
+    would_start: bool,
     is_accepted: bool,
     findings: Vec<Finding>,
     warnings: Vec<String>,
@@ -49,12 +50,19 @@ pub fn run(args: Args) -> ExitCode {
         Ok(review) => review,
         Err(error) => return failed(error),
     };
-    let mut report =
-        Report { is_accepted: false, findings: review.findings, warnings: Vec::new(), errors: review.problems };
+    let mut report = Report {
+        would_start: false,
+        is_accepted: false,
+        findings: review.findings,
+        warnings: Vec::new(),
+        errors: review.problems,
+    };
     if let Ok(cfg) = review.result {
         report.errors.extend(file_errors(&cfg));
+        report.would_start = report.errors.is_empty();
+        report.try_certificates(&cfg);
         report.is_accepted = report.errors.is_empty();
-        report.warnings = cfg.remarks;
+        report.warnings.extend(cfg.remarks);
     }
     match try_line(format_args!("{}", if json { report.json() } else { report.text() })) {
         Ok(_) => ExitCode::from(u8::from(!report.is_accepted)),
@@ -67,17 +75,9 @@ fn failed(error: impl std::fmt::Display) -> ExitCode {
     ExitCode::from(2)
 }
 
-/// What a server would find wrong with the files that the configuration names.
+/// What a server would find wrong with its keytab and its directories.
 fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     let mut errors = Vec::new();
-    let clients = cfg.secure.as_ref().map(|secure| &secure.tls);
-    let peers = cfg.quorum_security.tls.as_ref().filter(|_| !cfg.standalone);
-    let metrics = cfg.metrics_https.as_ref().filter(|_| cfg.prometheus.is_some()).map(|https| &https.tls);
-    let admin = cfg.admin_https.as_ref().map(|https| &https.tls);
-    let used = [clients, peers, admin, metrics].into_iter().flatten();
-    errors.extend(used.filter_map(|tls| Tls::new(tls).err()).map(|e| e.to_string()));
-    // Several ports may use the same file.
-    errors.dedup();
     errors.extend(cfg.kerberos.as_ref().and_then(|cfg| Acceptor::load_or_restart(cfg).err()).map(|e| e.to_string()));
     if !cfg.storage.create_dirs {
         errors.extend(Dirs::require(&cfg.data_dir, &cfg.data_log_dir).err().map(|e| e.to_string()));
@@ -86,6 +86,21 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
 }
 
 impl Report {
+    fn try_certificates(&mut self, cfg: &ZooCfg) {
+        for port in PortTls::check(cfg) {
+            self.would_start &= port.is_ok();
+            self.errors.extend(port.as_ref().err().map(ToString::to_string));
+            for problem in port.into_iter().flatten() {
+                let list = if problem.severity == Severity::Doubtful { &mut self.warnings } else { &mut self.errors };
+                list.push(problem.text);
+            }
+        }
+
+        // Several ports may use the same file.
+        self.errors.dedup();
+        self.warnings.dedup();
+    }
+
     fn text(&self) -> String {
         let mut lines = Vec::new();
         let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
@@ -104,7 +119,11 @@ impl Report {
         lines.extend(self.errors.iter().map(|error| format!("error: {error}")));
         let counts: Vec<String> = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.name())).collect();
         let counts = if counts.is_empty() { "none found".into() } else { counts.join(", ") };
-        let outcome = if self.is_accepted { "accepts" } else { "would not start with" };
+        let outcome = match (self.is_accepted, self.would_start) {
+            (true, _) => "accepts",
+            (false, true) => "would start, but TLS would fail with",
+            (false, false) => "would not start with",
+        };
         lines.push(format!("Zebu {outcome} this configuration. Settings: {counts}."));
         lines.join("\n")
     }

@@ -25,11 +25,11 @@ class Authority:
         self.path = folder / f"{common_name.replace(' ', '-')}.pem"
         self.path.write_bytes(self.certificate.public_bytes(serialization.Encoding.PEM))
 
-    def sign(self, subject, key, is_authority=False, days=1, hosts=None):
+    def sign(self, subject, key, is_authority=False, days=1, hosts=None, critical=(), digest=hashes.SHA256):
         now = datetime.datetime.now(datetime.timezone.utc)
         address = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
         names = [x509.DNSName(host) for host in hosts] if hosts else [x509.DNSName("localhost"), address]
-        return (
+        builder = (
             x509.CertificateBuilder()
             .subject_name(subject)
             .issuer_name(self.name)
@@ -39,8 +39,10 @@ class Authority:
             .not_valid_after(now + datetime.timedelta(days=days))
             .add_extension(x509.BasicConstraints(ca=is_authority, path_length=None), critical=True)
             .add_extension(x509.SubjectAlternativeName(names), critical=False)
-            .sign(self.key, hashes.SHA256())
         )
+        for extension in critical:
+            builder = builder.add_extension(extension, critical=True)
+        return builder.sign(self.key, digest())
 
     def issue(self, file_name, *subject, password=None, **options):
         """A key with its certificate in one file, and the key alone in another; returns both paths."""

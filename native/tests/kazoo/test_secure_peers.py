@@ -215,7 +215,7 @@ class Refused(Secured):
     def test_files_that_prevent_the_start(self):
         empty, unequal = self.folder / "empty", self.folder / "unequal"
         empty.touch()
-        unequal.write_bytes(self.authority.path.read_bytes() + self.authority.store("x"))
+        unequal.write_bytes(self.authority.path.read_bytes() + self.authority.issue("x")[1].read_bytes())
         for key, value, why in [
             ("keyStore.location", STORES / "ec.jks", "the password is wrong"),
             ("keyStore.location", STORES / "rsa.p12", "the password is wrong"),

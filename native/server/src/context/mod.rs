@@ -14,6 +14,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::store::snapshots::LastSnapshot;
 use crate::support::clock::Clock;
 use crate::support::mailbox::Mailbox;
+use crate::tls::PortTls;
 use parking_lot::Mutex;
 use std::fmt;
 use std::sync::Arc;
@@ -63,6 +64,8 @@ pub struct ServerContext {
     pub audit: Option<Arc<AuditLog>>,
     /// The server's Kerberos key, if clients log in with Kerberos.
     pub kerberos: Option<Acceptor>,
+    /// The certificates of the ports.
+    pub tls: PortTls,
     /// The clocks.
     pub clock: Clock,
     /// The data tree.
@@ -94,6 +97,7 @@ impl ServerContext {
         ServerContext {
             audit: None,
             kerberos: None,
+            tls: PortTls::default(),
             clock: Clock::new(),
             tree: SharedTree::new(conns.clone(), metrics.clone()),
             conns,

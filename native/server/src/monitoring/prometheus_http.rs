@@ -5,7 +5,7 @@ use crate::context::ServerContext;
 use crate::metrics::prometheus::{CONTENT_TYPE, page};
 use crate::net::http::{self, Scheme};
 use crate::net::listen::{ListenError, listen_soon};
-use crate::tls::{Tls, TlsError};
+use crate::tls::Tls;
 use axum::Router;
 use axum::http::header;
 use axum::routing::get;
@@ -33,18 +33,14 @@ impl Port {
 }
 
 /// The configured ports.
-///
-/// # Errors
-/// The certificates can't be used.
-pub fn ports(cfg: &ZooCfg) -> Result<Vec<(u16, Scheme)>, TlsError> {
-    let Some(http) = &cfg.prometheus else { return Ok(Vec::new()) };
-    let Some(https) = &cfg.metrics_https else { return Ok(vec![(http.port, Scheme::Http)]) };
-    let tls = Tls::new(&https.tls)?;
-    Ok(match https.with_http.then_some(http.port) {
+pub fn ports(cfg: &ZooCfg, tls: Option<Tls>) -> Vec<(u16, Scheme)> {
+    let Some(http) = &cfg.prometheus else { return Vec::new() };
+    let Some((https, tls)) = cfg.metrics_https.as_ref().zip(tls) else { return vec![(http.port, Scheme::Http)] };
+    match https.with_http.then_some(http.port) {
         None => vec![(https.port, Scheme::Https(tls))],
         Some(port) if port == https.port => vec![(port, Scheme::Both(tls))],
         Some(port) => vec![(port, Scheme::Http), (https.port, Scheme::Https(tls))],
-    })
+    }
 }
 
 /// Opens the ports.

@@ -3,7 +3,7 @@
 use super::listen::accept;
 use super::refusals::Refusals;
 use crate::config_file::ZooCfg;
-use crate::tls::{Tls, TlsError, first_byte, is_handshake};
+use crate::tls::{Tls, first_byte, is_handshake};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
@@ -52,12 +52,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 impl Scheme {
     /// The scheme of the AdminServer.
-    ///
-    /// # Errors
-    /// The certificates can't be used.
-    pub fn for_admin(cfg: &ZooCfg) -> Result<Scheme, TlsError> {
-        let Some(https) = &cfg.admin_https else { return Ok(Scheme::Http) };
-        Tls::new(&https.tls).map(if https.required { Scheme::Https } else { Scheme::Both })
+    pub fn for_admin(cfg: &ZooCfg, tls: Option<Tls>) -> Scheme {
+        let Some(https) = &cfg.admin_https else { return Scheme::Http };
+        tls.map_or(Scheme::Http, if https.required { Scheme::Https } else { Scheme::Both })
     }
 
     /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.

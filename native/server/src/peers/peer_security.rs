@@ -3,7 +3,7 @@
 use super::channel::Channel;
 use super::quorum_sasl::{self, SaslError};
 use crate::config_file::{QuorumSasl, ZooCfg};
-use crate::tls::{self, Tls, TlsError};
+use crate::tls::{self, Tls};
 use std::io;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -51,20 +51,16 @@ pub enum HandshakeError {
 }
 
 impl PeerSecurity {
-    /// Reads the certificates, if TLS is enabled.
-    ///
-    /// # Errors
-    /// See [`TlsError`].
-    pub fn new(cfg: &ZooCfg) -> Result<PeerSecurity, TlsError> {
+    /// `incoming` has the certificates, if TLS is enabled.
+    pub fn new(cfg: &ZooCfg, incoming: Option<Tls>) -> PeerSecurity {
         let settings = &cfg.quorum_security;
-        let incoming = settings.tls.as_ref().map(Tls::new).transpose()?;
-        Ok(PeerSecurity {
+        PeerSecurity {
             outgoing: incoming.clone().filter(|_| settings.connects_with_tls),
             incoming,
             is_unified: settings.unified,
             sasl: settings.sasl.clone(),
             login_wait: cfg.timeouts.handshake_timeout / 2,
-        })
+        }
     }
 
     /// Protects a connection that this server opened to `host`. `greeting` is sent after TLS and before SASL.

@@ -26,7 +26,7 @@ pub async fn open_peer_ports(
 ) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
     let cfg = &context.cfg;
     let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
-    let security = Arc::new(PeerSecurity::new(cfg)?);
+    let security = Arc::new(PeerSecurity::new(cfg, context.tls.quorum.clone()));
     let quorum =
         Quorum::start(cfg, own, security.clone(), context.owner.clone(), context.disk.clone(), owner_runtime.clone())
             .await?;
@@ -45,7 +45,8 @@ pub struct Listeners {
     pub metrics: Vec<prometheus_http::Port>,
 }
 
-pub async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
+pub async fn open_client_ports(context: &ServerContext) -> Result<Listeners, ServeError> {
+    let cfg = &context.cfg;
     let client = match cfg.client_port {
         Some(port) => {
             let (host, key) = (cfg.client_host.as_deref(), "clientPort or clientPortAddress");
@@ -64,7 +65,7 @@ pub async fn open_client_ports(cfg: &ZooCfg) -> Result<Listeners, ServeError> {
         }
         None => None,
     };
-    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg)?).await?;
+    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg, context.tls.metrics.clone())).await?;
     Ok(Listeners { client, secure, metrics })
 }
 

@@ -27,7 +27,7 @@ use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
 use crate::stream::Readers;
 use crate::support::entropy;
-use crate::tls::Tls;
+use crate::tls::PortTls;
 use listeners::{open_client_ports, open_peer_ports};
 use std::io;
 use std::sync::Arc;
@@ -71,20 +71,25 @@ impl Prepared {
         // The interval is long enough that one yield runs every quorum connection.
         let runtime = Builder::new_current_thread().event_interval(128).enable_all().build()?;
 
-        let tls = cfg.secure.as_ref().map(|secure| Tls::new(&secure.tls)).transpose()?;
-        let admin_scheme = Scheme::for_admin(&cfg)?;
+        let tls = PortTls::load(&cfg)?;
+        let admin_scheme = Scheme::for_admin(&cfg, tls.admin.clone());
         let audit_log = audit.as_ref().map(|audit| audit.log.clone());
-        let context =
-            Arc::new(ServerContext { audit: audit_log, kerberos, ..ServerContext::new(cfg, metrics, last_snapshot) });
+        let context = Arc::new(ServerContext {
+            audit: audit_log,
+            kerberos,
+            tls,
+            ..ServerContext::new(cfg, metrics, last_snapshot)
+        });
 
         let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
-        let mut listeners = clients.block_on(open_client_ports(&context.cfg))?;
+        let mut listeners = clients.block_on(open_client_ports(&context))?;
         peers.block_on(observer_port::start(&context))?;
         audit.iter_mut().for_each(ServerAudit::started);
 
         let storage = start_storage(&context, &dirs)?;
         let port = Arc::new(ClientPort::new(context.clone(), descriptors));
-        let on_members = Box::new(listeners.accept_clients(&context.cfg, port, tls, clients.handle()));
+        let on_members =
+            Box::new(listeners.accept_clients(&context.cfg, port, context.tls.client.clone(), clients.handle()));
         let ephemerals = context.audit.clone().map(EphemeralAudit::new);
         let outputs = Outputs { context, audit: ephemerals, storage, quorum, election, on_members };
 

@@ -34,6 +34,23 @@ impl fmt::Display for Host {
     }
 }
 
+/// The side of a handshake that shows a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Server,
+    Client,
+}
+
+impl Role {
+    /// The name of its extended key usage.
+    pub fn key_usage(self) -> &'static str {
+        match self {
+            Role::Server => "serverAuth",
+            Role::Client => "clientAuth",
+        }
+    }
+}
+
 /// A parsed certificate. Nothing in it is verified.
 pub struct Certificate {
     pub is_version_3: bool,
@@ -45,6 +62,12 @@ pub struct Certificate {
     /// The subject alternative names. If there are none, the common name, as in Apache's server.
     pub hosts: Vec<Host>,
     pub public_key: Vec<u8>,
+    /// The roles that its extended key usages don't exclude.
+    pub roles: Vec<Role>,
+    /// The content of the object identifier.
+    pub signature_algorithm: Vec<u8>,
+    pub subject: Vec<u8>,
+    pub issuer: Vec<u8>,
 }
 
 impl Certificate {
@@ -61,16 +84,19 @@ impl Certificate {
             let common_name = parsed.subject().iter_common_name().last();
             hosts.extend(common_name.and_then(|name| name.as_str().ok()).map(Host::parse));
         }
-        // Certificates without an end use the last second of the year 9999, which is beyond the range of Timestamp.
-        let time = |time: ASN1Time| Timestamp::from_second(time.timestamp()).unwrap_or(Timestamp::MAX);
+
         Ok(Certificate {
             is_version_3: parsed.version() == X509Version::V3,
             is_self_signed: parsed.subject().as_raw() == parsed.issuer().as_raw(),
             is_authority: parsed.version() != X509Version::V3 || parsed.is_ca(),
-            not_before: time(parsed.validity().not_before),
-            not_after: time(parsed.validity().not_after),
+            not_before: timestamp(parsed.validity().not_before),
+            not_after: timestamp(parsed.validity().not_after),
             hosts,
             public_key: parsed.public_key().subject_public_key.data.to_vec(),
+            roles: roles(&parsed),
+            signature_algorithm: parsed.signature_algorithm.algorithm.as_bytes().to_vec(),
+            subject: parsed.subject().as_raw().to_vec(),
+            issuer: parsed.issuer().as_raw().to_vec(),
         })
     }
 
@@ -78,6 +104,20 @@ impl Certificate {
     pub fn is_current(&self) -> bool {
         (self.not_before..=self.not_after).contains(&Timestamp::now())
     }
+}
+
+/// Certificates without an end use the last second of the year 9999, which is beyond the range of [`Timestamp`].
+pub fn timestamp(time: ASN1Time) -> Timestamp {
+    Timestamp::from_second(time.timestamp()).unwrap_or(Timestamp::MAX)
+}
+
+fn roles(certificate: &X509Certificate<'_>) -> Vec<Role> {
+    let (server, client) = match certificate.extended_key_usage() {
+        Ok(Some(usages)) if !usages.value.any => (usages.value.server_auth, usages.value.client_auth),
+        // A malformed extension is refused when the chain is verified.
+        _ => (true, true),
+    };
+    server.then_some(Role::Server).into_iter().chain(client.then_some(Role::Client)).collect()
 }
 
 fn host(name: &GeneralName<'_>) -> Option<Host> {

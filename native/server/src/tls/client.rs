@@ -1,26 +1,27 @@
 //! TLS for clients.
 
-use super::certificate::Host;
+use super::certificate::{Host, Role};
 use super::client_cfg::ClientTlsCfg;
 use super::error::TlsError;
 use super::explain::explain;
 use super::host_check::HostCheck;
 use super::identity::Identity;
+use super::provider::Builders;
+use super::status::Problem;
 use super::store;
+use super::trial::Trial;
 use super::trust::{Trust, Verifier};
 use std::io;
 use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::ServerName;
 
 /// Opens TLS connections.
 #[derive(Clone)]
 pub struct ClientTls {
-    provider: Arc<CryptoProvider>,
+    builders: Arc<Builders>,
     trust: Arc<Trust>,
     identity: Option<Arc<Identity>>,
     check_names: bool,
@@ -38,8 +39,8 @@ impl ClientTls {
     /// # Errors
     /// See [`TlsError`].
     pub fn new(cfg: &ClientTlsCfg) -> Result<ClientTls, TlsError> {
-        let provider = Arc::new(ring::default_provider());
-        let trust = Arc::new(Trust::new(&cfg.ca.file, store::certificates(&cfg.ca)?, None, &provider)?);
+        let builders = Arc::new(Builders::new(None)?);
+        let trust = Arc::new(Trust::new(&cfg.ca.file, store::certificates(&cfg.ca)?, builders.provider())?);
         let identity = match &cfg.identity {
             None => None,
             Some((certificate, key)) => {
@@ -47,10 +48,15 @@ impl ClientTls {
                 if certificate.file != key.file {
                     entry.chain = store::certificates(certificate)?;
                 }
-                Some(Arc::new(Identity::new(&certificate.file, entry, &provider)?))
+                Some(Arc::new(Identity::new(&certificate.file, entry, builders.provider())?))
             }
         };
-        Ok(ClientTls { provider, trust, identity, check_names: cfg.check_names })
+        Ok(ClientTls { builders, trust, identity, check_names: cfg.check_names })
+    }
+
+    /// Why servers would refuse the client's certificate. This is no error, since a server may not ask for it.
+    pub fn problem(&self) -> Option<Problem> {
+        Trial { identity: self.identity.as_ref()?, builders: &self.builders }.with_strangers(Role::Client)
     }
 
     /// Performs the handshake with the server `host`.
@@ -62,12 +68,8 @@ impl ClientTls {
         let check =
             HostCheck { known: vec![Host::parse(host)], look_up: None, switch: "--insecure-no-hostname".into() };
         let verifier =
-            Verifier { trust: self.trust.clone(), host: self.check_names.then_some(check), is_mandatory: true };
-        let builder = ClientConfig::builder_with_provider(self.provider.clone())
-            .with_safe_default_protocol_versions()
-            .map_err(io::Error::other)?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier));
+            Verifier { trust: Trust::clone(&self.trust), host: self.check_names.then_some(check), is_mandatory: true };
+        let builder = self.builders.client.clone().dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let config = match &self.identity {
             Some(identity) => builder.with_client_cert_resolver(identity.key.clone()),
             None => builder.with_no_client_auth(),

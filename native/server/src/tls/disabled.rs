@@ -2,6 +2,7 @@
 
 use super::client_cfg::ClientTlsCfg;
 use super::error::TlsError;
+use super::status::{Expiry, Problem, Usage};
 use crate::config_file::TlsCfg;
 use std::io;
 use tokio::net::TcpStream;
@@ -19,7 +20,15 @@ pub fn explain(error: io::Error) -> io::Error {
 pub enum Tls {}
 
 impl Tls {
-    pub fn new(_: &TlsCfg) -> Result<Tls, TlsError> {
+    pub fn new(_: &TlsCfg, _: Usage) -> Result<Tls, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub(super) fn expiry(&self) -> Expiry {
+        match *self {}
+    }
+
+    pub(super) fn check(_: &TlsCfg, _: Usage) -> Result<Vec<Problem>, TlsError> {
         Err(TlsError::Disabled)
     }
 
@@ -39,6 +48,10 @@ pub enum ClientTls {}
 impl ClientTls {
     pub fn new(_: &ClientTlsCfg) -> Result<ClientTls, TlsError> {
         Err(TlsError::Disabled)
+    }
+
+    pub fn problem(&self) -> Option<Problem> {
+        match *self {}
     }
 
     pub async fn connect(&self, _: &str, _: TcpStream) -> io::Result<TcpStream> {

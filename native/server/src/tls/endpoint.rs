@@ -1,17 +1,16 @@
 //! The TLS handshakes of a server: for connections that it accepts, and for those that it opens to other servers.
 
-use super::certificate::Host;
 use super::error::TlsError;
 use super::explain::explain;
 use super::host_check::HostCheck;
-use super::material::{Material, load_and_watch};
-use super::provider::provider;
+use super::material::{Loader, Material};
+use super::provider::Builders;
+use super::status::{Expiry, Problem, Usage};
 use super::subject;
 use super::trust::Verifier;
 use crate::config_file::{ClientAuth, TlsCfg};
 use parking_lot::Mutex;
 use std::io;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
@@ -19,8 +18,6 @@ use tokio::net::TcpStream;
 use tokio_rustls::rustls::client::Resumption;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::server::NoServerSessionStorage;
-use tokio_rustls::rustls::version::{TLS12, TLS13};
-use tokio_rustls::rustls::{ClientConfig, ConfigBuilder, Error, ServerConfig, WantsVerifier};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 /// How long a refused peer may take to read the reason.
@@ -36,8 +33,7 @@ pub struct Tls(Arc<Shared>);
 
 struct Shared {
     cfg: TlsCfg,
-    server: ConfigBuilder<ServerConfig, WantsVerifier>,
-    client: ConfigBuilder<ClientConfig, WantsVerifier>,
+    builders: Builders,
     material: Arc<Mutex<Material>>,
 }
 
@@ -46,18 +42,20 @@ impl Tls {
     ///
     /// # Errors
     /// See [`TlsError`].
-    pub fn new(cfg: &TlsCfg) -> Result<Tls, TlsError> {
-        let provider = Arc::new(provider(cfg)?);
-        let versions = [cfg.protocols.v13.then_some(&TLS13), cfg.protocols.v12.then_some(&TLS12)];
-        let versions: Vec<_> = versions.into_iter().flatten().collect();
-        let setting = |e: Error| TlsError::Setting {
-            key: format!("{0}.enabledProtocols or {0}.ciphersuites", cfg.prefix),
-            what: e.to_string(),
-        };
-        let server = ServerConfig::builder_with_provider(provider.clone()).with_protocol_versions(&versions);
-        let client = ClientConfig::builder_with_provider(provider.clone()).with_protocol_versions(&versions);
-        let (server, client) = (server.map_err(setting)?, client.map_err(setting)?);
-        Ok(Tls(Arc::new(Shared { cfg: cfg.clone(), server, client, material: load_and_watch(cfg, &provider)? })))
+    pub fn new(cfg: &TlsCfg, usage: Usage) -> Result<Tls, TlsError> {
+        let builders = Builders::new(Some(cfg))?;
+        let material = Loader { cfg: cfg.clone(), usage, builders: builders.clone() }.load_and_watch()?;
+        Ok(Tls(Arc::new(Shared { cfg: cfg.clone(), builders, material })))
+    }
+
+    /// Reads the files, and finds out why handshakes would fail.
+    pub(super) fn check(cfg: &TlsCfg, usage: Usage) -> Result<Vec<Problem>, TlsError> {
+        let loader = Loader { cfg: cfg.clone(), usage, builders: Builders::new(Some(cfg))? };
+        Ok(loader.problems(&loader.load()?))
+    }
+
+    pub(super) fn expiry(&self) -> Expiry {
+        self.0.material.lock().expiry()
     }
 
     /// Performs the handshake. Returns the subject of the client's certificate in the format of RFC 2253, if it has one.
@@ -67,13 +65,13 @@ impl Tls {
     pub async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream, Option<String>)> {
         let (cfg, address) = (&self.0.cfg, stream.peer_addr()?.ip().to_canonical());
         let Material { identity, trust } = self.0.material.lock().clone();
-        let builder = self.0.server.clone();
+        let builder = self.0.builders.server.clone();
         let builder = match (cfg.client_auth, trust) {
             (ClientAuth::None, _) => builder.with_no_client_auth(),
             (auth @ (ClientAuth::Need | ClientAuth::Want), trust) => {
                 builder.with_client_cert_verifier(Arc::new(Verifier {
                     trust: trust.ok_or_else(no_trust_store)?,
-                    host: cfg.hosts.clients.then(|| self.host_check(address, None, "clientHostnameVerification")),
+                    host: cfg.hosts.clients.then(|| HostCheck::new(cfg, address, None)),
                     is_mandatory: auth == ClientAuth::Need,
                 }))
             }
@@ -101,10 +99,10 @@ impl Tls {
         let Material { identity, trust } = self.0.material.lock().clone();
         let verifier = Verifier {
             trust: trust.ok_or_else(no_trust_store)?,
-            host: self.0.cfg.hosts.servers.then(|| self.host_check(address, Some(host), "hostnameVerification")),
+            host: self.0.cfg.hosts.servers.then(|| HostCheck::new(&self.0.cfg, address, Some(host))),
             is_mandatory: true,
         };
-        let builder = self.0.client.clone().dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+        let builder = self.0.builders.client.clone().dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let mut config = builder.with_client_cert_resolver(identity.key.clone());
         config.resumption = Resumption::disabled();
         // This name is only sent to the server. The verifier has its own.
@@ -112,15 +110,6 @@ impl Tls {
         match TlsConnector::from(Arc::new(config)).connect(name, stream).into_fallible().await {
             Ok(stream) => Ok(stream.into()),
             Err((error, stream)) => Err(close_after(error, stream).await),
-        }
-    }
-
-    fn host_check(&self, address: IpAddr, called: Option<&str>, key: &str) -> HostCheck {
-        let name = called.map(Host::parse).filter(|host| matches!(host, Host::Name(_)));
-        HostCheck {
-            look_up: (name.is_none() && self.0.cfg.hosts.reverse_dns).then_some(address),
-            known: std::iter::once(Host::Address(address)).chain(name).collect(),
-            switch: format!("{}.{key}=false", self.0.cfg.prefix),
         }
     }
 }

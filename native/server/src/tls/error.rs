@@ -13,6 +13,9 @@ pub enum TlsError {
     /// A file has the wrong content.
     #[error("{file}: {what}", file = file.display())]
     Store { file: PathBuf, what: String },
+    /// Peers would refuse a renewed certificate.
+    #[error("{0}")]
+    Trial(String),
     /// A key of `zoo.cfg` has a wrong value.
     #[error("{key} in zoo.cfg: {what}")]
     Setting { key: String, what: String },

@@ -1,6 +1,8 @@
 //! Checks that a certificate is issued for the host at the other end of a connection, by the rules of Apache's server.
 
 use super::certificate::Host;
+use super::explain::Flaw;
+use crate::config_file::TlsCfg;
 use std::net::{IpAddr, ToSocketAddrs as _};
 use tracing::debug;
 
@@ -15,24 +17,23 @@ pub struct HostCheck {
     pub switch: String,
 }
 
-/// The certificate is issued for another host.
-#[derive(Debug, thiserror::Error)]
-#[error(
-    "the peer's certificate is issued for [{issued}], not for [{tried}]; add the host to the certificate, or turn \
-     this check off with {switch}"
-)]
-pub struct WrongHost {
-    issued: String,
-    tried: String,
-    switch: String,
-}
-
 impl HostCheck {
+    /// The check of a server for a peer at `address`. `called` is its host if this side opened the connection.
+    pub fn new(cfg: &TlsCfg, address: IpAddr, called: Option<&str>) -> HostCheck {
+        let key = if called.is_some() { "hostnameVerification" } else { "clientHostnameVerification" };
+        let name = called.map(Host::parse).filter(|host| matches!(host, Host::Name(_)));
+        HostCheck {
+            look_up: (name.is_none() && cfg.hosts.reverse_dns).then_some(address),
+            known: std::iter::once(Host::Address(address)).chain(name).collect(),
+            switch: format!("{}.{key}=false", cfg.prefix),
+        }
+    }
+
     /// Checks the hosts of a trusted certificate.
     ///
     /// # Errors
     /// None of them is the other end.
-    pub fn check(&self, issued: &[Host]) -> Result<(), WrongHost> {
+    pub fn check(&self, issued: &[Host]) -> Result<(), Flaw> {
         let is_covered = |host: &Host| issued.iter().any(|pattern| covers(pattern, host));
         if self.known.iter().any(is_covered) {
             return Ok(());
@@ -43,7 +44,7 @@ impl HostCheck {
             return Ok(());
         }
         let tried = list(self.known.iter().chain(&found));
-        Err(WrongHost { issued: list(issued.iter()), tried, switch: self.switch.clone() })
+        Err(Flaw::WrongHost { issued: list(issued.iter()), tried, switch: self.switch.clone() })
     }
 }
 

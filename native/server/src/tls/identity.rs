@@ -2,49 +2,99 @@
 
 use super::certificate::Certificate;
 use super::error::TlsError;
+use super::explain::{Flaw, refusal_of};
 use super::store::KeyEntry;
+use super::trust::Trust;
+use jiff::Timestamp;
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::der::{Decode as _, Encode as _};
 use sec1::EcPrivateKey;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio_rustls::rustls::Error;
 use tokio_rustls::rustls::crypto::CryptoProvider;
-use tokio_rustls::rustls::pki_types::PrivateKeyDer;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 
 /// A certificate chain and the key that belongs to it.
 pub struct Identity {
     pub certificate: Certificate,
     pub key: Arc<SingleCertAndKey>,
+    pub file: PathBuf,
+    /// When the certificate or one of its authorities in the key store expires.
+    pub expiry: Timestamp,
+    /// Trusts only this certificate.
+    pub itself: Trust,
+    /// Trusts the self-signed certificates of the chain.
+    pub own_roots: Trust,
 }
 
 impl Identity {
-    /// Checks an entry of the key store `file`.
+    /// Checks an entry of the key store `file`. Its certificates may be in any order.
     ///
     /// # Errors
     /// The certificate or the key is not supported, or they don't belong together.
     pub fn new(file: &Path, entry: KeyEntry, provider: &CryptoProvider) -> Result<Identity, TlsError> {
-        let wrong = |what: &str| TlsError::in_file(file, what);
-        let first = entry.chain.first().ok_or_else(|| wrong("there is no certificate for the private key"))?;
-        let certificate = Certificate::parse(first).map_err(|e| wrong(&format!("invalid certificate: {e}")))?;
-        if !certificate.is_version_3 {
-            return Err(wrong(
-                "the certificate is not X.509 version 3; issue it again with a subject alternative name (with `openssl \
-                 x509 -req`, add `-extfile`)",
-            ));
-        }
-        let key = with_public_key(&entry.key, &certificate.public_key).unwrap_or(entry.key);
-        let key = CertifiedKey::from_der(entry.chain, key, provider).map_err(|e| match e {
-            Error::InconsistentKeys(_) => wrong("the certificate and the private key don't match"),
-            Error::InvalidCertificate(e) => wrong(&format!("invalid certificate: {e}")),
-            e => wrong(&format!(
-                "the private key can't be used ({e}). It must belong to the certificate and be of type RSA (2048 to \
-                 4096 bits), P-256, P-384 or Ed25519"
-            )),
-        })?;
-        Ok(Identity { certificate, key: Arc::new(key.into()) })
+        let candidates = (0..entry.chain.len()).map(|index| {
+            let mut chain = entry.chain.clone();
+            chain[..=index].rotate_right(1);
+            Identity::of_first(file, chain, &entry.key, provider)
+        });
+
+        // A renewed certificate may follow the expired one for the same key.
+        let best = candidates.min_by_key(|found| match found {
+            Ok(identity) if identity.certificate.is_current() => 0,
+            Ok(_) => 1,
+            Err(_) => 2,
+        });
+        best.ok_or_else(|| TlsError::in_file(file, "there is no certificate for the private key"))?
     }
+
+    fn of_first(
+        file: &Path,
+        chain: Vec<CertificateDer<'static>>,
+        key: &PrivateKeyDer<'_>,
+        provider: &CryptoProvider,
+    ) -> Result<Identity, TlsError> {
+        let wrong = |what: String| TlsError::in_file(file, what);
+        let certificate = Certificate::parse(&chain[0]).map_err(|e| wrong(format!("invalid certificate: {e}")))?;
+        if !certificate.is_version_3 {
+            return Err(wrong(format!("the certificate {}", Flaw::OldVersion)));
+        }
+
+        let key = with_public_key(key, &certificate.public_key).unwrap_or_else(|| key.clone_key());
+        let key = CertifiedKey::from_der(chain.clone(), key, provider).map_err(|e| wrong(unusable_key(e)))?;
+
+        let is_root = |der: &&CertificateDer<'_>| Certificate::parse(der).is_ok_and(|parsed| parsed.is_self_signed);
+        Ok(Identity {
+            key: Arc::new(key.into()),
+            file: file.into(),
+            expiry: expiry(&certificate, &chain),
+            itself: Trust::new(file, chain[..1].to_vec(), provider)?,
+            own_roots: Trust::new(file, chain.iter().filter(is_root).cloned().collect(), provider)?,
+            certificate,
+        })
+    }
+}
+
+fn unusable_key(error: Error) -> String {
+    match error {
+        Error::InconsistentKeys(_) => "the certificate and the private key don't match".into(),
+        Error::InvalidCertificate(e) => refusal_of("the certificate", &e),
+        e => format!(
+            "the private key can't be used ({e}). It must belong to the certificate and be of type RSA (2048 to 4096 \
+             bits), P-256, P-384 or Ed25519"
+        ),
+    }
+}
+
+/// Follows the issuers, since a file may also have superseded or unrelated certificates.
+fn expiry(own: &Certificate, chain: &[CertificateDer<'_>]) -> Timestamp {
+    let all: Vec<_> = chain.iter().filter_map(|der| Certificate::parse(der).ok()).collect();
+    let path = std::iter::successors(Some(own), |child| {
+        all.iter().filter(|parent| parent.subject == child.issuer).max_by_key(|parent| parent.not_after)
+    });
+    path.take(all.len()).map(|certificate| certificate.not_after).fold(own.not_after, Timestamp::min)
 }
 
 /// Java stores an elliptic curve key without its public part, which the library requires and checks. `None` for all

@@ -1,8 +1,14 @@
 //! The certificates of a port. They are read again when their files change.
 
+use super::certificate::Role;
 use super::error::TlsError;
+use super::explain::list_expired;
 use super::identity::Identity;
+use super::provider::Builders;
+use super::revocation::RevocationLists;
+use super::status::{Expiry, Problem, Severity, Usage};
 use super::store;
+use super::trial::Trial;
 use super::trust::Trust;
 use crate::config_file::TlsCfg;
 use crate::platform::file::{FileId, change_stamp, id_at};
@@ -11,7 +17,6 @@ use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio_rustls::rustls::crypto::CryptoProvider;
 use tracing::{info, warn};
 
 /// How often the files are checked. Polling also notices a replaced symbolic link, as Kubernetes uses for secrets.
@@ -21,92 +26,184 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub struct Material {
     pub identity: Arc<Identity>,
-    pub trust: Option<Arc<Trust>>,
+    pub trust: Option<Trust>,
 }
 
-/// Reads the files. If the settings ask for it, a thread keeps the result up to date for as long as it is in use.
-///
-/// # Errors
-/// See [`TlsError`].
-pub fn load_and_watch(cfg: &TlsCfg, provider: &Arc<CryptoProvider>) -> Result<Arc<Mutex<Material>>, TlsError> {
-    let files = watched_files(cfg);
-    // Taken before reading, so that a change during the reading is noticed.
-    let mut seen = versions(&files);
-    let material = load(cfg, provider, None)?;
-    announce(cfg, &material, "loaded");
-    let current = Arc::new(Mutex::new(material));
-    if files.is_empty() {
-        return Ok(current);
+impl Material {
+    pub fn expiry(&self) -> Expiry {
+        Expiry { certificate: self.identity.expiry, revocation_list: self.lists().and_then(|lists| lists.expiry()) }
     }
-    let (cfg, provider, watched) = (cfg.clone(), provider.clone(), Arc::downgrade(&current));
-    let watch = move || {
-        let mut failure = None;
-        loop {
+
+    fn lists(&self) -> Option<Arc<RevocationLists>> {
+        self.trust.as_ref()?.lists.clone()
+    }
+
+    fn has_certificates_of(&self, other: &Material) -> bool {
+        let trusted = |material: &Material| material.trust.as_ref().map(|trust| trust.certificates.clone());
+        self.identity.itself.certificates == other.identity.itself.certificates && trusted(self) == trusted(other)
+    }
+}
+
+/// Reads and tries the files of a port.
+pub struct Loader {
+    pub cfg: TlsCfg,
+    pub usage: Usage,
+    pub builders: Builders,
+}
+
+impl Loader {
+    /// Reads the files. If the settings ask for it, a thread keeps the result up to date for as long as it is in use.
+    ///
+    /// A failed trial is only logged: the other ports still work, and peers may have other settings.
+    ///
+    /// # Errors
+    /// See [`TlsError`].
+    pub fn load_and_watch(self) -> Result<Arc<Mutex<Material>>, TlsError> {
+        // Made before reading, so that a change during the reading is noticed.
+        let stores = std::iter::once(&self.cfg.key_store).chain(&self.cfg.trust_store).filter(|_| self.cfg.reload);
+        let mut stores = Watch::new(stores.flat_map(|store| std::iter::once(&store.file).chain(&store.password_file)));
+        let mut lists = Watch::new(self.cfg.crl.iter());
+
+        let material = self.load()?;
+        self.announce(&material, "loaded the configured files");
+        let current = Arc::new(Mutex::new(material));
+        if stores.files.is_empty() && lists.files.is_empty() {
+            return Ok(current);
+        }
+
+        let watched = Arc::downgrade(&current);
+        let watch = move || loop {
             std::thread::sleep(POLL_INTERVAL);
             let Some(current) = watched.upgrade() else { return };
-            let found = versions(&files);
-            if found == seen {
-                continue;
-            }
-            // A failure is tried again, since its cause may not be in the files.
-            match reload(&cfg, &provider, &current).map_err(|e| e.to_string()) {
-                Ok(()) => (seen, failure) = (found, None),
-                Err(why) if failure.as_ref() == Some(&why) => {}
-                Err(why) => {
-                    warn!("TLS ({}): reload failed, keeping the previous certificates: {why}", cfg.prefix);
-                    failure = Some(why);
-                }
-            }
+            lists.poll(self.cfg.prefix, "revocation lists", || self.reload_lists(&current));
+            stores.poll(self.cfg.prefix, "certificates", || self.reload_stores(&current));
+        };
+        std::thread::Builder::new().name("zebu-tls".into()).spawn(watch).map_err(TlsError::Thread)?;
+        Ok(current)
+    }
+
+    /// Reads the files once.
+    ///
+    /// # Errors
+    /// See [`TlsError`].
+    pub fn load(&self) -> Result<Material, TlsError> {
+        Ok(Material { identity: self.identity()?, trust: self.trust(self.lists()?)? })
+    }
+
+    /// Why handshakes would fail.
+    pub fn problems(&self, material: &Material) -> Vec<Problem> {
+        let expired = material.expiry().revocation_list.filter(|expiry| *expiry <= Timestamp::now());
+        let list = self.cfg.crl.as_ref().zip(expired).map(|(file, at)| Problem {
+            severity: Severity::Doubtful,
+            text: format!("{}: {}", file.display(), list_expired(at)),
+        });
+        self.trial(material).into_iter().chain(list).collect()
+    }
+
+    fn identity(&self) -> Result<Arc<Identity>, TlsError> {
+        let store = &self.cfg.key_store;
+        Identity::new(&store.file, store::key_entry(store)?, self.builders.provider()).map(Arc::new)
+    }
+
+    fn trust(&self, lists: Option<Arc<RevocationLists>>) -> Result<Option<Trust>, TlsError> {
+        let Some(store) = &self.cfg.trust_store else { return Ok(None) };
+        let mut trust = Trust::new(&store.file, store::certificates(store)?, self.builders.provider())?;
+        trust.lists = lists;
+        Ok(Some(trust))
+    }
+
+    fn lists(&self) -> Result<Option<Arc<RevocationLists>>, TlsError> {
+        let file = self.cfg.crl.as_deref().filter(|_| self.cfg.trust_store.is_some());
+        Ok(file.map(RevocationLists::read).transpose()?.map(Arc::new))
+    }
+
+    fn trial(&self, material: &Material) -> Option<Problem> {
+        let trial = Trial { identity: &material.identity, builders: &self.builders };
+        match (&self.usage, &material.trust) {
+            (Usage::Member { host }, Some(trust)) => trial.with_members(&self.cfg, trust, host),
+            _ => trial.with_strangers(Role::Server),
         }
-    };
-    std::thread::Builder::new().name("zebu-tls".into()).spawn(watch).map_err(TlsError::Thread)?;
-    Ok(current)
-}
-
-/// Reads the revocation lists, and the stores unless those of `kept` stay in use.
-fn load(cfg: &TlsCfg, provider: &Arc<CryptoProvider>, kept: Option<&Material>) -> Result<Material, TlsError> {
-    let identity = match kept {
-        Some(kept) => kept.identity.clone(),
-        None => Arc::new(Identity::new(&cfg.key_store.file, store::key_entry(&cfg.key_store)?, provider)?),
-    };
-    let Some(trust_store) = &cfg.trust_store else { return Ok(Material { identity, trust: None }) };
-    let certificates = match kept.and_then(|kept| kept.trust.as_ref()) {
-        Some(trust) => trust.certificates.clone(),
-        None => store::certificates(trust_store)?,
-    };
-    let trust = Trust::new(&trust_store.file, certificates, cfg.crl.as_deref(), provider)?;
-    Ok(Material { identity, trust: Some(Arc::new(trust)) })
-}
-
-fn reload(cfg: &TlsCfg, provider: &Arc<CryptoProvider>, current: &Mutex<Material>) -> Result<(), TlsError> {
-    let old = current.lock().clone();
-    let new = load(cfg, provider, (!cfg.reload).then_some(&old))?;
-    let certificate = &new.identity.certificate;
-    if old.identity.certificate.is_current() && !certificate.is_current() {
-        let what =
-            format!("the certificate is only valid from {} to {}", certificate.not_before, certificate.not_after);
-        return Err(TlsError::in_file(&cfg.key_store.file, what));
     }
-    *current.lock() = new.clone();
-    announce(cfg, &new, "reloaded");
-    Ok(())
-}
 
-fn announce(cfg: &TlsCfg, material: &Material, verb: &str) {
-    let (prefix, file, certificate) = (cfg.prefix, cfg.key_store.file.display(), &material.identity.certificate);
-    let (from, until) = (certificate.not_before, certificate.not_after);
-    if certificate.is_current() {
-        info!("TLS ({prefix}): {verb} the configured files; the certificate from {file} is valid until {until}");
-    } else if until < Timestamp::now() {
-        warn!("TLS ({prefix}): the certificate from {file} expired at {until}, so peers will refuse it; renew it");
-    } else {
-        warn!("TLS ({prefix}): the certificate from {file} is not valid before {from}; check the clock");
+    /// Lists apply without a trial, since they may rightly revoke this server.
+    fn reload_lists(&self, current: &Mutex<Material>) -> Result<(), TlsError> {
+        let mut new = current.lock().clone();
+        if let Some(trust) = &mut new.trust {
+            trust.lists = self.lists()?;
+            self.install(current, &new, "reloaded the revocation lists");
+        }
+        Ok(())
+    }
+
+    fn reload_stores(&self, current: &Mutex<Material>) -> Result<(), TlsError> {
+        let old = current.lock().clone();
+        let tolerated = self.trial(&old).map(|problem| problem.severity);
+        let regression = |new: &Material| self.trial(new).filter(|problem| Some(problem.severity) > tolerated);
+
+        let (identity, trust) = (self.identity(), self.trust(old.lists()));
+        let halves = [
+            trust.as_ref().ok().map(|trust| (Material { trust: trust.clone(), ..old.clone() }, "trust")),
+            identity.as_ref().ok().map(|identity| (Material { identity: identity.clone(), ..old.clone() }, "key")),
+        ];
+        let result = identity.and_then(|identity| {
+            let new = Material { identity, trust: trust? };
+            if let Some(problem) = regression(&new) {
+                return Err(TlsError::Trial(problem.text));
+            }
+            self.install(current, &new, "reloaded the configured files");
+            Ok(())
+        });
+
+        // One bad store must not hold up the other, which may remove an authority or renew the certificate.
+        let mut changed = halves.into_iter().flatten().filter(|(new, _)| !new.has_certificates_of(&old));
+        if result.is_err()
+            && let Some((new, kind)) = changed.find(|(new, _)| regression(new).is_none())
+        {
+            self.install(current, &new, &format!("reloaded only the {kind} store"));
+        }
+        result
+    }
+
+    fn install(&self, current: &Mutex<Material>, new: &Material, what: &str) {
+        *current.lock() = new.clone();
+        self.announce(new, what);
+    }
+
+    fn announce(&self, material: &Material, what: &str) {
+        let (prefix, file) = (self.cfg.prefix, self.cfg.key_store.file.display());
+        info!("TLS ({prefix}): {what}; the certificate from {file} is valid until {}", material.identity.expiry);
+        for problem in self.problems(material) {
+            warn!("TLS ({prefix}): handshakes may fail: {}", problem.text);
+        }
     }
 }
 
-fn watched_files(cfg: &TlsCfg) -> Vec<PathBuf> {
-    let stores = std::iter::once(&cfg.key_store).chain(&cfg.trust_store).filter(|_| cfg.reload);
-    stores.flat_map(|store| std::iter::once(&store.file).chain(&store.password_file)).chain(&cfg.crl).cloned().collect()
+/// Files that are read again together.
+struct Watch {
+    files: Vec<PathBuf>,
+    seen: Vec<Option<Version>>,
+    failure: Option<String>,
+}
+
+impl Watch {
+    fn new<'a>(files: impl Iterator<Item = &'a PathBuf>) -> Watch {
+        let files: Vec<_> = files.cloned().collect();
+        Watch { seen: versions(&files), files, failure: None }
+    }
+
+    fn poll(&mut self, prefix: &str, content: &str, reload: impl FnOnce() -> Result<(), TlsError>) {
+        // A failure is tried again, since its cause may not be in the files.
+        let found = versions(&self.files);
+        if found == self.seen && self.failure.is_none() {
+            return;
+        }
+
+        let failure = reload().err().map(|e| e.to_string());
+        if let Some(why) = failure.as_ref().filter(|_| failure != self.failure || found != self.seen) {
+            warn!("TLS ({prefix}): reload failed, keeping the previous {content}: {why}");
+        }
+        (self.seen, self.failure) = (found, failure);
+    }
 }
 
 /// Differs after a file was written or replaced.

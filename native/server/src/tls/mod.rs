@@ -18,13 +18,19 @@ mod host_check;
 mod identity;
 #[cfg(feature = "tls")]
 mod material;
+mod ports;
 #[cfg(feature = "tls")]
 mod provider;
 mod record;
 #[cfg(feature = "tls")]
+mod revocation;
+mod status;
+#[cfg(feature = "tls")]
 mod store;
 #[cfg(feature = "tls")]
 mod subject;
+#[cfg(feature = "tls")]
+mod trial;
 #[cfg(feature = "tls")]
 mod trust;
 
@@ -32,7 +38,9 @@ pub use client_cfg::ClientTlsCfg;
 #[cfg(not(feature = "tls"))]
 pub use disabled::{ClientTls, Tls, TlsStream, explain};
 pub use error::TlsError;
+pub use ports::PortTls;
 pub use record::{first_byte, is_handshake, is_record};
+pub use status::{Expiry, Problem, Severity, Usage};
 #[cfg(feature = "tls")]
 pub use {
     client::ClientTls,

@@ -1,16 +1,49 @@
-//! The supported cipher suites.
+//! The supported versions and cipher suites.
 
 use super::error::TlsError;
 use crate::config_file::TlsCfg;
-use tokio_rustls::rustls::SupportedCipherSuite;
+use std::sync::Arc;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::version::{TLS12, TLS13};
+use tokio_rustls::rustls::{ClientConfig, ConfigBuilder, Error, ServerConfig, SupportedCipherSuite, WantsVerifier};
 use tracing::warn;
+
+/// The settings of both sides of a handshake, except for certificates.
+#[derive(Clone)]
+pub struct Builders {
+    pub server: ConfigBuilder<ServerConfig, WantsVerifier>,
+    pub client: ConfigBuilder<ClientConfig, WantsVerifier>,
+}
+
+impl Builders {
+    /// With the configured versions and cipher suites, or with all safe ones.
+    ///
+    /// # Errors
+    /// No cipher suite is left.
+    pub fn new(cfg: Option<&TlsCfg>) -> Result<Builders, TlsError> {
+        let provider = Arc::new(cfg.map(provider).transpose()?.unwrap_or_else(ring::default_provider));
+        let (v13, v12) = cfg.map_or((true, true), |cfg| (cfg.protocols.v13, cfg.protocols.v12));
+        let versions: Vec<_> = v13.then_some(&TLS13).into_iter().chain(v12.then_some(&TLS12)).collect();
+
+        let setting = |e: Error| TlsError::Setting {
+            key: format!("{0}.enabledProtocols or {0}.ciphersuites", cfg.map_or("ssl", |cfg| cfg.prefix)),
+            what: e.to_string(),
+        };
+        let server = ServerConfig::builder_with_provider(provider.clone()).with_protocol_versions(&versions);
+        let client = ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions);
+        Ok(Builders { server: server.map_err(setting)?, client: client.map_err(setting)? })
+    }
+
+    pub fn provider(&self) -> &CryptoProvider {
+        self.server.crypto_provider()
+    }
+}
 
 /// The configured cipher suites, or all safe ones. Lists for Java often include old suites, which are left out.
 ///
 /// # Errors
 /// None of the configured suites is supported.
-pub fn provider(cfg: &TlsCfg) -> Result<CryptoProvider, TlsError> {
+fn provider(cfg: &TlsCfg) -> Result<CryptoProvider, TlsError> {
     let mut provider = ring::default_provider();
     if cfg.cipher_suites.is_empty() {
         return Ok(provider);

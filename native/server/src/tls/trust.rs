@@ -1,96 +1,107 @@
 //! Decides whether the certificate of a peer is accepted.
 
-use super::certificate::Certificate;
+use super::certificate::{Certificate, Role};
 use super::error::TlsError;
+use super::explain::{Flaw, chain_error};
 use super::host_check::HostCheck;
-use super::store;
+use super::revocation::RevocationLists;
 use std::path::Path;
 use std::sync::Arc;
-use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::crypto::CryptoProvider;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use tokio_rustls::rustls::crypto::{self, CryptoProvider, WebPkiSupportedAlgorithms};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
 use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
-use tokio_rustls::rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
-};
+use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
+use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 
 /// A trust store with its revocation lists.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Trust {
     /// The certificates in the trust store.
-    pub certificates: Vec<CertificateDer<'static>>,
-    checks_revocation: bool,
-    /// Without an authority, no chain is valid, whatever `servers` and `clients` say.
-    has_authority: bool,
+    pub certificates: Arc<[CertificateDer<'static>]>,
+    /// `None` if revocation is not checked.
+    pub lists: Option<Arc<RevocationLists>>,
+    /// The library lets every root issue certificates, so it only gets the authorities.
+    authorities: Arc<[TrustAnchor<'static>]>,
     /// The subjects of all certificates. Clients choose their certificate by them.
-    subjects: Vec<DistinguishedName>,
-    servers: Arc<WebPkiServerVerifier>,
-    clients: Arc<dyn ClientCertVerifier>,
-}
-
-/// Reasons for which the library's own error would not help an operator.
-#[derive(Debug, thiserror::Error)]
-enum Untrusted {
-    #[error("the peer's certificate is not X.509 version 3; issue it again with a subject alternative name")]
-    OldVersion,
-    #[error("the peer's certificate is self-signed and not in the trust store")]
-    SelfSigned,
+    subjects: Arc<[DistinguishedName]>,
+    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Trust {
-    /// Trusts the `certificates` from `file`, and reads the revocation lists in `crl`.
+    /// Trusts the `certificates` from `file`.
     ///
     /// # Errors
-    /// A certificate or a revocation list can't be used.
+    /// A certificate can't be used.
     pub fn new(
         file: &Path,
         certificates: Vec<CertificateDer<'static>>,
-        crl: Option<&Path>,
-        provider: &Arc<CryptoProvider>,
+        provider: &CryptoProvider,
     ) -> Result<Trust, TlsError> {
-        let mut roots = RootCertStore::empty();
-        for certificate in &certificates {
-            roots.add(certificate.clone()).map_err(|e| {
-                TlsError::in_file(
-                    file,
-                    format!("a certificate in this file can't be used as a certificate authority: {e}"),
-                )
-            })?;
-        }
-        let subjects = roots.subjects();
-        // The library lets every root issue certificates, so it only gets the authorities.
-        let mut authorities = RootCertStore::empty();
-        for (der, root) in certificates.iter().zip(&roots.roots) {
-            let certificate = Certificate::parse(der)
-                .map_err(|e| TlsError::in_file(file, format!("a certificate in this file can't be read: {e}")))?;
-            if certificate.is_authority {
-                authorities.roots.push(root.clone());
+        let (mut authorities, mut subjects) = (Vec::new(), Vec::new());
+        for (number, der) in (1..).zip(&certificates) {
+            let damaged = |why: String| {
+                TlsError::in_file(file, format!("certificate {number} can't be read ({why}); replace or remove it"))
+            };
+            let anchor = webpki::anchor_from_trusted_cert(der).map_err(|e| damaged(e.to_string()))?;
+            subjects.push(DistinguishedName::in_sequence(&anchor.subject));
+            if Certificate::parse(der).map_err(|e| damaged(e.to_string()))?.is_authority {
+                authorities.push(anchor.to_owned());
             }
         }
-        // Its verifiers also check the signatures of handshakes, and can't be built without a root.
-        let has_authority = !authorities.is_empty();
-        let roots = Arc::new(if has_authority { authorities } else { roots });
-        let lists = crl.map(store::revocation_lists).transpose()?.unwrap_or_default();
-        let unusable = |e: VerifierBuilderError| match crl {
-            Some(crl) => {
-                TlsError::in_file(crl, format!("expected version 2 revocation lists in PEM or DER format ({e})"))
-            }
-            None => TlsError::in_file(file, e),
+
+        Ok(Trust {
+            certificates: certificates.into(),
+            lists: None,
+            authorities: authorities.into(),
+            subjects: subjects.into(),
+            algorithms: provider.signature_verification_algorithms,
+        })
+    }
+
+    /// Whether it has certificates that are trusted only as themselves.
+    pub fn lists_peers(&self) -> bool {
+        self.authorities.len() < self.certificates.len()
+    }
+
+    /// Whether the signature could be verified if its authority were known.
+    pub fn supports_signature_of(&self, certificate: &Certificate) -> bool {
+        self.algorithms.all.iter().any(|algorithm| {
+            // The identifier follows its tag and length.
+            algorithm.signature_alg_id().get(2..).is_some_and(|id| id.starts_with(&certificate.signature_algorithm))
+        })
+    }
+
+    fn verify_chain(
+        &self,
+        role: Role,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), webpki::Error> {
+        let (leaf, algorithms) = (EndEntityCert::try_from(der)?, self.algorithms.all);
+        let usage = match role {
+            Role::Server => KeyUsage::server_auth(),
+            Role::Client => KeyUsage::client_auth(),
         };
-        let servers = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone());
-        let servers = servers.with_crls(lists.clone()).enforce_revocation_expiration().build().map_err(unusable)?;
-        let clients = WebPkiClientVerifier::builder_with_provider(roots, provider.clone());
-        let clients = clients.with_crls(lists).enforce_revocation_expiration().build().map_err(unusable)?;
-        Ok(Trust { certificates, checks_revocation: crl.is_some(), has_authority, subjects, servers, clients })
+
+        let not_revoked = |path: &VerifiedPath<'_>| {
+            let Some(lists) = &self.lists else { return Ok(()) };
+            let root = std::slice::from_ref(path.anchor());
+            let between: Vec<_> = path.intermediate_certificates().map(webpki::Cert::der).collect();
+            lists.check(path, |lists| {
+                leaf.verify_for_usage(algorithms, root, &between, now, usage, Some(lists), None).map(drop)
+            })
+        };
+        leaf.verify_for_usage(algorithms, &self.authorities, intermediates, now, usage, None, Some(&not_revoked))
+            .map(drop)
     }
 }
 
 /// Verifies the peer of one connection.
 #[derive(Debug)]
 pub struct Verifier {
-    pub trust: Arc<Trust>,
+    pub trust: Trust,
     /// `None` accepts certificates for any host.
     pub host: Option<HostCheck>,
     /// Whether a client must have a certificate.
@@ -98,32 +109,30 @@ pub struct Verifier {
 }
 
 impl Verifier {
-    /// Completes the verification. `chain` says whether an authority in the trust store vouches for the certificate.
-    fn decide(&self, der: &CertificateDer<'_>, chain: Result<(), Error>) -> Result<(), Error> {
+    fn verify(
+        &self,
+        role: Role,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
         let certificate = Certificate::parse(der).map_err(|_| CertificateError::BadEncoding)?;
         if !certificate.is_version_3 {
-            return Err(refusal(Untrusted::OldVersion));
+            return Err(Flaw::OldVersion.into());
         }
-        let chain = match chain {
-            Ok(()) if !self.trust.has_authority => Err(Error::from(CertificateError::UnknownIssuer)),
-            other => other,
-        };
-        if let Err(error) = chain {
+
+        if let Err(error) = self.trust.verify_chain(role, der, intermediates, now) {
             let is_listed = self.trust.certificates.iter().any(|trusted| trusted == der);
             if certificate.is_self_signed && !is_listed {
-                return Err(refusal(Untrusted::SelfSigned));
+                return Err(Flaw::SelfSigned.into());
             }
             // As in Java, a certificate that is itself in the trust store needs no authority.
-            if !is_listed || !certificate.is_current() || self.trust.checks_revocation {
-                return Err(error);
+            if !is_listed || !certificate.is_current() || self.trust.lists.is_some() {
+                return Err(chain_error(error, role));
             }
         }
-        self.host.as_ref().map_or(Ok(()), |host| host.check(&certificate.hosts).map_err(refusal))
+        self.host.as_ref().map_or(Ok(()), |host| host.check(&certificate.hosts).map_err(Error::from))
     }
-}
-
-fn refusal(why: impl std::error::Error + Send + Sync + 'static) -> Error {
-    CertificateError::Other(OtherError(Arc::new(why))).into()
 }
 
 impl ServerCertVerifier for Verifier {
@@ -131,19 +140,11 @@ impl ServerCertVerifier for Verifier {
         &self,
         end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
+        _: &ServerName<'_>,
+        _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        // The library checks the name last, after everything else was found to be valid. HostCheck replaces that step.
-        let chain =
-            match self.trust.servers.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
-                Err(Error::InvalidCertificate(
-                    CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-                )) => Ok(()),
-                result => result.map(drop),
-            };
-        self.decide(end_entity, chain).map(|()| ServerCertVerified::assertion())
+        self.verify(Role::Server, end_entity, intermediates, now).map(|()| ServerCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -152,7 +153,7 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.servers.verify_tls12_signature(message, cert, dss)
+        crypto::verify_tls12_signature(message, cert, dss, &self.trust.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -161,11 +162,11 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.servers.verify_tls13_signature(message, cert, dss)
+        crypto::verify_tls13_signature(message, cert, dss, &self.trust.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.trust.servers.supported_verify_schemes()
+        self.trust.algorithms.supported_schemes()
     }
 }
 
@@ -184,8 +185,7 @@ impl ClientCertVerifier for Verifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let chain = self.trust.clients.verify_client_cert(end_entity, intermediates, now).map(drop);
-        self.decide(end_entity, chain).map(|()| ClientCertVerified::assertion())
+        self.verify(Role::Client, end_entity, intermediates, now).map(|()| ClientCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -194,7 +194,7 @@ impl ClientCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.clients.verify_tls12_signature(message, cert, dss)
+        crypto::verify_tls12_signature(message, cert, dss, &self.trust.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -203,10 +203,10 @@ impl ClientCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.clients.verify_tls13_signature(message, cert, dss)
+        crypto::verify_tls13_signature(message, cert, dss, &self.trust.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.trust.clients.supported_verify_schemes()
+        self.trust.algorithms.supported_schemes()
     }
 }

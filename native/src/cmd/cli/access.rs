@@ -2,6 +2,7 @@
 //! of the machine can see the command line.
 
 use super::client_configuration;
+use crate::output::say_error;
 use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_core::client::SaslUser;
@@ -62,8 +63,16 @@ impl TlsAccess {
             (plain(cert), Store { password, ..plain(key) })
         });
         let cfg = ClientTlsCfg { ca: plain(ca), identity, check_names: !self.insecure_no_hostname };
-        ClientTls::new(&cfg).map(Some).map_err(|e| e.to_string())
+        load_tls(&cfg).map(Some)
     }
+}
+
+fn load_tls(cfg: &ClientTlsCfg) -> Result<ClientTls, String> {
+    let tls = ClientTls::new(cfg).map_err(|e| e.to_string())?;
+    if let Some(problem) = tls.problem() {
+        say_error!("zebu: warning: {}", problem.text);
+    }
+    Ok(tls)
 }
 
 impl Access {
@@ -74,7 +83,7 @@ impl Access {
     pub fn tls(&self) -> Result<Option<ClientTls>, String> {
         let Some(file) = &self.client_configuration else { return self.tls.tls() };
         let cfg = client_configuration::tls(file).map_err(|e| format!("--client-configuration: {e}"))?;
-        cfg.as_ref().map(ClientTls::new).transpose().map_err(|e| e.to_string())
+        cfg.as_ref().map(load_tls).transpose()
     }
 
     /// The SASL user, if one was given.

@@ -5,6 +5,7 @@ use super::environment::file_descriptors;
 use crate::context::ServerContext;
 use crate::metrics::process;
 use crate::metrics::report::{Number, Report};
+use crate::tls::PortTls;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use zebu_core::effect::Serving;
@@ -18,6 +19,15 @@ use zebu_core::wire::notification::ServerState;
 struct Now {
     status: Status,
     pending_syncs: usize,
+}
+
+fn report_expiries(tls: &PortTls, out: &mut Report) {
+    for (port, expiry) in tls.expiries() {
+        out.keyed_gauge("zebu_certificate_expiry_timestamp_seconds", port, expiry.certificate.as_second());
+        if let Some(expiry) = expiry.revocation_list {
+            out.keyed_gauge("zebu_revocation_list_expiry_timestamp_seconds", port, expiry.as_second());
+        }
+    }
 }
 
 impl ServerContext {
@@ -40,6 +50,7 @@ impl ServerContext {
         out.gauge("non_mtls_local_conn_count", local);
         out.gauge("non_mtls_remote_conn_count", remote);
         out.gauge("outstanding_tls_handshake", self.limits.handshakes());
+        report_expiries(&self.tls, &mut out);
         out.gauge("connection_drop_probability", Number::Real(self.limits.drop_probability()));
         let ttl = self.tree.read(|s| s.tree.ttl_counts());
         out.counter("ttl_node_created_count", ttl.created);

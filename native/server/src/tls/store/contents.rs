@@ -18,6 +18,10 @@ pub enum StoreError {
     UnknownFormat,
     #[error("not a valid {format} file ({why})")]
     Invalid { format: &'static str, why: String },
+    #[error("the PEM block that begins in line {line} {why}; copy it again from its source")]
+    DamagedBlock { line: usize, why: &'static str },
+    #[error("the PEM block that begins in line {line} is not a plain certificate; convert it with `{command}`")]
+    UnsupportedBlock { line: usize, command: &'static str },
     #[error("there is no certificate in this file")]
     NoCertificate,
     #[error("there is no private key in this file; a key store needs the key and its certificate")]

@@ -13,8 +13,7 @@ use crate::config_file::Store;
 pub use contents::KeyEntry;
 use contents::StoreError;
 use std::path::Path;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
+use tokio_rustls::rustls::pki_types::CertificateDer;
 use zebu_core::config::Secret;
 
 enum Format {
@@ -54,15 +53,13 @@ pub fn key_entry(store: &Store) -> Result<KeyEntry, TlsError> {
     })
 }
 
-/// The revocation lists in a PEM file, or the one in a DER file. Never none, which would turn the check off.
+/// The revocation lists of a PEM or DER file in DER format, one after the other.
 ///
 /// # Errors
 /// The file can't be read, or is an invalid PEM file.
-pub fn revocation_lists(file: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
+pub fn revocation_lists(file: &Path) -> Result<Vec<u8>, TlsError> {
     let bytes = read(file)?;
-    let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
-    let lists = lists.map_err(|e| TlsError::in_file(file, StoreError::invalid("PEM", e)))?;
-    Ok(if lists.is_empty() { vec![bytes.into()] } else { lists })
+    if pem::is_pem(&bytes) { pem::revocation_lists(&bytes).map_err(|e| TlsError::in_file(file, e)) } else { Ok(bytes) }
 }
 
 fn parse<T>(store: &Store, parser: impl Fn(&[u8], Option<&str>) -> Result<T, StoreError>) -> Result<T, TlsError> {
@@ -71,10 +68,9 @@ fn parse<T>(store: &Store, parser: impl Fn(&[u8], Option<&str>) -> Result<T, Sto
 }
 
 fn format(bytes: &[u8]) -> Result<Format, StoreError> {
-    const BEGIN: &[u8] = b"-----BEGIN ";
     match bytes {
         _ if bytes.starts_with(&jks::MAGIC) => Ok(Format::Jks),
-        _ if bytes.windows(BEGIN.len()).any(|window| window == BEGIN) => Ok(Format::Pem),
+        _ if pem::is_pem(bytes) => Ok(Format::Pem),
         // An ASN.1 sequence.
         [0x30, ..] => Ok(Format::Pkcs12),
         _ => Err(StoreError::UnknownFormat),

@@ -1,45 +1,122 @@
-//! Reads PEM files.
+//! Reads PEM files, also if they were joined without a line break, indented, or saved in another encoding.
+//!
+//! The reader of the TLS library only finds markers at the start of a line, and skips other blocks silently.
 
 use super::contents::StoreError;
+use base64ct::{Base64Unpadded, Encoding as _};
 use pkcs8::EncryptedPrivateKeyInfoRef;
-use pkcs8::der::{Decode as _, SecretDocument};
-use tokio_rustls::rustls::pki_types::pem::{Error, PemObject as _};
+use pkcs8::der::Decode as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tracing::warn;
+
+const BEGIN: &str = "-----BEGIN";
+const DASHES: &str = "-----";
+
+/// Whether a block begins anywhere in the bytes.
+pub fn is_pem(bytes: &[u8]) -> bool {
+    text(bytes).contains(BEGIN)
+}
 
 /// The certificates in their order.
 pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    CertificateDer::pem_slice_iter(bytes).collect::<Result<_, _>>().map_err(invalid)
-}
-
-/// The first private key.
-pub fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static>, StoreError> {
-    let text = String::from_utf8_lossy(bytes);
-    if let Some(pem) = encrypted_key(&text) {
-        return decrypt(pem, password.ok_or(StoreError::NoPassword)?);
+    let (mut found, mut skipped) = (Vec::new(), None);
+    for block in blocks(&text(bytes))? {
+        match block.label {
+            "CERTIFICATE" | "X509 CERTIFICATE" => found.push(block.decode()?.into()),
+            "TRUSTED CERTIFICATE" => skipped = Some(block.needs("openssl x509")),
+            "PKCS7" => skipped = Some(block.needs("openssl pkcs7 -print_certs")),
+            _ => {}
+        }
     }
-    PrivateKeyDer::from_pem_slice(bytes).map_err(|e| match e {
-        Error::NoItemsFound => StoreError::NoKey,
-        _ if text.contains("Proc-Type: 4,ENCRYPTED") => StoreError::OldEncryption,
-        e => invalid(e),
-    })
+
+    match skipped {
+        Some(error) if found.is_empty() => return Err(error),
+        Some(error) => warn!("TLS: ignoring a part of a store: {error}"),
+        None => {}
+    }
+    Ok(found)
 }
 
-/// The part of the file that contains an encrypted key.
-fn encrypted_key(text: &str) -> Option<&str> {
-    const END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
-    let from = text.find("-----BEGIN ENCRYPTED PRIVATE KEY-----")?;
-    let to = text.get(from..)?.find(END)? + END.len();
-    text.get(from..from + to)
+/// The revocation lists in DER format, one after the other.
+pub fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
+    let mut lists = Vec::new();
+    for block in blocks(&text(bytes))?.iter().filter(|block| block.label == "X509 CRL") {
+        lists.extend(block.decode()?);
+    }
+    Ok(lists)
 }
 
-fn decrypt(pem: &str, password: &str) -> Result<PrivateKeyDer<'static>, StoreError> {
-    let (_, document) = SecretDocument::from_pem(pem).map_err(invalid)?;
-    let encrypted = EncryptedPrivateKeyInfoRef::from_der(document.as_bytes()).ok();
+/// The first encrypted private key, or else the first plain one.
+pub fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static>, StoreError> {
+    let text = text(bytes);
+    let blocks = blocks(&text)?;
+    if let Some(block) = blocks.iter().find(|block| block.label == "ENCRYPTED PRIVATE KEY") {
+        return decrypt(&block.decode()?, password.ok_or(StoreError::NoPassword)?);
+    }
+
+    for block in blocks {
+        return Ok(match block.label {
+            _ if block.body.contains("Proc-Type: 4,ENCRYPTED") => return Err(StoreError::OldEncryption),
+            "PRIVATE KEY" => PrivateKeyDer::Pkcs8(block.decode()?.into()),
+            "RSA PRIVATE KEY" => PrivateKeyDer::Pkcs1(block.decode()?.into()),
+            "EC PRIVATE KEY" => PrivateKeyDer::Sec1(block.decode()?.into()),
+            _ => continue,
+        });
+    }
+    Err(StoreError::NoKey)
+}
+
+fn decrypt(der: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, StoreError> {
+    let encrypted = EncryptedPrivateKeyInfoRef::from_der(der).ok();
     let encrypted = encrypted.filter(|key| key.encryption_algorithm.pbes2().is_some());
     let key = encrypted.ok_or(StoreError::OldEncryption)?.decrypt(password).map_err(|_| StoreError::WrongPassword)?;
     Ok(PrivateKeyDer::Pkcs8(key.as_bytes().to_vec().into()))
 }
 
-fn invalid(why: impl ToString) -> StoreError {
-    StoreError::invalid("PEM", why)
+/// PEM is ASCII. Dropping all other bytes handles byte-order marks and UTF-16, even if only a part of a file has them.
+fn text(bytes: &[u8]) -> String {
+    let ascii: String = bytes.iter().copied().filter(|byte| (1..0x80).contains(byte)).map(char::from).collect();
+    ascii.replace("\r\n", "\n").replace('\r', "\n")
+}
+
+struct Block<'a> {
+    line: usize,
+    label: &'a str,
+    body: &'a str,
+}
+
+impl Block<'_> {
+    fn decode(&self) -> Result<Vec<u8>, StoreError> {
+        // Text that was copied from JSON has escaped line breaks.
+        let digits: String = self.body.replace("\\n", "").split_whitespace().collect();
+        let bytes = Base64Unpadded::decode_vec(digits.trim_end_matches('=')).ok().filter(|bytes| !bytes.is_empty());
+        bytes.ok_or(StoreError::DamagedBlock { line: self.line, why: "is empty or not valid Base64" })
+    }
+
+    fn needs(&self, command: &'static str) -> StoreError {
+        StoreError::UnsupportedBlock { line: self.line, command }
+    }
+}
+
+fn blocks(mut rest: &str) -> Result<Vec<Block<'_>>, StoreError> {
+    let (mut blocks, mut line) = (Vec::new(), 1);
+    while let Some((before, after)) = rest.split_once(BEGIN) {
+        line += before.matches('\n').count();
+
+        // An authority that was commented out must not be trusted.
+        if before.rsplit('\n').next().is_some_and(|start| start.trim_start().starts_with(['#', ';', '/'])) {
+            rest = after.trim_start_matches(|c| c != '\n');
+            continue;
+        }
+
+        let incomplete = || StoreError::DamagedBlock { line, why: "has no matching END line" };
+        let (label, after) = after.split_once(DASHES).ok_or_else(incomplete)?;
+        let end = after.split_once(&format!("-----END{label}{DASHES}"));
+        let (body, after) = end.filter(|(body, _)| !body.contains(BEGIN)).ok_or_else(incomplete)?;
+
+        blocks.push(Block { line, label: label.trim(), body });
+        line += body.matches('\n').count();
+        rest = after;
+    }
+    Ok(blocks)
 }

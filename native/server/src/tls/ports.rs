@@ -1,0 +1,52 @@
+//! The certificates of all ports of a server.
+
+#[cfg(not(feature = "tls"))]
+use super::disabled::Tls;
+#[cfg(feature = "tls")]
+use super::endpoint::Tls;
+use super::error::TlsError;
+use super::status::{Expiry, Problem, Usage};
+use crate::config_file::{TlsCfg, ZooCfg};
+
+/// `None` for a port without TLS.
+#[derive(Default)]
+pub struct PortTls {
+    pub client: Option<Tls>,
+    pub quorum: Option<Tls>,
+    pub admin: Option<Tls>,
+    pub metrics: Option<Tls>,
+}
+
+impl PortTls {
+    /// Reads the files, and logs why peers would refuse a certificate.
+    ///
+    /// # Errors
+    /// See [`TlsError`].
+    pub fn load(cfg: &ZooCfg) -> Result<PortTls, TlsError> {
+        let [client, quorum, admin, metrics] =
+            settings(cfg).map(|port| port.map(|(cfg, usage)| Tls::new(cfg, usage)).transpose());
+        Ok(PortTls { client: client?, quorum: quorum?, admin: admin?, metrics: metrics? })
+    }
+
+    /// For each port with TLS: why its files can't be read, or why peers would refuse them.
+    pub fn check(cfg: &ZooCfg) -> impl Iterator<Item = Result<Vec<Problem>, TlsError>> {
+        settings(cfg).into_iter().flatten().map(|(cfg, usage)| Tls::check(cfg, usage))
+    }
+
+    /// When the files in use expire, by the name of their port.
+    pub fn expiries(&self) -> impl Iterator<Item = (&'static str, Expiry)> {
+        [("client", &self.client), ("quorum", &self.quorum), ("admin", &self.admin), ("metrics", &self.metrics)]
+            .into_iter()
+            .filter_map(|(name, tls)| Some((name, tls.as_ref()?.expiry())))
+    }
+}
+
+fn settings(cfg: &ZooCfg) -> [Option<(&TlsCfg, Usage)>; 4] {
+    let member = cfg.own_line().filter(|_| !cfg.standalone).map(|own| Usage::Member { host: own.host.clone() });
+    [
+        cfg.secure.as_ref().map(|secure| (&secure.tls, Usage::Server)),
+        cfg.quorum_security.tls.as_ref().zip(member),
+        cfg.admin_https.as_ref().map(|https| (&https.tls, Usage::Server)),
+        cfg.metrics_https.as_ref().filter(|_| cfg.prometheus.is_some()).map(|https| (&https.tls, Usage::Server)),
+    ]
+}
