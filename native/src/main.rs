@@ -50,6 +50,8 @@ enum Command {
     Replay(cmd::replay::Args),
     /// Show the role and state of each server of an ensemble.
     Status(cmd::status::Args),
+    /// Check that the server with this configuration runs on this host and serves clients.
+    Probe(cmd::probe::Args),
     /// Open a shell for a ZooKeeper server, or run a single command.
     Cli(Box<cmd::cli::Args>),
     /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
@@ -78,12 +80,30 @@ enum Command {
     Man(cmd::manual::ManArgs),
 }
 
+impl Command {
+    fn handles_signals(&self) -> bool {
+        match self {
+            Command::Serve(_) | Command::Demo(_) => true,
+            #[cfg(feature = "tools")]
+            Command::Recipe(_) => true,
+            _ => false,
+        }
+    }
+}
+
 fn main() -> ExitCode {
     zebu_server::platform::process::run_main(run)
 }
 
 fn run() -> ExitCode {
     let cli = Cli::parse_from(cmd::cli::zkcli_options::translate(std::env::args_os()));
+    if !cli.command.handles_signals()
+        && let Err(error) = zebu_server::platform::signals::end_like_other_processes()
+    {
+        output::say_error!("zebu: can't install a signal handler: {error}");
+        return ExitCode::FAILURE;
+    }
+
     match cli.command {
         Command::Init(args) => cmd::init::run(args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
@@ -96,6 +116,7 @@ fn run() -> ExitCode {
         Command::Scenario(args) => cmd::scenario::run(args),
         Command::Replay(args) => cmd::replay::run(&args),
         Command::Status(args) => cmd::status::run(args),
+        Command::Probe(args) => cmd::probe::run(&args),
         Command::Cli(args) => cmd::cli::run(*args),
         #[cfg(feature = "tools")]
         Command::Recipe(args) => cmd::recipe::run(*args),

@@ -11,6 +11,7 @@ pub mod lab;
 #[cfg(feature = "tools")]
 pub mod manual;
 pub mod migrate;
+pub mod probe;
 #[cfg(feature = "tools")]
 pub mod recipe;
 pub mod replay;

@@ -1,14 +1,16 @@
 //! `zebu serve`: one server process, with its log and its signals.
 
 use crate::output::say_error;
-use std::io;
 use std::path::PathBuf;
-use std::process::ExitCode;
+use std::process::{self, ExitCode};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::{io, mem};
+use tokio::sync::oneshot;
 use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
-use zebu_server::config_file::{JavaArgs, ZooCfg};
+use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 use zebu_server::kerberos::Acceptor;
-use zebu_server::platform::signals::StopSignals;
+use zebu_server::platform::signals::{self, Stop, StopSignals};
 use zebu_server::platform::user;
 use zebu_server::run::{Prepared, ServeError};
 
@@ -64,8 +66,11 @@ pub fn start_log(filter: Option<&str>) -> Result<(), String> {
 }
 
 fn serve(args: &Args) -> Result<(), ServeError> {
+    let phase = handle_signals()?;
+
     let review = ZooCfg::review(&args.config, &args.java)?;
     let cfg = review.result?;
+    refuse_ignored_members(&cfg)?;
     let kerberos = cfg.kerberos.as_ref().map(Acceptor::load_or_restart).transpose()?;
 
     let mut server = Prepared::new(cfg, &review.findings, kerberos)?;
@@ -73,18 +78,64 @@ fn serve(args: &Args) -> Result<(), ServeError> {
         server.join_demo()?;
     }
 
-    // Before any client is served, so that a signal always leads to a clean exit.
-    let stop = {
-        let _entered = server.runtime().enter();
-        stop_signal()?
-    };
-    server.run_until(stop)
+    let (stop, stopped) = oneshot::channel();
+    *phase.lock().unwrap_or_else(PoisonError::into_inner) = Phase::Serving(stop);
+    server.run_until(async {
+        // The sender is dropped to stop the server.
+        let _ = stopped.await;
+    })
 }
 
-fn stop_signal() -> io::Result<impl Future<Output = ()>> {
-    let mut signals = StopSignals::new()?;
-    Ok(async move {
-        let name = signals.recv().await.name();
-        info!("received {name}, shutting down");
-    })
+/// Servers that were meant to be an ensemble would each give out the same lock.
+fn refuse_ignored_members(cfg: &ZooCfg) -> Result<(), ConfigError> {
+    let listed = std::env::var_os("ZOO_SERVERS").unwrap_or_default();
+    let listed = listed.to_string_lossy();
+    let members = listed.split(|c: char| c.is_whitespace() || c == ',').filter(|word| word.matches(':').count() >= 2);
+    if !cfg.standalone || members.count() < 2 {
+        return Ok(());
+    }
+
+    let what = "the variable ZOO_SERVERS lists an ensemble, but this file is for a standalone server. Add the server.N \
+                lines to it, or let the entry point of the container image write the file. To run standalone, unset \
+                ZOO_SERVERS";
+    Err(ConfigError::Missing { file: cfg.file.clone(), key: "server.N".into(), what: what.into() })
+}
+
+/// Decides what a request to stop does.
+enum Phase {
+    Starting,
+    Serving(oneshot::Sender<()>),
+    Stopping,
+}
+
+fn handle_signals() -> io::Result<Arc<Mutex<Phase>>> {
+    let phase = Arc::new(Mutex::new(Phase::Starting));
+    let shared = phase.clone();
+    signals::watch(StopSignals::for_service, move |signal| {
+        shared.lock().unwrap_or_else(PoisonError::into_inner).stop(signal);
+    })?;
+    Ok(phase)
+}
+
+impl Phase {
+    fn stop(&mut self, signal: Stop) {
+        let name = signal.name();
+        match mem::replace(self, Phase::Stopping) {
+            // A recovery can take minutes. It may be interrupted anywhere, as by a crash.
+            Phase::Starting => {
+                info!("received {name} during the start, shutting down");
+                process::exit(0);
+            }
+            Phase::Serving(stop) => {
+                info!("received {name}, shutting down");
+                drop(stop);
+            }
+            Phase::Stopping if signal == Stop::Interrupt => {
+                info!("received {name} during the shutdown, exiting at once");
+                process::exit(signal.exit_code().into());
+            }
+            // Supervisors often signal both the process and its group.
+            Phase::Stopping => info!("received {name}, already shutting down"),
+        }
+    }
 }

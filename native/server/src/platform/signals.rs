@@ -1,6 +1,6 @@
 //! Receives requests to stop this process.
 
-use std::io;
+use std::{io, process, thread};
 #[cfg(unix)]
 use tokio::signal::unix::{Signal, SignalKind, signal};
 #[cfg(windows)]
@@ -16,6 +16,14 @@ pub enum Stop {
 }
 
 impl Stop {
+    /// The exit code by which a shell reports this signal.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Stop::Interrupt => 130,
+            Stop::Terminate => 143,
+        }
+    }
+
     /// Its name for the log.
     pub fn name(self) -> &'static str {
         match self {
@@ -25,6 +33,38 @@ impl Stop {
             Stop::Terminate => "SIGTERM",
         }
     }
+}
+
+/// Calls `on_stop` for each request to stop. It has its own thread, so it also works while all others are blocked.
+pub fn watch(
+    install: fn() -> io::Result<StopSignals>,
+    mut on_stop: impl FnMut(Stop) + Send + 'static,
+) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
+    let mut signals = runtime.block_on(async { install() })?;
+
+    thread::Builder::new().name("zebu-signals".into()).spawn(move || {
+        loop {
+            on_stop(runtime.block_on(signals.recv()));
+        }
+    })?;
+    Ok(())
+}
+
+/// Lets signals end the first process of a container like any other. Linux drops those for which it has no handler.
+pub fn end_like_other_processes() -> io::Result<()> {
+    if process::id() != 1 {
+        return Ok(());
+    }
+    watch(StopSignals::with_fatal_hangup, |stop| process::exit(stop.exit_code().into()))
+}
+
+/// Whether SIGHUP is ignored, as under `nohup`. Only Linux tells that without unsafe code.
+#[cfg(unix)]
+fn ignores_hangup() -> Option<bool> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
+    Some(u128::from_str_radix(mask.trim(), 16).ok()? & 1 == 1)
 }
 
 /// Handlers for SIGINT and SIGTERM.
@@ -47,6 +87,23 @@ impl StopSignals {
     /// Also handles the closing of the terminal.
     pub fn with_hangup() -> io::Result<StopSignals> {
         Ok(StopSignals { hangup: Some(signal(SignalKind::hangup())?), ..StopSignals::new()? })
+    }
+
+    /// Also handles SIGHUP if that is known to end the process otherwise. So `nohup` keeps its effect.
+    pub fn with_fatal_hangup() -> io::Result<StopSignals> {
+        if ignores_hangup() == Some(false) { StopSignals::with_hangup() } else { StopSignals::new() }
+    }
+
+    /// Only logs SIGHUP, which tools send to make a service reload its files.
+    pub fn for_service() -> io::Result<StopSignals> {
+        let signals = StopSignals::new()?;
+        let mut hangup = signal(SignalKind::hangup())?;
+        tokio::spawn(async move {
+            while hangup.recv().await.is_some() {
+                tracing::info!("received SIGHUP, which has no effect; to apply a new zoo.cfg, restart the server");
+            }
+        });
+        Ok(signals)
     }
 
     /// Waits for the next request. Can be cancelled at any time.
@@ -77,6 +134,16 @@ impl StopSignals {
 
     /// The same as `new`, since a process can't outlive its console.
     pub fn with_hangup() -> io::Result<StopSignals> {
+        StopSignals::new()
+    }
+
+    /// The same as `new`.
+    pub fn with_fatal_hangup() -> io::Result<StopSignals> {
+        StopSignals::new()
+    }
+
+    /// The same as `new`.
+    pub fn for_service() -> io::Result<StopSignals> {
         StopSignals::new()
     }
 

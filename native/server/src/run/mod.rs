@@ -32,7 +32,7 @@ use listeners::{open_client_ports, open_peer_ports};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 use zebu_core::effect::{Effects, HaltReason};
@@ -95,11 +95,6 @@ impl Prepared {
 
         let owner = OwnerStart { runtime, outputs, recovered, lineage, cut_links: None };
         Ok(Prepared { owner, clients, peers, admin_scheme, metrics_ports: listeners.metrics, dirs, _audit: audit })
-    }
-
-    /// The runtime on which [`Prepared::run_until`] waits.
-    pub fn runtime(&self) -> &Handle {
-        self.clients.handle()
     }
 
     pub(crate) fn context(&self) -> Arc<ServerContext> {

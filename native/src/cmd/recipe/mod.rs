@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use zebu_core::client::{ClientState, ConnectString, Credential};
 use zebu_core::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
-use zebu_server::platform::signals::{Stop, StopSignals};
+use zebu_server::platform::signals::StopSignals;
 use zebu_server::platform::usage;
 
 /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
@@ -135,7 +135,8 @@ fn host() -> String {
 
 async fn work(args: &Args, spec: Spec, options: Options) -> Result<u8, String> {
     let me = args.name.clone().unwrap_or_else(|| format!("{}-{}", host(), std::process::id()));
-    let signals = StopSignals::new().map_err(|error| format!("can't install a signal handler: {error}"))?;
+    let signals =
+        StopSignals::with_fatal_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
     let mut work = Work {
         kind: spec.kind,
         drive: Drive::start(spec, &me, options),
@@ -174,7 +175,7 @@ impl Work {
         loop {
             let event = tokio::select! {
                 biased;
-                stop = self.signals.recv() => WorkEvent::Signal(if stop == Stop::Interrupt { 130 } else { 143 }),
+                stop = self.signals.recv() => WorkEvent::Signal(stop.exit_code()),
                 event = self.drive.next(), if !self.drive.is_done() => WorkEvent::Recipe(event),
                 code = child::ended(&mut self.child) => WorkEvent::CommandEnded(code?),
                 () = tokio::time::sleep_until(no_server), if !self.drive.was_connected() => WorkEvent::NoServer,

@@ -33,6 +33,13 @@ impl EnsembleStatus {
         self.servers.iter().all(|(_, status)| serves(status)) && self.leaders().len() <= 1
     }
 
+    /// Whether all servers answer, with or without a quorum.
+    pub fn is_alive(&self) -> bool {
+        self.servers
+            .iter()
+            .all(|(_, status)| matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::NotAllowed)))
+    }
+
     /// How many transactions the server has yet to apply. Unknown without a leader, and between two epochs.
     fn lag(&self, status: &ServerStatus) -> Option<u32> {
         let (_, leader) = *self.leaders().first()?;

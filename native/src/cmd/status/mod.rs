@@ -28,6 +28,9 @@ pub struct Args {
     /// Print the status as a JSON object. With --watch, print each update on its own line.
     #[arg(long)]
     json: bool,
+    /// Exit with 0 if all servers answer, even without a quorum. For liveness probes.
+    #[arg(long)]
+    alive: bool,
     /// How long to wait for a server, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
@@ -81,6 +84,7 @@ fn execute(args: &Args) -> Result<bool, String> {
             let is_open = print(&status, args).map_err(|error| format!("can't write the status: {error}"))?;
             match args.watch {
                 Some(seconds) if is_open => tokio::time::sleep(Duration::from_secs(seconds)).await,
+                _ if args.alive => return Ok(status.is_alive()),
                 _ => return Ok(status.is_healthy()),
             }
         }
