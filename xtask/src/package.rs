@@ -165,7 +165,8 @@ fn version(progress: &ProgressLine) -> Result<String> {
 /// The configuration that `zebu init` has written, with the data directory of an installed server.
 fn installed_config(written: &str) -> Result<String> {
     let mut found = false;
-    let lines = written.lines().map(|line| {
+    // A secret in a package would be known to everybody.
+    let lines = written.lines().filter(|line| !line.starts_with("sessionSecretFile=")).map(|line| {
         let is_data_dir = line.starts_with("dataDir=");
         found |= is_data_dir;
         if is_data_dir { format!("dataDir={DATA_DIR}\n") } else { format!("{line}\n") }
@@ -184,8 +185,11 @@ fn archive(files: &Files, out: &Path, progress: &ProgressLine) -> Result<PathBuf
     for (_, path, script) in &files.completions {
         write(&dir.join("share").join(path), script, 0o644)?;
     }
-    for name in ["zebu.service", "Containerfile"] {
+    for name in ["zebu.service", "Containerfile", "compose.yaml", "kubernetes.yaml"] {
         copy(&root().join("packaging").join(name), &dir.join(name), 0o644)?;
+    }
+    for name in ["container/zebu-entrypoint", "container/zebu-health", "container/zebu-pod"] {
+        copy(&root().join("packaging").join(name), &dir.join(name), 0o755)?;
     }
     copy_all(&root().join("packaging/monitoring"), &dir.join(MONITORING))?;
     copy(&root().join("LICENSE"), &dir.join("LICENSE"), 0o644)?;
@@ -294,7 +298,7 @@ mod tests {
 
     #[test]
     fn the_configuration_uses_the_installed_data_directory() {
-        let config = installed_config("# Data.\ndataDir=/tmp/x/data\nclientPort=2181\n").unwrap();
+        let config = installed_config("# Data.\ndataDir=/tmp/x/data\nsessionSecretFile=/s\nclientPort=2181\n").unwrap();
         assert_eq!(config, "# Data.\ndataDir=/var/lib/zebu\nclientPort=2181\n");
         assert!(installed_config("clientPort=2181\n").is_err());
     }

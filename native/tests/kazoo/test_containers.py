@@ -1,0 +1,251 @@
+"""The Containerfile, the Compose file and the StatefulSet of `packaging/`."""
+
+import os
+import pathlib
+import re
+import shutil
+import signal
+import tempfile
+import time
+
+import yaml
+from containers import PACKAGING, Containers, Image, line, own_network, shell
+from ensemble import EnsembleTest, wait_for
+from machines import voters, zebu
+
+SECRET = "0123456789abcdef" * 4 + "\n"
+MEMBERS = "server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181"
+
+
+def documents(name, with_secret):
+    text = (PACKAGING / name).read_text()
+    return list(yaml.safe_load_all(re.sub(r"(?m)^( *)#(?=\S)", r"\1", text) if with_secret else text))
+
+
+def wait_for_probe(container, probe):
+    wait_for(f"container {container.id} passes {probe}", lambda: container.passes(probe) or time.sleep(0.3))
+
+
+class ContainerTest(EnsembleTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(own_network())
+        cls.addClassCleanup(os.umask, os.umask(0o022))
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(dir=os.environ.get("ZEBU_TEST_DIR")))
+        cls.image = Image(pathlib.Path(folder))
+
+    def create(self, host_names):
+        self.ensemble = Containers(self._testMethodName, self.image, host_names)
+        self.addCleanup(self.ensemble.close)
+        return self.ensemble
+
+
+class OneContainer(ContainerTest):
+    def setUp(self):
+        self.server = self.create(["zoo1"])[1]
+
+    def run_once(self, *request):
+        self.server.start()
+        self.ensemble.all_serve()
+        self.assertTrue(self.server.passes(self.image.fields["HEALTHCHECK"]))
+        done = zebu("cli", "-s", self.server.address, *request)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(self.server.stop(), 0)
+
+    def expect_refusal(self, text, code=2):
+        self.server.log.write_text("")
+        self.server.start()
+        self.assertEqual(self.server.exit_code(), code)
+        self.assertIn(text, self.server.log.read_text())
+
+    def test_data_in_var_lib_zebu_stays_in_use(self):
+        home = self.server.mount("/var/lib/zebu")
+        self.server.read_only = True
+        self.run_once("create", "/kept")
+        self.assertEqual((home / "version-2").stat().st_uid, 999)
+        self.assertIn("\nadmin.checkEveryAcl=true\n", (self.server.root / "etc/zebu/zoo.cfg").read_text())
+
+        self.server.read_only = False
+        self.server.environment = {"ZOO_TICK_TIME": "1000"}
+        data = self.server.mount("/data")
+        self.server.mount("/datalog")
+        self.run_once("get", "/kept")
+
+        shell(line("cp", "-a", home / "version-2", data))
+        self.expect_refusal("set ZOO_DATA_DIR")
+
+    def test_volumes_of_the_official_image(self):
+        data, log = self.server.mount("/data"), self.server.mount("/datalog")
+        shell(line("chown", "1000:1000", data, log))
+        self.expect_refusal("--user 1000")
+
+        self.server.user = "1000:1000"
+        self.server.program[1:] = ["zkServer.sh", "start-foreground"]
+        self.run_once("create", "/kept")
+        self.run_once("get", "/kept")
+        self.assertTrue(list(log.glob("version-2/log.*")))
+
+        del self.server.volumes["/datalog"]
+        self.expect_refusal("dataLogDir", code=3)
+        (data / "version-2/zebu.server").unlink()
+        self.expect_refusal("volume at /datalog")
+
+    def test_variables_apply_at_each_start(self):
+        config = self.server.mount("/conf") / "zoo.cfg"
+        self.server.environment = {"ZOO_STANDALONE_ENABLED": "false", "ZOO_4LW_COMMANDS_WHITELIST": "*"}
+        for port in (2200, 2201):
+            self.server.client_port = port
+            self.server.environment |= {"ZOO_MY_ID": " 1\r", "ZOO_CFG_EXTRA": f"clientPort={port}\r\n tickTime=900"}
+            self.run_once("ls", "/")
+
+        wanted = {"admin.checkEveryAcl=true", "4lw.commands.whitelist=*", "tickTime=900", "standaloneEnabled=false"}
+        self.assertLessEqual(wanted, set(config.read_text().splitlines()))
+
+    def test_a_mounted_configuration_is_used(self):
+        for port, path in ((2200, "/conf/zoo.cfg"), (2201, "/etc/zebu/zoo.cfg")):
+            self.server.client_port = port
+            self.server.mount_text(path, f"\ufeffdataDir = /data\r\nclientPort={port}\r\n")
+            self.server.environment = {"ZOO_MY_ID": "7"}
+            self.run_once("ls", "/")
+            self.assertEqual((self.server.root / "data/myid").read_text(), "7\n")
+
+        self.server.environment = {"ZOO_SERVERS": MEMBERS}
+        self.expect_refusal("ZOO_SERVERS lists an ensemble")
+
+    def test_wrong_variables_are_explained(self):
+        for variables, text in (
+            ({"ZOO_MY_ID": "one"}, "must be a number"),
+            ({"ZOO_SERVERS": MEMBERS}, "ZOO_MY_ID is missing"),
+            ({"ZOO_SERVERS": f'"{MEMBERS}"'}, "use no quotes"),
+            ({"ZOO_TICK_TIME": "soon"}, "tickTime=soon"),
+        ):
+            self.server.environment = variables
+            self.expect_refusal(text)
+
+        (self.server.mount("/data") / "myid").write_text("2\n")
+        self.server.environment = {"ZOO_MY_ID": "1"}
+        self.expect_refusal("has the id 2")
+
+    def test_other_commands_end_on_signals_as_process_1(self):
+        self.server.program[1:] = ["status", "--watch"]
+        for number, code in ((signal.SIGTERM, 143), (signal.SIGINT, 130)):
+            self.server.log.write_text("")
+            self.server.start()
+            self.server.wait_for_log("SERVER")
+            self.assertTrue(self.server.passes(self.image.fields["HEALTHCHECK"]))
+            self.assertEqual(self.server.stop(number), code)
+
+
+class Compose(ContainerTest):
+    def test_the_services_are_one_ensemble_and_survive_the_loss_of_the_leader(self):
+        services = documents("compose.yaml", with_secret=True)[0]["services"]
+        containers = self.create(list(services))
+        for container, service in zip(containers.servers.values(), services.values(), strict=True):
+            container.environment = service["environment"]
+            for name, path in (volume.split(":") for volume in service["volumes"]):
+                container.mount(path, containers[1].folder / f"volume-{name}")
+            container.mount_text(f"/run/secrets/{service['secrets'][0]}", SECRET)
+        health = services["zoo1"]["healthcheck"]["test"][1:]
+
+        containers[1].start()
+        wait_for("the first server answers", lambda: containers[1].four_letters("ruok"))
+        self.assertFalse(containers[1].passes(health))
+        containers.start().writer.start()
+        containers.expect_members(voters((1, 2, 3)))
+
+        leader = containers.leader()
+        leader.kill()
+        containers.writer.servers = containers.running()
+        containers.writer.expect_write("without the leader")
+        leader.start()
+        for container in containers.running():
+            wait_for_probe(container, health)
+        containers.expect_no_loss()
+
+
+class StatefulSet(ContainerTest):
+    def load(self, with_secret):
+        found = {(d["kind"], d["metadata"]["name"]): d["spec"] for d in documents("kubernetes.yaml", with_secret)}
+        self.spec = found["StatefulSet", "zebu"]
+        (self.template,) = self.spec["template"]["spec"]["containers"]
+        self.variables = {entry["name"]: entry.get("value") for entry in self.template["env"]}
+
+        # `apply` behaves as Kubernetes does with these settings.
+        self.assertEqual(self.spec["podManagementPolicy"], "Parallel")
+        self.assertEqual(self.spec["updateStrategy"]["type"], "RollingUpdate")
+        self.assertTrue(found["Service", self.spec["serviceName"]]["publishNotReadyAddresses"])
+        self.assertEqual(self.variables["ZEBU_REPLICAS"], str(self.spec["replicas"]))
+        self.assertEqual(found["PodDisruptionBudget", "zebu"]["selector"], self.spec["selector"])
+        return self.create([f"zebu-{ordinal}.{self.spec['serviceName']}" for ordinal in range(5)])
+
+    def probe(self, kind):
+        return self.template[f"{kind}Probe"]["exec"]["command"]
+
+    def start_pod(self, pod, replicas):
+        pod.program = self.template["command"]
+        pod.environment = self.variables | {"POD_NAME": f"zebu-{pod.id - 1}", "ZEBU_REPLICAS": replicas}
+        pod.user = "{runAsUser}:{runAsGroup}".format(**self.spec["template"]["spec"]["securityContext"])
+        pod.read_only = self.template["securityContext"]["readOnlyRootFilesystem"]
+
+        volumes = {volume["name"]: volume for volume in self.spec["template"]["spec"]["volumes"]}
+        for mount in self.template["volumeMounts"]:
+            path, volume = mount["mountPath"], volumes.get(mount["name"], {})
+            if "emptyDir" in volume and path in pod.volumes:
+                shutil.rmtree(pod.volumes[path])
+            if "secret" in volume:
+                pod.mount_text(f"{path}/session-secret", SECRET)
+            else:
+                pod.mount(path)
+        pod.start()
+
+    def apply(self, replicas):
+        """Creates and deletes pods at once. Then replaces each old pod when those with higher numbers are ready."""
+        pods = self.ensemble
+        old, wanted = pods.running(), [pods[number] for number in range(1, replicas + 1)]
+        for pod in wanted[len(old) :]:
+            self.start_pod(pod, replicas)
+        pods.writer.servers = wanted
+        for pod in old[replicas:]:
+            self.assertEqual(pod.stop(), 0)
+
+        for pod in reversed(wanted):
+            if pod in old:
+                self.assertEqual(pod.stop(), 0)
+                self.start_pod(pod, replicas)
+            for higher in wanted[pod.id - 1 :]:
+                wait_for_probe(higher, self.probe("readiness"))
+            wait_for_probe(pod, self.probe("startup"))
+        pods.expect_members(voters(range(1, replicas + 1)))
+
+    def test_one_server_grows_to_three_and_five_and_shrinks_again(self):
+        pods = self.load(with_secret=False)
+        pods.writer.start()
+        for replicas in (1, 3, 5, 4, 3):
+            self.apply(replicas)
+        pods.expect_no_loss()
+
+    def test_a_majority_restarts_without_the_first_pod(self):
+        pods = self.load(with_secret=True)
+        pods.writer.start()
+        self.apply(3)
+        pods.writer.pause()
+        for pod in pods.running():
+            pod.kill()
+
+        self.start_pod(pods[3], 3)
+        wait_for_probe(pods[3], self.probe("liveness"))
+        self.assertFalse(pods[3].passes(self.probe("readiness")))
+        self.start_pod(pods[2], 3)
+        pods.all_serve()
+        pods.expect_no_loss()
+
+    def test_a_new_pod_does_not_start_on_its_own(self):
+        pod = self.load(with_secret=False)[2]
+        self.start_pod(pod, 1)
+        self.assertEqual(pod.exit_code(), 2)
+
+        self.start_pod(pod, 2)
+        pod.wait_for_log("waiting until zebu-0")
+        self.assertTrue(pod.passes(self.probe("liveness")))
+        self.assertFalse(pod.passes(self.probe("readiness")))
+        self.assertEqual(pod.stop(), 0)

@@ -1,0 +1,63 @@
+# Three servers on one host. In this folder, run: docker compose up --detach --wait
+# Clients connect to 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183.
+#
+# To protect sessions with a secret, create the file session-secret (see docs/containers.md). Then uncomment the lines
+# that have no space after the #.
+name: zebu
+
+x-server: &server
+  build:
+    context: .
+    dockerfile: Containerfile
+  restart: unless-stopped
+  stop_grace_period: 30s
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  healthcheck:
+    test: [CMD, /usr/bin/zebu-health]
+    interval: 10s
+    timeout: 5s
+    start_period: 10m
+  #secrets: [session-secret]
+
+x-environment: &environment
+  ZOO_SERVERS: server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181 server.3=zoo3:2888:3888;2181
+  #ZOO_CFG_EXTRA: sessionSecretFile=/run/secrets/session-secret
+
+services:
+  zoo1:
+    <<: *server
+    hostname: zoo1
+    environment:
+      <<: *environment
+      ZOO_MY_ID: "1"
+    ports: ["127.0.0.1:2181:2181"]
+    volumes: ["data1:/data", "datalog1:/datalog"]
+
+  zoo2:
+    <<: *server
+    hostname: zoo2
+    environment:
+      <<: *environment
+      ZOO_MY_ID: "2"
+    ports: ["127.0.0.1:2182:2181"]
+    volumes: ["data2:/data", "datalog2:/datalog"]
+
+  zoo3:
+    <<: *server
+    hostname: zoo3
+    environment:
+      <<: *environment
+      ZOO_MY_ID: "3"
+    ports: ["127.0.0.1:2183:2181"]
+    volumes: ["data3:/data", "datalog3:/datalog"]
+
+volumes:
+  data1:
+  datalog1:
+  data2:
+  datalog2:
+  data3:
+  datalog3:
+
+#secrets: {session-secret: {file: ./session-secret}}
