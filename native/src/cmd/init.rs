@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::config::MemberKind;
 use zebu_server::config_file::{LARGEST_ID, ServerLine, bracketed};
+use zebu_server::platform::file::create_dirs;
 use zebu_server::platform::user::shell_word;
 
 /// Write the configuration of a new server.
@@ -78,7 +79,9 @@ fn execute(args: &Args) -> Result<String, String> {
     let dir = std::path::absolute(&args.dir).map_err(|error| format!("{}: {error}", args.dir.display()))?;
     let data = dir.join("data");
     let text = config(&data, args, &servers)?;
-    fs::create_dir_all(&data).map_err(|error| format!("can't create {}: {error}", data.display()))?;
+    fs::create_dir_all(&dir)
+        .and_then(|()| create_dirs(&data))
+        .map_err(|error| format!("can't create {}: {error}", data.display()))?;
     let mut files = Vec::new();
     if let Some(id) = args.id {
         files.push((data.join("myid"), format!("{id}\n")));

@@ -163,13 +163,13 @@ impl MembershipFiles {
     pub fn write(&self, members: &Membership) -> Result<(), FileError> {
         let next = beside(&self.zoo_cfg, &format!("{DYNAMIC}.next"));
         if let Some(proposed) = &members.proposed {
-            files::write_whole(&next, with_sum(&proposed.text()).as_bytes())?;
+            files::write_whole_like(&next, &self.zoo_cfg, with_sum(&proposed.text()).as_bytes())?;
         }
         let committed = &members.committed;
         if committed.version() != 0 {
             let dynamic = beside(&self.zoo_cfg, &format!("{DYNAMIC}.{:x}", committed.version()));
             if !dynamic.exists() {
-                files::write_whole(&dynamic, with_sum(&committed.lines()).as_bytes())?;
+                files::write_whole_like(&dynamic, &self.zoo_cfg, with_sum(&committed.lines()).as_bytes())?;
             }
             // A crash may have happened between writing the two files.
             if self.update_zoo_cfg(&dynamic, committed)? {
@@ -217,7 +217,7 @@ impl MembershipFiles {
             }
         }
         if held_members {
-            files::write_whole(&beside(&self.zoo_cfg, ".bak"), &original)?;
+            files::write_whole_like(&beside(&self.zoo_cfg, ".bak"), &self.zoo_cfg, &original)?;
         }
         let dynamic = std::path::absolute(dynamic).map_err(FileError::new("can't find", dynamic))?;
         let path = dynamic.display().to_string().replace('\\', "\\\\");

@@ -2,7 +2,9 @@
 
 use super::ensemble::{Ensemble, Member};
 use super::error::Error;
+use crate::support::files;
 use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::{fs, io};
 
 /// Each server takes threads and connections of this one process.
@@ -78,7 +80,8 @@ impl EnsembleBuilder {
         for (id, member) in (1..).zip(&members) {
             let folder = member.folder.path();
             fs::write(folder.join("myid"), format!("{id}\n"))?;
-            fs::write(folder.join("zoo.cfg"), line("dataDir", &folder.to_string_lossy()) + &shared)?;
+            let text = line("dataDir", &folder.to_string_lossy()) + &shared;
+            files::data_options().create_new(true).open(folder.join("zoo.cfg"))?.write_all(text.as_bytes())?;
         }
         Ensemble::launch(members)
     }

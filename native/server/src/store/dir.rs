@@ -2,6 +2,7 @@
 
 use super::dir_marker::{self, MarkerError, MismatchedDirs};
 use crate::platform::dir_lock::DirLock;
+use crate::platform::file::create_dirs;
 use crate::support::files::{self, FileError};
 use std::fs::{self, TryLockError};
 use std::path::{Path, PathBuf};
@@ -122,7 +123,7 @@ fn lock(dir: &Path) -> Result<DirLock, DirError> {
 /// Creates a folder and its missing parents, durably.
 fn make(dir: &Path) -> Result<(), FileError> {
     let missing = dir.ancestors().take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists()).count();
-    fs::create_dir_all(dir).map_err(FileError::new("can't create the directory", dir))?;
+    create_dirs(dir).map_err(FileError::new("can't create the directory", dir))?;
     for made in dir.ancestors().take(missing.max(1)) {
         files::sync_dir(made.parent().unwrap_or(Path::new(".")))?;
     }

@@ -5,7 +5,8 @@
 use super::write_buffer::WriteBuffer;
 use crate::platform::file::{FileExt as _, HAS_HOLES};
 use crate::platform::page_cache;
-use std::fs::{File, OpenOptions};
+use crate::support::files;
+use std::fs::File;
 use std::io;
 use std::path::Path;
 use tracing::warn;
@@ -37,7 +38,7 @@ impl LogFile {
     /// Unless `buffer` consists of two or more whole blocks.
     pub fn create(path: &Path, past_cache: bool, buffer: WriteBuffer) -> io::Result<LogFile> {
         assert!(buffer.len() > BLOCK && buffer.len().is_multiple_of(BLOCK), "a buffer of {} bytes", buffer.len());
-        let file = OpenOptions::new().write(true).create_new(true).open(path)?;
+        let file = files::data_options().create_new(true).open(path)?;
         // Not every file system supports it. Then the page cache is used.
         let open_direct = || page_cache::open_direct(path);
         Ok(LogFile { file, direct: past_cache.then(open_direct).flatten(), buffer, written: 0, filled: 0 })

@@ -11,6 +11,7 @@ use super::epochs;
 use crate::platform::file::rename;
 use crate::support::files::{self, FileError};
 use std::collections::BTreeSet;
+use std::io::Write as _;
 use std::ops::Bound;
 use std::path::Path;
 use std::{fs, io};
@@ -70,7 +71,9 @@ impl LogIndex {
     pub fn write_unsynced(&self, log_dir: &Path) -> Result<(), FileError> {
         let path = log_dir.join(NAME);
         let beside = files::beside(&path);
-        let written = fs::write(&beside, self.encode()).and_then(|()| rename(&beside, &path));
+        let written = files::create_temporary(&beside, &path)
+            .and_then(|mut file| file.write_all(self.encode().as_bytes()))
+            .and_then(|()| rename(&beside, &path));
         written.map_err(FileError::new("can't write", &path))
     }
 

@@ -5,7 +5,7 @@
 //! it is complete, and is then a data directory that `zebu backup --from` can read. Only an operator removes it.
 
 use super::{dir_marker, epochs, log_index, snapshots};
-use crate::platform::file::{FileExt as _, open_to_sync};
+use crate::platform::file::{FileExt as _, create_dirs, open_to_sync};
 use crate::support::files::{self, FileError};
 use std::fs::{self, File};
 use std::io;
@@ -102,7 +102,7 @@ impl Part<'_> {
         if folder.exists() {
             fs::remove_dir_all(&folder).map_err(FileError::new("can't remove", &folder))?;
         }
-        fs::create_dir(&folder).map_err(FileError::new("can't create the directory", &folder))?;
+        create_dirs(&folder).map_err(FileError::new("can't create the directory", &folder))?;
 
         // With these, a backup can tell whether it has all logs.
         let small = [epochs::ACCEPTED, epochs::CURRENT, dir_marker::NAME, log_index::NAME].map(|n| self.dir.join(n));

@@ -1,7 +1,7 @@
 //! File operations that are atomic and durable, so that a crash never leaves half a file.
 
 use crate::platform::{self, page_cache};
-use std::fs::{self, File};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use zebu_core::disk::names::{Compression, DataFile, parse};
@@ -119,9 +119,46 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
     sync_dir(to.parent().unwrap_or(Path::new(".")))
 }
 
-/// Replaces the content of `path` atomically: writes a temporary file, syncs it and renames it.
+/// Options for writing data. If the file is new, only its owner and its group can read it.
+pub(crate) fn data_options() -> OpenOptions {
+    platform::file::with_mode(0o640).write(true).clone()
+}
+
+/// Creates a file with the mode and the owner of `model`, or as a data file if there is no `model`. Fails if it exists.
+pub fn create_like(path: &Path, model: &Path) -> io::Result<File> {
+    let model = match model.metadata() {
+        Err(e) if e.kind() == io::ErrorKind::NotFound => return data_options().create_new(true).open(path),
+        found => found?,
+    };
+
+    // Private at first: whoever opens the file now can still read it after its mode has changed.
+    let file = platform::file::with_mode(0o600).write(true).create_new(true).open(path)?;
+    platform::file::copy_access(&model, &file)?;
+    Ok(file)
+}
+
+/// Like [`create_like`], but removes what an earlier try left. That may be a link, or have readers.
+pub(crate) fn create_temporary(path: &Path, model: &Path) -> io::Result<File> {
+    match create_like(path, model) {
+        Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {
+            fs::remove_file(path)?;
+            create_like(path, model)
+        }
+        created => created,
+    }
+}
+
+/// Replaces the content of `path` atomically: writes a temporary file, syncs it and renames it. Keeps mode and owner.
 pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
-    let mut writer = WholeFile::begin(path)?;
+    write_whole_like(path, path, bytes)
+}
+
+/// Like [`write_whole`], but the file gets the mode and the owner of `model`.
+pub(crate) fn write_whole_like(path: &Path, model: &Path, bytes: &[u8]) -> Result<(), FileError> {
+    let beside = beside(path);
+    let file = create_temporary(&beside, model).map_err(FileError::new("can't create", &beside))?;
+
+    let mut writer = WholeFile { file, path: path.into(), beside };
     writer.write(bytes)?;
     writer.commit()
 }
@@ -142,10 +179,15 @@ pub struct WholeFile {
 }
 
 impl WholeFile {
-    /// Creates `<path>.tmp`, or overwrites one that an earlier try left.
+    /// Creates `<path>.tmp`, or overwrites one that an earlier try left. Its name never disappears meanwhile, so it can
+    /// mark unfinished work.
     pub fn begin(path: &Path) -> Result<WholeFile, FileError> {
         let beside = beside(path);
-        let file = File::create(&beside).map_err(FileError::new("can't create", &beside))?;
+        let file = data_options().create(true).truncate(true).open(&beside);
+        let file = file.map_err(FileError::new("can't create", &beside))?;
+        if let Ok(old) = path.metadata() {
+            platform::file::copy_access(&old, &file).map_err(FileError::new("can't set the mode of", &beside))?;
+        }
         Ok(WholeFile { file, path: path.into(), beside })
     }
 

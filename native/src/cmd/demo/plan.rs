@@ -168,7 +168,7 @@ impl Plan {
     /// A message that names the directory, the problem and what to do.
     pub fn write(&self) -> Result<(), String> {
         for server in &self.servers {
-            fs::create_dir_all(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
+            zebu_server::platform::file::create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
         }
         self.check_space()?;
         for server in &self.servers {

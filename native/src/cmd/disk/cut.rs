@@ -138,7 +138,7 @@ fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
 /// Copies the file durably. Never overwrites an older copy.
 fn keep_copy(path: &Path, copy: &Path) -> Result<(), FileError> {
     let mut from = File::open(path).map_err(FileError::new("can't open", path))?;
-    let mut to = File::create_new(copy).map_err(FileError::new("can't copy the file to", copy))?;
+    let mut to = files::create_like(copy, path).map_err(FileError::new("can't copy the file to", copy))?;
     let written = std::io::copy(&mut from, &mut to).and_then(|_| to.sync_all());
     written.map_err(FileError::new("can't copy the file to", copy))?;
     files::sync_dir(copy.parent().unwrap_or(Path::new(".")))

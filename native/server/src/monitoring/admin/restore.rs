@@ -16,7 +16,6 @@ use axum::http::{Response, StatusCode};
 use futures_core::Stream as _;
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::fs::File;
 use std::future::poll_fn;
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -164,7 +163,8 @@ impl Restores {
 
     fn receive(&self, body: Body) -> Result<Backup, RestoreError> {
         let path = self.dir.join(UPLOAD);
-        let mut file = File::create(&path).map_err(FileError::new("can't create", &path))?;
+        let file = files::data_options().create(true).truncate(true).open(&path);
+        let mut file = file.map_err(FileError::new("can't create", &path))?;
         let free = free_space(&self.dir).map_err(FileError::new("can't determine the free disk space for", &path))?;
         // The backup is written twice, and a full disk would stop the server.
         let most = free / 3;

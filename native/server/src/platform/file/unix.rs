@@ -2,10 +2,10 @@
 
 use super::FileId;
 use std::ffi::OsStr;
-use std::fs::{DirBuilder, File, Metadata, OpenOptions};
+use std::fs::{DirBuilder, File, Metadata, OpenOptions, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
 pub use std::fs::rename;
@@ -32,6 +32,33 @@ pub fn with_mode(mode: u32) -> OpenOptions {
 /// Creates a directory and its parents, for their owner only.
 pub fn create_private_dir(dir: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(dir)
+}
+
+/// Creates a directory and its parents, for their owner and their group only.
+pub fn create_dirs(dir: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o750).create(dir)
+}
+
+/// Gives `file` the mode of `model`, and its group and owner if this user may do so.
+pub fn copy_access(model: &Metadata, file: &File) -> io::Result<()> {
+    // Only differences are set: some file systems refuse every change.
+    let own = file.metadata()?;
+    let mut mode = model.mode() & 0o777;
+    if own.gid() != model.gid() && fchown(file, None, Some(model.gid())).is_err() {
+        // Another group gets no more than everyone had.
+        mode &= 0o707 | ((mode & 0o007) << 3);
+    }
+    if own.mode() & 0o777 != mode {
+        file.set_permissions(Permissions::from_mode(mode))?;
+    }
+
+    if own.uid() != model.uid()
+        && let Err(error) = fchown(file, Some(model.uid()), None)
+    {
+        // Only root can give a file away.
+        tracing::debug!("a rewritten file can't keep its owner {}: {error}", model.uid());
+    }
+    Ok(())
 }
 
 /// The identity of an open file.

@@ -89,6 +89,13 @@ pub fn create_private_dir(dir: &Path) -> io::Result<()> {
     fs::create_dir_all(dir)
 }
 
+pub use create_private_dir as create_dirs;
+
+/// Windows has no modes: `file` keeps the permissions that it inherited from its directory.
+pub fn copy_access(_model: &Metadata, _file: &File) -> io::Result<()> {
+    Ok(())
+}
+
 /// The identity of an open file.
 pub fn id(file: &File) -> io::Result<FileId> {
     information(file).map(|file| FileId { device: file.volume_serial_number(), inode: file.file_index() })

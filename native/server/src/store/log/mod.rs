@@ -357,8 +357,7 @@ pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
 fn replace_by_copy(file: File, path: &Path, length: usize) -> Result<(), FileError> {
     // Apache's server takes every name that begins with "log" for a log.
     let beside = path.with_file_name("zebu.cut.tmp");
-    let copied = File::create(&beside).and_then(|mut copy| {
-        copy.set_permissions(file.metadata()?.permissions())?;
+    let copied = files::create_temporary(&beside, path).and_then(|mut copy| {
         io::copy(&mut file.take(length as u64), &mut copy)?;
         copy.sync_all()
     });
