@@ -1,7 +1,11 @@
 //! Prints lines for people. `println!` and `eprintln!` panic if nobody reads them any more, as after `| head`.
 
+use std::borrow::Cow;
 use std::fmt::Arguments;
-use std::io::{self, ErrorKind, Write as _};
+use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
+use tracing_subscriber::field::MakeExt as _;
+use tracing_subscriber::fmt::format::{FormatFields, debug_fn};
+use zebu_server::support::printable::{printable, printable_lines};
 
 /// Prints a line on standard output, as `println!` does. If the reader has stopped early, the program ends quietly.
 macro_rules! say {
@@ -37,6 +41,22 @@ pub fn try_line(text: Arguments<'_>) -> Result<bool, String> {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),
         Err(error) => Err(format!("can't write to standard output: {error}")),
     }
+}
+
+/// Data for standard output. A terminal gets no control codes; a pipe or a file gets the data as it is.
+pub fn for_stdout(data: &str) -> Cow<'_, str> {
+    if io::stdout().is_terminal() { printable_lines(data) } else { data.into() }
+}
+
+/// Escapes and limits every message of the log, since any of them may quote a client.
+pub fn log_fields() -> impl for<'w> FormatFields<'w> + Send + Sync {
+    let fields = debug_fn(|out, field, value| {
+        if field.name() != "message" {
+            write!(out, "{field}=")?;
+        }
+        out.write_str(&printable(&format!("{value:?}")))
+    });
+    fields.delimited(" ")
 }
 
 /// Prints a line on standard error.

@@ -55,6 +55,7 @@ pub fn start_log(filter: Option<&str>) -> Result<(), String> {
         format!("invalid log filter {wanted:?} ({e}); examples: info, debug, zebu=debug (set with --log or RUST_LOG)")
     })?;
     tracing_subscriber::fmt()
+        .fmt_fields(crate::output::log_fields())
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
         .with_ansi(user::enable_ansi(&io::stderr()))

@@ -3,6 +3,7 @@
 use crate::config_file::AuditTarget;
 use crate::platform::{self, file::FileId};
 use crate::support::files::FileError;
+use crate::support::printable::printable;
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -81,15 +82,7 @@ impl AuditLog {
 fn event(fields: &[(&str, &str)], result: AuditResult) -> String {
     let mut text = String::new();
     for (name, value) in fields {
-        text.extend([name, "="]);
-        for c in value.chars() {
-            if c.is_control() || matches!(c, '\\' | '\u{2028}' | '\u{2029}') {
-                text.extend(c.escape_default());
-            } else {
-                text.push(c);
-            }
-        }
-        text.push('\t');
+        text.extend([*name, "=", &printable(&value.replace('\\', r"\\")), "\t"]);
     }
     text + match result {
         AuditResult::Success => "result=success",

@@ -5,3 +5,4 @@ pub mod entropy;
 pub mod files;
 pub(crate) mod mailbox;
 pub(crate) mod memory_limit;
+pub mod printable;

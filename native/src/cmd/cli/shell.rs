@@ -8,7 +8,7 @@ use super::show;
 use super::table::{self, Name, Parsed, UsageError};
 use super::words::{self, Word};
 use crate::client::{Events, Incoming, Options};
-use crate::output::say_error;
+use crate::output::{for_stdout, say_error};
 use parking_lot::Mutex;
 use rustyline::error::ReadlineError;
 use rustyline::history::FileHistory;
@@ -261,7 +261,7 @@ impl Shell {
         tokio::spawn(async move {
             while let Some(Incoming::Event(event)) = events.recv().await {
                 if let Some(text) = event_text(&event, json).filter(|_| prints.load(Ordering::Relaxed)) {
-                    (printer.lock())(format!("{text}\n"));
+                    (printer.lock())(format!("{}\n", for_stdout(&text)));
                 }
             }
         });
@@ -346,7 +346,7 @@ fn event_text(event: &ClientEvent, json: bool) -> Option<String> {
 /// Writes a line to standard output. Ignores errors, since the reader may have closed the pipe (`| head`).
 fn say(text: &str) {
     let mut out = std::io::stdout().lock();
-    let _ = writeln!(out, "{text}").and_then(|()| out.flush());
+    let _ = writeln!(out, "{}", for_stdout(text)).and_then(|()| out.flush());
 }
 
 fn help(parsed: &Parsed) -> Result<Output, Failure> {

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use zebu_core::client::{ClientEvent, Ending, access};
 use zebu_core::wire::client::EventKind;
 use zebu_core::wire::record::{Acl, Stat};
+use zebu_server::support::printable::printable;
 
 /// A point in time as Java's `Date` writes it, in the local time zone.
 fn date(ms: i64, zone: &TimeZone) -> String {
@@ -95,7 +96,9 @@ pub fn list(names: &[String]) -> String {
 
 /// An ACL, two lines per entry as in zkCli.
 pub fn acl(list: &[Acl]) -> String {
-    let entry = |acl: &Acl| format!("'{},'{}\n: {}", acl.id.scheme, acl.id.id, access::letters(acl.perms));
+    let entry = |acl: &Acl| {
+        format!("'{},'{}\n: {}", printable(&acl.id.scheme), printable(&acl.id.id), access::letters(acl.perms))
+    };
     list.iter().map(entry).collect::<Vec<_>>().join("\n")
 }
 

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::id::Zxid;
 use zebu_server::support::files::FileError;
+use zebu_server::support::printable::printable_lines;
 
 /// The result of a command that could do its work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +85,7 @@ fn files_among(
 
 /// Writes a line of output. Returns `false` if the reader has closed the pipe (`| head`).
 fn line(out: &mut dyn Write, text: impl std::fmt::Display) -> Result<bool, Failed> {
-    match writeln!(out, "{text}") {
+    match writeln!(out, "{}", printable_lines(&text.to_string())) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
         Err(error) => Err(format!("can't write the output: {error}")),

@@ -9,6 +9,7 @@ use zebu_core::disk::txn_log::{LogEnd, LogRecord};
 use zebu_core::id::Zxid;
 use zebu_core::wire::record::Acl;
 use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_server::support::printable::printable;
 
 /// The most bytes of a znode's data in a line of text. JSON has all of them.
 const DATA_SHOWN: usize = 64;
@@ -38,7 +39,12 @@ pub fn data(data: Option<&[u8]>) -> String {
     }
 }
 
-/// An ACL as comma-separated entries.
+/// A path in quotes. A long one is shortened.
+pub fn quoted(path: &str) -> String {
+    printable(&format!("{path:?}")).into_owned()
+}
+
+/// An ACL as comma-separated entries. It is neither escaped nor shortened, so that it can be compared.
 pub fn acl(list: &[Acl]) -> String {
     list.iter().map(access::text).collect::<Vec<_>>().join(",")
 }
@@ -71,9 +77,10 @@ pub fn txn(txn: &Txn) -> String {
     format!("{zxid}  {time}  session {} cxid 0x{:x}  {}{digest}", head.session, head.cxid, body(&txn.body))
 }
 
+/// The members of a list are shortened one by one, so that none is missing.
 fn body(body: &TxnBody) -> String {
     let kind = kind(body);
-    match body {
+    let text = match body {
         TxnBody::Create { path, data: bytes, acl: list, ephemeral, .. } => {
             let ephemeral = if *ephemeral { " ephemeral" } else { "" };
             format!("{kind} {path:?} {}{ephemeral} acl {}", data(bytes.as_deref()), acl(list))
@@ -92,13 +99,17 @@ fn body(body: &TxnBody) -> String {
         TxnBody::Check { path, version } => format!("{kind} {path:?} version {version}"),
         TxnBody::CreateSession { timeout_ms } => format!("{kind} timeout {timeout_ms} ms"),
         TxnBody::CloseSession { paths: None } => kind.into(),
-        TxnBody::CloseSession { paths: Some(paths) } => format!("{kind} ephemerals {paths:?}"),
+        TxnBody::CloseSession { paths: Some(paths) } => {
+            let paths: Vec<_> = paths.iter().map(|path| quoted(path)).collect();
+            return format!("{kind} ephemerals [{}]", paths.join(", "));
+        }
         TxnBody::Error { code } => format!("{kind} {code}"),
         TxnBody::Multi { txns } => {
             let members: Vec<_> = txns.iter().map(self::body).collect();
-            format!("{kind} [{}]", members.join("; "))
+            return format!("{kind} [{}]", members.join("; "));
         }
-    }
+    };
+    printable(&text).into_owned()
 }
 
 /// A transaction and its position in the file, as JSON.

@@ -14,6 +14,7 @@ use zebu_server::store::inspect::{Folders, SnapshotFacts};
 use zebu_server::store::past_state::{Until, rebuild};
 use zebu_server::store::snapshots::write_tree;
 use zebu_server::support::files;
+use zebu_server::support::printable::printable;
 
 /// Print, check or compare snapshots of Zebu or Apache ZooKeeper, compressed or not.
 #[derive(Debug, clap::Args)]
@@ -140,7 +141,7 @@ fn dump(out: &mut dyn Write, path: &Path, json: bool) -> Result<CheckStatus, Fai
             let stat: Vec<_> =
                 show::persisted(&node.stored_stat()).into_iter().map(|(k, v)| format!("{k} {v}")).collect();
             let data = show::data(node.data_slice());
-            format!("{path:?} {data} acl {}  {}", show::acl(list), stat.join(" "))
+            format!("{} {data} acl {}  {}", show::quoted(path), printable(&show::acl(list)), stat.join(" "))
         };
         if !line(out, text)? {
             return Ok(CheckStatus::Ok);
@@ -222,12 +223,12 @@ fn diff(out: &mut dyn Write, one: &Path, other: &Path, json: bool) -> Result<Che
         let text = if json {
             json!({ "what": what, "field": field, "one": one, "other": other }).to_string()
         } else {
-            match (one, other) {
+            let what = printable(what);
+            match (one.as_deref().map(printable), other.as_deref().map(printable)) {
                 (Some(one), None) => format!("- {what} {one}"),
                 (None, Some(other)) => format!("+ {what} {other}"),
                 (one, other) => {
-                    let value = |side: &Option<String>| side.clone().unwrap_or_default();
-                    format!("~ {what} {field}: {} -> {}", value(one), value(other))
+                    format!("~ {what} {field}: {} -> {}", one.unwrap_or_default(), other.unwrap_or_default())
                 }
             }
         };

@@ -5,7 +5,7 @@ mod drive;
 
 use crate::client::Options;
 use crate::cmd::cli::access::Access;
-use crate::output::{say_error, try_line};
+use crate::output::{for_stdout, say_error, try_line};
 use child::Child;
 use drive::Drive;
 use std::process::ExitCode;
@@ -14,6 +14,7 @@ use zebu_core::client::{ClientState, ConnectString, Credential};
 use zebu_core::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
 use zebu_server::platform::signals::StopSignals;
 use zebu_server::platform::usage;
+use zebu_server::support::printable::printable;
 
 /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
 #[derive(Debug, clap::Args)]
@@ -228,19 +229,19 @@ impl Work {
     /// Prints an event. If the reader has stopped early, the recipe ends as after Ctrl-C, so that a lock is released.
     fn print(&mut self, event: &Event) -> Result<(), String> {
         if self.command.is_empty() {
-            let is_read = match event {
-                Event::Value { data: Some(data), .. } => try_line(format_args!("{}", String::from_utf8_lossy(data))),
-                Event::Named { id } => try_line(format_args!("{id}")),
-                Event::ItemAdded { item } => try_line(format_args!("{item}")),
-                Event::ItemTaken { item, data } => try_line(format_args!("{item}\t{}", String::from_utf8_lossy(data))),
-                Event::Members { names } => try_line(format_args!("{}", names.join(" "))),
-                other => try_line(format_args!("{} {other}", self.kind)),
-            }?;
-            if !is_read {
+            let text = match event {
+                Event::Value { data: Some(data), .. } => String::from_utf8_lossy(data).into_owned(),
+                Event::Named { id } => id.to_string(),
+                Event::ItemAdded { item } => item.clone(),
+                Event::ItemTaken { item, data } => format!("{item}\t{}", String::from_utf8_lossy(data)),
+                Event::Members { names } => names.join(" "),
+                other => format!("{} {}", self.kind, printable(&other.to_string())),
+            };
+            if !try_line(format_args!("{}", for_stdout(&text)))? {
                 self.code.get_or_insert(0);
             }
         } else if !matches!(event, Event::ItemTaken { .. } | Event::ItemRemoved { .. } | Event::Members { .. }) {
-            say_error!("{} {event}", self.kind);
+            say_error!("{} {}", self.kind, printable(&event.to_string()));
         }
         Ok(())
     }

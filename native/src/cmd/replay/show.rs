@@ -8,6 +8,7 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::time::Now;
 use zebu_core::tree::Tree;
 use zebu_server::recording::player::{Event, Report, State, time};
+use zebu_server::support::printable::printable;
 
 /// The most bytes that are shown of an input or an effect.
 const LINE_SHOWN: usize = 300;
@@ -17,7 +18,7 @@ const DATA_SHOWN: usize = 64;
 
 /// Prints the protocol's events. With `all`, prints inputs and the other effects too.
 pub fn event(number: u64, now: Now, event: &Event<'_>, all: bool) {
-    let line = |text: String| say!("{number:>9}  {}  {text}", time(now));
+    let line = |text: String| say!("{number:>9}  {}  {}", time(now), printable(&text));
     let effect = |effect: &Effect| match effect {
         Effect::Report(event) => line(event.to_string()),
         Effect::Halt(why) => line(format!("the server stops: {why}")),
@@ -141,6 +142,6 @@ pub fn tree(tree: &Tree) {
             0 => String::new(),
             session => format!("  session 0x{session:x}"),
         };
-        say!("{path}  {data}  version {}  mzxid {}{owner}", stat.version, hex(stat.mzxid));
+        say!("{}  {data}  version {}  mzxid {}{owner}", printable(path), stat.version, hex(stat.mzxid));
     }
 }

@@ -1,6 +1,7 @@
 //! JSON in the format of Apache's AdminServer (Jackson's pretty printer): spaces around colons, arrays on one line,
 //! fields in insertion order.
 
+use crate::support::printable::printable_lines;
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::ser::Formatter;
@@ -47,6 +48,10 @@ impl Jackson {
 }
 
 impl Formatter for Jackson {
+    fn write_string_fragment<W: ?Sized + Write>(&mut self, writer: &mut W, fragment: &str) -> io::Result<()> {
+        writer.write_all(printable_lines(fragment).as_bytes())
+    }
+
     fn begin_array<W: ?Sized + Write>(&mut self, writer: &mut W) -> io::Result<()> {
         writer.write_all(b"[")
     }

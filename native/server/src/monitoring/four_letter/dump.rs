@@ -4,6 +4,7 @@ use super::push::push;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::connections::{Connection, by_expiry};
 use crate::monitoring::introspection::sessions::{Expiries, Global, Sessions};
+use crate::support::printable::printable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use zebu_core::id::{ClientConnId, SessionId};
@@ -50,7 +51,7 @@ fn push_ephemerals(out: &mut String, ephemerals: &BTreeMap<SessionId, Vec<Arc<st
     push(out, format_args!("ephemeral nodes dump:\nSessions with Ephemerals ({}):\n", ephemerals.len()));
     for (session, paths) in ephemerals {
         push(out, format_args!("{session}:\n"));
-        paths.iter().for_each(|path| push(out, format_args!("\t{path}\n")));
+        paths.iter().for_each(|path| push(out, format_args!("\t{}\n", printable(path))));
     }
 }
 

@@ -3,6 +3,7 @@
 use super::push::push;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::version::version;
+use crate::support::printable::printable;
 use std::sync::Arc;
 use zebu_core::effect::Serving;
 use zebu_core::server::ReadStore as _;
@@ -15,7 +16,7 @@ pub async fn mntr(context: &Arc<ServerContext>, serving: &Serving) -> String {
     line("server_state", &context.mode(serving));
     context.peer_state(serving).into_iter().for_each(|state| line("peer_state", &state));
     for (name, number) in context.report().await.numbers() {
-        line(&name, &number);
+        line(&printable(&name), &number);
     }
     out
 }

@@ -2,6 +2,7 @@
 
 use super::push::push;
 use crate::monitoring::introspection::watches::WatchSummary;
+use crate::support::printable::printable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use zebu_core::id::SessionId;
@@ -17,7 +18,7 @@ pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
     let mut out = String::new();
     for (session, paths) in watches {
         push(&mut out, format_args!("{session}\n"));
-        paths.iter().for_each(|path| push(&mut out, format_args!("\t{path}\n")));
+        paths.iter().for_each(|path| push(&mut out, format_args!("\t{}\n", printable(path))));
     }
     out + "\n"
 }
@@ -26,7 +27,7 @@ pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
 pub fn by_path(watches: &[(Arc<str>, SessionId)]) -> String {
     let mut out = String::new();
     for of_path in watches.chunk_by(|one, next| one.0 == next.0) {
-        push(&mut out, format_args!("{}\n", of_path[0].0));
+        push(&mut out, format_args!("{}\n", printable(&of_path[0].0)));
         of_path.iter().for_each(|(_, session)| push(&mut out, format_args!("\t{session}\n")));
     }
     out + "\n"
