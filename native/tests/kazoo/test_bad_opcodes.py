@@ -80,7 +80,6 @@ def paths(*lists):
 UNREADABLE = {
     "nothing": b"",
     "half a length": b"\0\0",
-    "null for a path": NULL,
     "a negative length": i32(-7) + b"/a",
     "the longest length": i32(HUGE) + b"/a",
     "the lowest length": i32(-0x80000000) + b"/a",
@@ -142,6 +141,9 @@ def path_rows():
         yield "a path with NUL", opcode, text("/a\0b") + BEHIND_THE_PATH[opcode], BAD_ARGUMENTS
     yield "a path that is no text", SYNC, text(b"/\xff"), OK
     yield "no path at all", SYNC, text(""), OK
+    yield "null for a path", SYNC, NULL, OK
+    for opcode, rest in BEHIND_THE_PATH.items():
+        yield "null for a path", opcode, NULL + rest, BAD_ARGUMENTS if opcode in (SET_DATA, SET_ACL) else MARSHALLING
 
 
 def unreadable_rows():
@@ -200,7 +202,8 @@ def argument_rows():
     }.items():
         yield name, CREATE, create("/x", access), INVALID_ACL
         yield name, SET_ACL, text(THERE) + access + i32(-1), INVALID_ACL
-    yield "an access list of null strings", CREATE, create("/x", i32(1, 31) + NULL + NULL), MARSHALLING
+    yield "an access list of null strings", CREATE, create("/x", i32(1, 31) + NULL + NULL), INVALID_ACL
+    yield "an access list of null strings", SET_ACL, text(THERE) + i32(1, 31) + NULL + NULL + i32(-1), INVALID_ACL
     for version in (77, -2, HUGE, -0x80000000):
         yield f"version {version}", DELETE, text(THERE) + i32(version), BAD_VERSION
         yield f"version {version}", SET_DATA, text(THERE) + NULL + i32(version), BAD_VERSION
@@ -254,11 +257,11 @@ def connection_rows():
     yield "the servers' own", DELETE_CONTAINER, text("/container"), BAD_ARGUMENTS
     for scheme in ("world", "auth", "sasl", "super", "nobody", ""):
         yield f"scheme {scheme}", AUTH, i32(0) + text(scheme) + text("me:secret"), closed(AUTH_FAILED)
+    yield "a null scheme", AUTH, i32(0) + NULL + text("x"), closed(AUTH_FAILED)
     yield "no password", AUTH, i32(0) + text("digest") + NULL, closed(AUTH_FAILED)
     for name, body in {
         "nothing": b"",
         "half of it": i32(0) + text("digest"),
-        "a null scheme": i32(0) + NULL + text("x"),
         "a password beyond the frame": i32(0) + text("digest") + i32(500),
     }.items():
         yield name, AUTH, body, closed()

@@ -256,6 +256,11 @@ impl Reader {
         Ok(self.buf.get(from..self.at).map(text))
     }
 
+    /// A string for which null means empty. Some clients (kazoo) send every empty string as null.
+    pub(crate) fn ustring_or_empty(&mut self, what: &'static str) -> Result<String, DecodeError> {
+        Ok(self.opt_ustring(what)?.unwrap_or_default())
+    }
+
     /// A string that must not be null.
     pub fn ustring(&mut self, what: &'static str) -> Result<String, DecodeError> {
         let at = self.at;

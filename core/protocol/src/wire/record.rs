@@ -94,12 +94,12 @@ impl Id {
         out.put_ustring(&self.id);
     }
 
-    /// Decodes an identity. A null id counts as empty, because some clients (kazoo) send it for `auth:`.
+    /// Decodes an identity. A null scheme or id counts as empty.
     ///
     /// # Errors
-    /// If the data is incomplete or the scheme is null.
+    /// If the data is incomplete.
     pub fn decode(r: &mut Reader) -> Result<Id, DecodeError> {
-        Ok(Id { scheme: r.ustring("scheme")?, id: r.opt_ustring("id")?.unwrap_or_default() })
+        Ok(Id { scheme: r.ustring_or_empty("scheme")?, id: r.ustring_or_empty("id")? })
     }
 }
 

@@ -207,7 +207,8 @@ impl Request {
     /// paths and versions are not checked here.
     ///
     /// # Errors
-    /// If the body is not valid or has a null path: the answer is `ZkError::MarshallingError`. [`Fault::Unknown`] if
+    /// If the body is not valid or has a null path that Apache's server can't process:
+    /// the answer is `ZkError::MarshallingError`. [`Fault::Unknown`] if
     /// the opcode has no [`Request`]: the answer is `ZkError::Unimplemented`.
     pub fn decode(op: OpCode, body: Bytes) -> Result<Request, DecodeError> {
         Request::read(op, &mut Reader::new(body))
@@ -226,23 +227,27 @@ impl Request {
             OpCode::Delete => Request::Delete { path: r.ustring("path")?, version: r.int("version")? },
             OpCode::Exists => Request::Exists { path: r.ustring("path")?, watch: r.boolean("watch")? },
             OpCode::GetData => Request::GetData { path: r.ustring("path")?, watch: r.boolean("watch")? },
-            OpCode::SetData => {
-                Request::SetData { path: r.ustring("path")?, data: r.buffer("data")?, version: r.int("version")? }
-            }
+            OpCode::SetData => Request::SetData {
+                path: r.ustring_or_empty("path")?,
+                data: r.buffer("data")?,
+                version: r.int("version")?,
+            },
             OpCode::GetAcl => Request::GetAcl { path: r.ustring("path")? },
-            OpCode::SetAcl => {
-                Request::SetAcl { path: r.ustring("path")?, acl: Acl::decode_list(r)?, version: r.int("version")? }
-            }
+            OpCode::SetAcl => Request::SetAcl {
+                path: r.ustring_or_empty("path")?,
+                acl: Acl::decode_list(r)?,
+                version: r.int("version")?,
+            },
             OpCode::GetChildren => Request::GetChildren { path: r.ustring("path")?, watch: r.boolean("watch")? },
-            OpCode::Sync => Request::Sync { path: r.ustring("path")? },
+            OpCode::Sync => Request::Sync { path: r.ustring_or_empty("path")? },
             OpCode::Ping => Request::Ping,
             OpCode::GetChildren2 => Request::GetChildren2 { path: r.ustring("path")?, watch: r.boolean("watch")? },
-            OpCode::Check => Request::Check { path: r.ustring("path")?, version: r.int("version")? },
+            OpCode::Check => Request::Check { path: r.ustring_or_empty("path")?, version: r.int("version")? },
             OpCode::Multi => Request::Multi { ops: members(r, may_be_in_multi, "a write")? },
             OpCode::MultiRead => Request::MultiRead { ops: members(r, may_be_in_multi_read, "a read")? },
             OpCode::Auth => {
                 r.int("auth type")?;
-                Request::Auth { scheme: r.ustring("scheme")?, auth: r.buffer("auth")? }
+                Request::Auth { scheme: r.ustring_or_empty("scheme")?, auth: r.buffer("auth")? }
             }
             OpCode::SetWatches => Request::SetWatches {
                 relative: r.zxid("relativeZxid")?,
