@@ -1,12 +1,16 @@
 """Settings of an Apache installation: `zebu migrate check`, java.env, relative paths, and ports by role."""
 
+import base64
+import hashlib
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import tempfile
 import unittest
+import urllib.request
 
 from certificates import Authority
 from cryptography.x509.oid import NameOID
@@ -60,6 +64,40 @@ class Folder(unittest.TestCase):
         log = self.server.log.read_text()
         self.assertIn("settings from java.env: -Dzookeeper.DigestAuthenticationProvider.superDigest=***", log)
         self.assertNotIn(SUPER, log)
+
+    def test_a_jaas_file_of_kafka_with_properties(self):
+        module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+        server = "Server { " + module + ' user_a="${pw}\\62${zookeeper.more}" user_b="${user.name}"; };'
+        (self.conf / "jaas").write_text(server + 'Unused { x required a="${unknown}"; };')
+        (self.conf / "java.env").write_text("JVMFLAGS=-Djava.security.auth.login.config==$ZOOBINDIR/../conf/jaas")
+        self.configure("more=hidden3", "ssl.keyStore.location=")
+        code, output = zebu("migrate", "check", self.conf)
+        self.assertEqual((code, "-Dpw=VALUE" in output), (1, True), output)
+
+        self.serves(self.serve(self.conf, "-Dpw=hidden1"))
+        password = self.folder / "password"
+        login = ["cli", "-s", self.server.address, "--sasl-user", "a", "--sasl-password-file", password, "ls", "/"]
+        for text, works in [("hidden12hidden3", True), ("${pw}", False)]:
+            password.write_text(text)
+            self.assertEqual(zebu(*login)[0] == 0, works)
+        self.assertNotIn("hidden", self.server.log.read_text())
+
+    def test_free_ports_sha3_and_the_largest_buffer(self):
+        admin = ["admin.enableServer=true", "admin.serverAddress=127.0.0.1", "admin.serverPort=0"]
+        self.configure("clientPort=0", "DigestAuthenticationProvider.digestAlg=SHA3-256", *admin)
+        self.serve(self.conf, "-Djute.maxbuffer=0x7fffffff")
+        wait_for("the AdminServer listens", lambda: "/commands" in self.server.log.read_text())
+        url = re.search(r"http://\S+/commands", self.server.log.read_text())[0]
+        address = re.search(r"listening for clients on (\S+)", self.server.log.read_text())[1]
+
+        cli, digest = ["cli", "-s", address], base64.b64encode(hashlib.sha3_256(b"ann:pw").digest()).decode()
+        self.assertEqual(zebu(*cli, "setAcl", "/", f"digest:ann:{digest}:cdrwa")[0], 0)
+        self.assertEqual([zebu(*cli, "--auth", f"digest:ann:{word}", "ls", "/")[0] for word in ("pw", "no")], [0, 1])
+        with urllib.request.urlopen(f"{url}/configuration", timeout=PATIENCE) as answer:
+            self.assertEqual(f"127.0.0.1:{json.load(answer)['client_port']}", address)
+        snapshot = urllib.request.Request(f"{url}/snapshot", headers={"Authorization": "digest ann:pw"})
+        with urllib.request.urlopen(snapshot, timeout=PATIENCE) as answer:
+            self.assertIn(digest.encode(), answer.read())
 
     def test_check_and_serve_agree(self):
         (self.conf / "java.env").write_text('JVMFLAGS="-Xmx1g\n-Dzookeeper.snapCount=9\n-Dzookeeper.oraclePath=x"\n')

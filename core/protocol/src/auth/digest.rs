@@ -1,15 +1,12 @@
 //! The scheme `digest`: a user with a hash of name and password. The client sends both in plain text.
 
-use super::{identity, superuser};
+use super::{DigestHash, identity, superuser};
 use crate::config::{AccessRules, DigestAlgorithm};
 use crate::wire::record::Id;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use base64ct::{Base64, Encoding as _};
-use md5::Md5;
-use sha1::{Digest, Sha1};
-use sha2::{Sha224, Sha256, Sha384, Sha512};
 
 /// The id of `user:password`: the user, and the hash of the whole in Base64. A text without a colon is its own user.
 ///
@@ -18,25 +15,19 @@ use sha2::{Sha224, Sha256, Sha384, Sha512};
 /// assert_eq!(id_of(DigestAlgorithm::Sha1, "user1:12345"), "user1:+owfoSBn/am19roBPzR1/MfCblE=");
 /// ```
 pub fn id_of(algorithm: DigestAlgorithm, user_and_password: &str) -> String {
-    fn hash<D: Digest>(text: &str) -> Vec<u8> {
-        D::digest(text.as_bytes()).to_vec()
-    }
-    let hash = match algorithm {
-        DigestAlgorithm::Md5 => hash::<Md5>(user_and_password),
-        DigestAlgorithm::Sha1 => hash::<Sha1>(user_and_password),
-        DigestAlgorithm::Sha224 => hash::<Sha224>(user_and_password),
-        DigestAlgorithm::Sha256 => hash::<Sha256>(user_and_password),
-        DigestAlgorithm::Sha384 => hash::<Sha384>(user_and_password),
-        DigestAlgorithm::Sha512 => hash::<Sha512>(user_and_password),
-    };
+    hashed_id(algorithm.into(), user_and_password)
+}
+
+fn hashed_id(hash: DigestHash, user_and_password: &str) -> String {
+    let hash = hash.of(user_and_password);
     let user = user_and_password.split(':').next().unwrap_or_default();
     format!("{user}:{}", Base64::encode_string(&hash))
 }
 
 /// The identities that a packet proves. Every text is a valid user, and one may be the superuser. Bytes that are not
 /// UTF-8 count as U+FFFD, as in Java.
-pub(super) fn authenticate(rules: &AccessRules, algorithm: DigestAlgorithm, packet: &[u8]) -> Option<Vec<Id>> {
-    let id = id_of(algorithm, &String::from_utf8_lossy(packet));
+pub(super) fn authenticate(rules: &AccessRules, hash: DigestHash, packet: &[u8]) -> Option<Vec<Id>> {
+    let id = hashed_id(hash, &String::from_utf8_lossy(packet));
     let mut ids = Vec::new();
     if rules.super_digest.as_ref() == Some(&id) {
         ids.push(superuser(""));
@@ -75,7 +66,8 @@ mod tests {
     fn packets_prove_identities() {
         let super_digest = Some("super:xQJmxLMiHGwaqBvst5y6rkB6HQs=".into());
         let rules = AccessRules { super_digest, ..AccessRules::default() };
-        let shown = |packet: &[u8]| authenticate(&rules, DigestAlgorithm::Sha1, packet).expect("anything is somebody");
+        let shown =
+            |packet: &[u8]| authenticate(&rules, DigestAlgorithm::Sha1.into(), packet).expect("anything is somebody");
         let digest = |text| identity("digest", &id_of(DigestAlgorithm::Sha1, text));
         assert_eq!(shown(b"super:admin"), [superuser(""), digest("super:admin")]);
         for (packet, text) in [(&b"nocolon"[..], "nocolon"), (b"a:b:c", "a:b:c"), (b"", ""), (b"\xff:p", "\u{fffd}:p")]

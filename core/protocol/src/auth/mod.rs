@@ -5,6 +5,7 @@
 
 mod acl_cache;
 pub mod digest;
+mod digest_hash;
 pub mod digest_md5;
 pub mod ip;
 mod renamed;
@@ -12,6 +13,7 @@ pub mod sasl;
 pub mod x509;
 
 pub use acl_cache::AclCache;
+pub use digest_hash::DigestHash;
 #[doc(hidden)]
 pub use renamed::*;
 
@@ -35,10 +37,24 @@ pub const MAX_IDS: usize = 64 << 10;
 /// The identities that an auth packet proves. `ids` are those that the connection already has. `None` if the packet
 /// proves nothing, so the connection must be closed.
 pub fn authenticate(rules: &AccessRules, scheme: &str, packet: Option<&[u8]>, ids: &[Id]) -> Option<Vec<Id>> {
+    authenticate_with(rules, None, scheme, packet, ids)
+}
+
+/// Like [`authenticate`], but a `hash` replaces the algorithm in [`AccessRules::digest`].
+pub fn authenticate_with(
+    rules: &AccessRules,
+    hash: Option<DigestHash>,
+    scheme: &str,
+    packet: Option<&[u8]>,
+    ids: &[Id],
+) -> Option<Vec<Id>> {
     match scheme {
         // The address is known from the connection itself.
         "ip" => Some(Vec::new()),
-        "digest" => digest::authenticate(rules, rules.digest?, packet?),
+        "digest" => {
+            let algorithm = rules.digest?;
+            digest::authenticate(rules, hash.unwrap_or_else(|| algorithm.into()), packet?)
+        }
         // The certificate is also known from the connection.
         "x509" if rules.x509 && ids.iter().any(|id| id.scheme == "x509") => Some(Vec::new()),
         _ => None,

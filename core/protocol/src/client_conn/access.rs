@@ -60,7 +60,7 @@ impl ClientConn {
                 out,
             );
         }
-        let kept = match auth::authenticate(&self.rules, &scheme, auth.as_deref(), &self.auth) {
+        let kept = match auth::authenticate_with(&self.rules, self.digest_hash, &scheme, auth.as_deref(), &self.auth) {
             Some(ids) => self.keep(ids, out).map_err(|too_many| too_many.to_string()),
             None => Err(format!("authentication with scheme {scheme:?} failed")),
         };

@@ -74,6 +74,7 @@ pub enum ClientConnEffect {
 pub struct ClientConn {
     id: ClientConnId,
     rules: Arc<AccessRules>,
+    digest_hash: Option<auth::DigestHash>,
     auth: Vec<Id>,
     /// The SASL exchange, if SASL is enabled.
     sasl: Option<Box<digest_md5::Server>>,
@@ -113,6 +114,7 @@ impl ClientConn {
         ClientConn {
             id,
             rules: Arc::default(),
+            digest_hash: None,
             auth: vec![Id { scheme: "ip".into(), id: remote_ip.into() }],
             sasl: None,
             state: State::New,
@@ -132,6 +134,12 @@ impl ClientConn {
     #[deprecated(note = "renamed to `with_rules`")]
     pub fn under(self, rules: Arc<AccessRules>) -> ClientConn {
         self.with_rules(rules)
+    }
+
+    /// Sets a hash function that replaces the algorithm in [`AccessRules::digest`].
+    pub fn with_digest_hash(mut self, hash: Option<auth::DigestHash>) -> ClientConn {
+        self.digest_hash = hash;
+        self
     }
 
     /// Enables SASL. `nonce` is random and must not be reused. SASL also needs users in the rules of access.

@@ -52,7 +52,7 @@ pub struct MetricsHttps {
 /// A value is wrong, or a store is missing.
 pub fn metrics(file: &Path, keys: &mut Keys<'_>) -> Result<Option<MetricsHttps>, ConfigError> {
     let given = TlsKeys::read(file, keys, Scope::Metrics)?;
-    let Some(port) = keys.number("metricsProvider.httpsPort", 1..=i64::from(u16::MAX))? else { return Ok(None) };
+    let Some(port) = keys.port("metricsProvider.httpsPort")? else { return Ok(None) };
     let with_http = keys.find("metricsProvider.httpPort").is_some();
-    Ok(Some(MetricsHttps { port: port as u16, with_http, tls: given.complete(keys)? }))
+    Ok(Some(MetricsHttps { port, with_http, tls: given.complete(keys)? }))
 }

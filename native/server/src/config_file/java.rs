@@ -6,7 +6,7 @@ use super::origin::Origin;
 use super::shell::{Shell, Word};
 use super::text;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Apache's start script turns this variable into `-Dzookeeper.datadir.autocreate=false`.
 const NO_AUTOCREATE: &str = "ZOO_DATADIR_AUTOCREATE_DISABLE";
@@ -70,6 +70,11 @@ impl JavaSettings {
     fn read_scripts(&mut self, zoo_cfg: &Path, mut environment: BTreeMap<String, String>) -> Result<(), ConfigError> {
         let folder = zoo_cfg.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
         environment.insert("ZOOCFGDIR".into(), folder.display().to_string());
+        if let Some(bin) = bin_dir(folder) {
+            let prefix =
+                format!("{}/..", environment.entry("ZOOBINDIR".into()).or_insert_with(|| bin.display().to_string()));
+            environment.entry("ZOOKEEPER_PREFIX".into()).or_insert(prefix);
+        }
         let mut shell = Shell::new(&environment);
         // Java itself reads these two before its command line, and _JAVA_OPTIONS after it.
         let mut lists = vec!["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
@@ -151,6 +156,15 @@ impl JavaSettings {
         };
         self.findings.push(Finding::new(origin, setting, verdict, reason));
     }
+}
+
+/// The directory of Apache's start scripts, if `folder` is laid out as in Apache's archive.
+fn bin_dir(folder: &Path) -> Option<PathBuf> {
+    let folder = std::path::absolute(folder).ok()?;
+    let bin = folder.with_file_name("bin");
+    let is_archive = folder.ends_with("conf") || bin.join("zkEnv.sh").exists();
+    // `$ZOOBINDIR/../conf` must still lead there after Apache's programs are removed.
+    is_archive.then(|| if bin.is_dir() { bin } else { folder })
 }
 
 fn with_hint(mut error: ConfigError) -> ConfigError {

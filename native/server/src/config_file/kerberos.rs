@@ -36,7 +36,7 @@ pub struct KerberosCfg {
 pub fn read(file: &Path, keys: &mut Keys<'_>) -> Result<Option<KerberosCfg>, ConfigError> {
     let Some(jaas) = security::jaas_file(keys)? else { return Ok(None) };
     let section = keys.find("sasl.serverconfig").map_or("Server", |entry| &entry.value);
-    let Some(module) = jaas::kerberos(&jaas, section)? else { return Ok(None) };
+    let Some(module) = jaas::kerberos(&jaas, section, &keys.properties)? else { return Ok(None) };
     let refused = |what: &str| {
         let (key, value) = (section.into(), module.class.clone());
         ConfigError::Unsupported { file: jaas.clone(), line: module.line, key, value, what: what.into() }

@@ -3,6 +3,7 @@
 use super::error::ConfigError;
 use super::mistakes;
 use super::properties::Entry;
+use super::system_properties::SystemProperties;
 use super::usage::Usage;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -39,12 +40,14 @@ pub struct Keys<'a> {
     entries: &'a [Entry],
     implied: &'a [Entry],
     usage: Usage,
+    /// The values for `${name}` in the JAAS file and its path.
+    pub properties: SystemProperties,
 }
 
 impl<'a> Keys<'a> {
     /// The entries of `file`, none of them read yet.
     pub fn new(file: &'a Path, entries: &'a [Entry]) -> Keys<'a> {
-        Keys { file, entries, implied: &[], usage: Usage::default() }
+        Keys { file, entries, implied: &[], usage: Usage::default(), properties: SystemProperties::default() }
     }
 
     /// Records in `usage` which keys are read.
@@ -121,7 +124,7 @@ impl<'a> Keys<'a> {
     /// An integer in the range `allowed`, in decimal, or in hexadecimal after `0x`.
     pub fn number(&mut self, key: &str, allowed: RangeInclusive<i64>) -> Result<Option<i64>, ConfigError> {
         let Some(entry) = self.find(key) else { return Ok(None) };
-        let number = match entry.value.strip_prefix("0x") {
+        let number = match entry.value.strip_prefix("0x").or_else(|| entry.value.strip_prefix("0X")) {
             Some(hex) => i64::from_str_radix(hex, 16),
             None => entry.value.parse(),
         };
@@ -131,6 +134,15 @@ impl<'a> Keys<'a> {
                 Err(self.wrong(entry, format_args!("a whole number from {} to {}", allowed.start(), allowed.end())))
             }
         }
+    }
+
+    /// A port to listen on. With 0, the system chooses one.
+    pub fn port(&mut self, key: &str) -> Result<Option<u16>, ConfigError> {
+        let port = self.number(key, 0..=i64::from(u16::MAX))?.map(|port| port as u16);
+        if let (Some(0), Some(entry)) = (port, self.find(key)) {
+            self.note(entry, "0 does not turn the port off; it lets the server choose one, which the log names");
+        }
+        Ok(port)
     }
 
     /// A floating-point number.

@@ -4,6 +4,7 @@ use super::error::ConfigError;
 use super::keys::{Keys, MILLIS, millis};
 use crate::support::memory_limit::usable_memory;
 use std::time::Duration;
+use zebu_core::wire::jute::MAX_FRAME;
 
 /// The limits for clients.
 #[derive(Clone, Debug, PartialEq)]
@@ -77,6 +78,16 @@ pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, Config
         },
         connects: tokens(keys)?,
     })
+}
+
+/// `jute.maxbuffer`. Operators set it to Java's largest number to mean "no limit".
+pub fn max_buffer(keys: &mut Keys<'_>) -> Result<usize, ConfigError> {
+    const MOST: usize = 1 << 30;
+    let bytes = keys.number("jute.maxbuffer", 1024..=i64::from(i32::MAX))?.map_or(MAX_FRAME, |bytes| bytes as usize);
+    if let Some(entry) = keys.find("jute.maxbuffer").filter(|_| bytes > MOST) {
+        keys.note(entry, format_args!("Zebu accepts requests of up to 1 GiB; using {MOST} instead"));
+    }
+    Ok(bytes.min(MOST))
 }
 
 fn tokens(keys: &mut Keys<'_>) -> Result<TokenRules, ConfigError> {

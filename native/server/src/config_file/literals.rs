@@ -21,7 +21,8 @@ pub fn check(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigError> {
         // Apache's server takes a path literally, so the data may really be in a directory with such a name.
         let Some(entry) = keys.find(key).filter(|entry| !Path::new(&entry.value).exists()) else { continue };
         let is_subject = key.starts_with("X509") && entry.value.starts_with(char::is_alphanumeric);
-        if !is_subject && mistakes::in_value(&entry.value).is_some() {
+        let is_expanded = key.starts_with("java.") && entry.value.contains("${");
+        if !is_subject && !is_expanded && mistakes::in_value(&entry.value).is_some() {
             return Err(keys.wrong(entry, "a literal value"));
         }
         if !DIRECTORIES.contains(&key) || entry.value.is_empty() {

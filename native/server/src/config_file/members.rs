@@ -127,7 +127,9 @@ fn client_address(text: &str) -> Option<(Option<String>, u16)> {
 /// `secureClientPort` is another port.
 pub fn secure_entries(keys: &mut Keys<'_>, own: Option<&ServerLine>) -> Result<Vec<Entry>, ConfigError> {
     let Some((host, own_port)) = own.and_then(|own| own.secure.as_ref()) else { return Ok(Vec::new()) };
-    if let Some(entry) = keys.find("secureClientPort").filter(|entry| port(&entry.value) != Some(*own_port)) {
+    if let Some(entry) =
+        keys.find("secureClientPort").filter(|entry| entry.value != "0" && port(&entry.value) != Some(*own_port))
+    {
         return Err(keys.wrong(entry, format_args!("{own_port}, as in the server.N line of this server")));
     }
     let entry = |key: &str, value| Entry { line: 0, key: key.into(), value };

@@ -32,6 +32,7 @@ mod service;
 mod settings;
 mod shell;
 mod storage;
+mod system_properties;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -44,7 +45,7 @@ mod zoo_cfg;
 pub use error::ConfigError;
 pub use finding::{Finding, Verdict};
 pub use jaas::{login, users_in};
-pub use java::JavaArgs;
+pub use java::{JavaArgs, JavaSettings};
 pub use kerberos::KerberosCfg;
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{LARGEST_ID, ServerLine, bracketed};
@@ -69,12 +70,13 @@ impl ZooCfg {
     pub fn review(path: &Path, args: &JavaArgs) -> Result<Review<ZooCfg>, ConfigError> {
         let file = if path.is_dir() { path.join("zoo.cfg") } else { path.into() };
         let bytes = fs::read(&file).map_err(|error| ConfigError::Unreadable { file: file.clone(), error })?;
-        ZooCfg::review_bytes(&file, &bytes, java::JavaSettings::read(&file, args, java::environment())?)
+        ZooCfg::review_bytes(&file, &bytes, JavaSettings::read(&file, args, java::environment())?)
     }
 
-    fn review_bytes(file: &Path, bytes: &[u8], java: java::JavaSettings) -> Result<Review<ZooCfg>, ConfigError> {
+    fn review_bytes(file: &Path, bytes: &[u8], java: JavaSettings) -> Result<Review<ZooCfg>, ConfigError> {
         let entries = properties::parse(file, bytes)?;
-        Ok(review::run(file, entries, java, |entries, usage, id| parse::parse(file, &entries, usage, id)))
+        let properties = system_properties::SystemProperties::new(&java.properties, &entries);
+        Ok(review::run(file, entries, java, |entries, usage, id| parse::parse(file, &entries, &properties, usage, id)))
     }
 
     /// Reads `file` without Java settings. All warnings are in the remarks.
@@ -84,7 +86,7 @@ impl ZooCfg {
     }
 
     fn from_bytes(file: &Path, bytes: &[u8]) -> Result<ZooCfg, ConfigError> {
-        let review = ZooCfg::review_bytes(file, bytes, java::JavaSettings::default())?;
+        let review = ZooCfg::review_bytes(file, bytes, JavaSettings::default())?;
         let mut cfg = review.result?;
         cfg.remarks.extend(warnings(file, &review.findings));
         Ok(cfg)

@@ -69,7 +69,7 @@ pub fn admin(keys: &mut Keys<'_>) -> Result<Option<Admin>, ConfigError> {
     let interval = keys.number("admin.rateLimiterIntervalInMS", 0..=i64::from(i32::MAX))?.unwrap_or(300_000);
     let admin = Admin {
         host: keys.host("admin.serverAddress")?.unwrap_or_else(|| Some("127.0.0.1".into())),
-        port: keys.number("admin.serverPort", 1..=i64::from(u16::MAX))?.unwrap_or(8080) as u16,
+        port: keys.port("admin.serverPort")?.unwrap_or(8080),
         base,
         idle: millis(keys.number("admin.idleTimeout", MILLIS)?.unwrap_or(30_000)),
         snapshots: keys.flag("admin.snapshot.enabled", true)?,
@@ -97,7 +97,7 @@ pub fn prometheus(keys: &mut Keys<'_>) -> Result<Option<Prometheus>, ConfigError
     keys.flag("metricsProvider.exportJvmInfo", true)?;
     let prometheus = Prometheus {
         host: keys.host("metricsProvider.httpHost")?.flatten(),
-        port: keys.number("metricsProvider.httpPort", 1..=i64::from(u16::MAX))?.unwrap_or(7000) as u16,
+        port: keys.port("metricsProvider.httpPort")?.unwrap_or(7000),
     };
     Ok(asked.then_some(prometheus))
 }

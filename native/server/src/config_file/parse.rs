@@ -6,6 +6,7 @@ use super::keys::{Keys, one_host};
 use super::members::{self, IdSource};
 use super::membership::InitialMembers;
 use super::properties::{self, Entry};
+use super::system_properties::SystemProperties;
 use super::usage::Usage;
 use super::zoo_cfg::ZooCfg;
 use super::{
@@ -37,8 +38,15 @@ pub const ONLY: &[(&str, &[&str], &str)] = &[
 ];
 
 /// Reads all settings, and returns the first error.
-pub fn parse(file: &Path, entries: &[Entry], usage: &Usage, id_source: IdSource) -> Result<ZooCfg, ConfigError> {
+pub fn parse(
+    file: &Path,
+    entries: &[Entry],
+    properties: &SystemProperties,
+    usage: &Usage,
+    id_source: IdSource,
+) -> Result<ZooCfg, ConfigError> {
     let (keys, mut remarks) = (&mut Keys::new(file, entries).recorded_in(usage), Vec::new());
+    keys.properties = properties.recorded_in(usage);
     literals::check(file, keys)?;
     refuse_unsupported(file, keys)?;
 
@@ -55,7 +63,7 @@ pub fn parse(file: &Path, entries: &[Entry], usage: &Usage, id_source: IdSource)
     let timeouts = timeouts::read(keys, standalone)?;
     keys.word("electionAlg", &["3"])?;
     let voters = servers.values().filter(|s| s.kind == MemberKind::Participant).count();
-    let max_buffer = keys.number("jute.maxbuffer", 1024..=1 << 30)?.unwrap_or(0xf_ffff) as usize;
+    let max_buffer = limits::max_buffer(keys)?;
     let secure = tls::secure(file, keys)?;
     if client_port.is_none() && secure.as_ref().is_none_or(|secure| secure.port.is_none()) {
         remarks.push(without_client_port(keys, standalone)?);
@@ -87,14 +95,15 @@ pub fn parse(file: &Path, entries: &[Entry], usage: &Usage, id_source: IdSource)
         admin: observation::admin(keys)?,
         prometheus: observation::prometheus(keys)?,
         recording: recording::settings(file, keys)?,
-        shown: observation::shown(entries),
-        properties: observation::as_properties(entries),
+        shown: String::new(),
+        properties: Vec::new(),
         busy_poll: keys.flag("busyPoll", false)?,
         client_threads: operation::client_threads(keys)?,
         limits: limits::limits(keys, voters)?,
         bind_retries: Some(keys.count("electionPortBindRetry", 0, 3)?.unwrap_or(3)).filter(|n| *n > 0),
         service: service::rules(keys, id, max_buffer)?,
         access: Arc::new(security::access(file, keys, secure.is_some(), &mut remarks)?),
+        digest_hash: security::digest_hash(keys)?,
         kerberos: kerberos::read(file, keys)?,
         secure,
         quorum_security: quorum_security::read(file, keys, &mut remarks)?,
@@ -103,9 +112,17 @@ pub fn parse(file: &Path, entries: &[Entry], usage: &Usage, id_source: IdSource)
         remarks,
     };
 
+    show_entries(&mut cfg, entries, usage);
     check_observer_port(&cfg, keys)?;
     add_remarks(&mut cfg, keys, voters);
     Ok(cfg)
+}
+
+/// Lists the entries for monitoring. Those that the JAAS file uses are left out, since they may be passwords.
+fn show_entries(cfg: &mut ZooCfg, entries: &[Entry], usage: &Usage) {
+    let public: Vec<Entry> = entries.iter().filter(|entry| !usage.is_expanded(entry)).cloned().collect();
+    cfg.shown = observation::shown(&public);
+    cfg.properties = observation::as_properties(&public);
 }
 
 fn directories(keys: &mut Keys<'_>) -> Result<(PathBuf, PathBuf), ConfigError> {
@@ -182,7 +199,7 @@ fn client_address(
     keys: &mut Keys<'_>,
     in_line: Option<(Option<String>, u16)>,
 ) -> Result<(Option<String>, Option<u16>), ConfigError> {
-    let port = keys.number("clientPort", 1..=i64::from(u16::MAX))?.map(|p| p as u16);
+    let port = keys.port("clientPort")?;
     let given = keys.host("clientPortAddress")?;
     let has_host = given.is_some();
     let host = given.flatten();
@@ -190,7 +207,7 @@ fn client_address(
     match (port, in_line) {
         (None, None) if has_host => Err(keys.missing("clientPort", "it is required when clientPortAddress is set")),
         (port, None) => Ok((host, port)),
-        (None, Some((line_host, port))) => Ok((one(line_host).or(host), Some(port))),
+        (None | Some(0), Some((line_host, port))) => Ok((one(line_host).or(host), Some(port))),
         (Some(port), Some((line_host, line_port))) if port == line_port => Ok((one(line_host).or(host), Some(port))),
         (Some(_), Some((_, line_port))) => {
             let entry = keys.find("clientPort").cloned();

@@ -74,12 +74,14 @@ fn sasl(file: &Path, keys: &mut Keys<'_>) -> Result<Option<QuorumSasl>, ConfigEr
         let what = "quorum.auth.enableSasl requires it; set it to the path of a JAAS file";
         keys.missing("java.security.auth.login.config", what)
     })?;
-    let users = jaas::users(&jaas, server)?.filter(|users| !users.is_empty()).ok_or_else(|| ConfigError::Missing {
-        file: jaas.clone(),
-        key: format!("a user in the section {server}"),
-        what: format!("quorum.auth.enableSasl requires {server} {{ … user_NAME=\"PASSWORD\"; }};"),
+    let users = jaas::users(&jaas, server, &keys.properties)?.filter(|users| !users.is_empty()).ok_or_else(|| {
+        ConfigError::Missing {
+            file: jaas.clone(),
+            key: format!("a user in the section {server}"),
+            what: format!("quorum.auth.enableSasl requires {server} {{ … user_NAME=\"PASSWORD\"; }};"),
+        }
     })?;
     security::refuse_fips(file, keys)?;
-    let login = logs_in.then(|| jaas::login(&jaas, learner)).transpose()?;
+    let login = logs_in.then(|| jaas::login_with(&jaas, learner, &keys.properties)).transpose()?;
     Ok(Some(QuorumSasl { users, login: login.map(|(user, password)| SaslUser { user, password }), required }))
 }

@@ -5,6 +5,7 @@
 use super::apache_keys;
 use super::error::ConfigError;
 use super::finding::{Finding, Verdict};
+use super::jaas;
 use super::java::{IGNORE_HINT, JavaSettings};
 use super::keys::{bare, needs_exact_case};
 use super::members::IdSource;
@@ -141,7 +142,7 @@ impl Run<'_> {
             if file == self.file {
                 line == Some(entry.line) && (entry.is_in_file() || key == Some(setting.key()))
             } else {
-                !entry.value.is_empty() && file.ends_with(entry.value.trim_start_matches("file:"))
+                !entry.value.is_empty() && file.ends_with(jaas::path(&entry.value))
             }
         })
     }
@@ -179,6 +180,9 @@ impl Run<'_> {
         let known = usage.spelling(key);
         let (verdict, reason) = match (&setting.state, known.as_deref()) {
             (State::Decided(verdict, reason), _) => (*verdict, reason.clone()),
+            (_, None) if usage.is_expanded(&setting.entry) => {
+                (Verdict::Supported, "the JAAS configuration uses it".into())
+            }
             (State::Foreign, Some(known)) => {
                 let prefix = if apache_keys::has_no_prefix(known) { "" } else { "zookeeper." };
                 (Verdict::Ignored, format!("the property must be named {prefix}{known}, as in Apache ZooKeeper"))

@@ -37,6 +37,13 @@ fn ignored_limits_are_logged_with_an_alternative() {
 }
 
 #[test]
+fn many_copies_of_a_long_value_are_not_kept() {
+    let copies = format!("A={}\n{}", "x".repeat(60_000), "B=$A\n".repeat(80));
+    let error = with_script("", &format!("{copies}C=7\nJVMFLAGS=-Dzookeeper.snapCount=$C")).expect_err("too much");
+    assert!(error.to_string().contains("only a shell can compute"), "{error}");
+}
+
+#[test]
 fn scripts_give_the_value_that_a_shell_would() {
     // % stands for the start of the option.
     for script in [

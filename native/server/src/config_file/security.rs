@@ -7,10 +7,13 @@ use super::properties::Entry;
 use super::tls::unsupported;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use zebu_core::auth::DigestHash;
 use zebu_core::config::{AccessRules, DigestAlgorithm, Secret};
 
 /// The Java package of Apache's authentication providers.
 const PACKAGE: &str = "org.apache.zookeeper.server.auth.";
+
+const DIGEST_ALGORITHM: &str = "DigestAuthenticationProvider.digestAlg";
 
 /// Reads the access rules. `secure` says whether there is a TLS port.
 ///
@@ -64,10 +67,10 @@ fn sasl_users(
         };
     };
     let name = section.as_deref().unwrap_or("Server");
-    if jaas::kerberos(&jaas, name)?.is_some() {
+    if jaas::kerberos(&jaas, name, &keys.properties)?.is_some() {
         return Ok(None);
     }
-    let mut users = match jaas::users(&jaas, name)? {
+    let mut users = match jaas::users(&jaas, name, &keys.properties)? {
         Some(users) => users,
         None if section.is_some() => {
             let what = format!("sasl.serverconfig={name} in {} requires it", file.display());
@@ -91,10 +94,17 @@ fn sasl_users(
 /// The path of the JAAS file, if there is one.
 ///
 /// # Errors
-/// The value is empty.
+/// The value is empty, or uses an unknown property.
 pub fn jaas_file(keys: &mut Keys<'_>) -> Result<Option<PathBuf>, ConfigError> {
-    let path = text(keys, "java.security.auth.login.config", "the path of a JAAS file")?;
-    Ok(path.map(|path| path.strip_prefix("file:").unwrap_or(&path).into()))
+    let Some(entry) = keys.find("java.security.auth.login.config") else { return Ok(None) };
+    let location = not_empty(keys, entry, "the path of a JAAS file")?;
+    if Path::new(&location).exists() {
+        return Ok(Some(location.into()));
+    }
+
+    let location =
+        keys.properties.expand(&location).map_err(|why| keys.wrong(entry, format_args!("a path ({why})")))?;
+    Ok(Some(jaas::path(&location)))
 }
 
 /// Checks that DIGEST-MD5 may be used.
@@ -126,10 +136,19 @@ fn kerberos(file: &Path, keys: &mut Keys<'_>, rules: &AccessRules) -> Result<(),
     Ok(())
 }
 
+/// The hash function for `digest` ids, if one is set.
+///
+/// # Errors
+/// It is unknown.
+pub fn digest_hash(keys: &mut Keys<'_>) -> Result<Option<DigestHash>, ConfigError> {
+    const ALLOWED: &str = "one of SHA-1, SHA-224, SHA-256, SHA-384, SHA-512, SHA-512/224, SHA-512/256, SHA3-224, \
+                           SHA3-256, SHA3-384, SHA3-512 or MD5";
+    let Some(entry) = keys.find(DIGEST_ALGORITHM) else { return Ok(None) };
+    DigestHash::from_name(&entry.value).map(Some).ok_or_else(|| keys.wrong(entry, ALLOWED))
+}
+
 fn digest(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigError> {
-    const ALGORITHMS: &str = "one of SHA-1, SHA-224, SHA-256, SHA-384, SHA-512 or MD5";
-    if let Some(entry) = keys.find("DigestAuthenticationProvider.digestAlg") {
-        let algorithm = DigestAlgorithm::from_name(&entry.value).ok_or_else(|| keys.wrong(entry, ALGORITHMS))?;
+    if let Some(algorithm) = keys.find(DIGEST_ALGORITHM).and_then(|entry| DigestAlgorithm::from_name(&entry.value)) {
         rules.digest = Some(algorithm);
     }
     if !keys.flag("DigestAuthenticationProvider.enabled", true)? {

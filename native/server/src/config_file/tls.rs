@@ -103,7 +103,7 @@ pub struct Protocols {
 /// # Errors
 /// A value is wrong, or a store is missing.
 pub fn secure(file: &Path, keys: &mut Keys<'_>) -> Result<Option<SecureCfg>, ConfigError> {
-    let port = keys.number("secureClientPort", 1..=i64::from(u16::MAX))?.map(|port| port as u16);
+    let port = keys.port("secureClientPort")?;
     let host = keys.host("secureClientPortAddress")?.flatten();
     let unified = keys.flag("client.portUnification", false)?;
     let given = TlsKeys::read(file, keys, Scope::Clients)?;
@@ -244,15 +244,12 @@ fn revocation(file: &Path, keys: &mut Keys<'_>, prefix: &str) -> Result<Option<P
 }
 
 fn store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, ConfigError> {
-    let location = keys.find(&format!("{key}.location"));
     let mut given = |name: &str| keys.find(&format!("{key}.{name}")).filter(|entry| !entry.value.is_empty());
+    let location = given("location");
     let kind = given("type");
     let password = given("password").map(|entry| Secret::new(entry.value.as_str()));
     let password_file = given("passwordPath").map(|entry| PathBuf::from(&entry.value));
     let Some(location) = location else { return Ok(None) };
-    if location.value.is_empty() {
-        return Err(keys.wrong(location, "the path of a PEM, JKS or PKCS12 file"));
-    }
     let named = kind.unwrap_or(location);
     match named.value.to_ascii_uppercase().rsplit('.').next() {
         Some("BCFKS") => {
@@ -371,13 +368,13 @@ mod tests {
     #[test]
     fn errors_name_the_key() {
         for (text, named) in [
-            ("secureClientPort=0\n", "line 3: secureClientPort=0 is not allowed"),
+            ("secureClientPort=-1\n", "line 3: secureClientPort=-1 is not allowed"),
             ("secureClientPortAddress=a b\n", "an address or a host name"),
             ("client.portUnification=yes\n", "false or true"),
             ("ssl.clientAuth=maybe\n", "need or want or none"),
             ("ssl.protocol=SSLv3\n", "TLSv1.2, TLSv1.3 or both"),
             ("ssl.enabledProtocols=TLSv1.1\n", "TLSv1.2, TLSv1.3 or both"),
-            ("ssl.keyStore.location=\n", "the path of a PEM, JKS or PKCS12 file"),
+            ("secureClientPort=2281\nssl.keyStore.location=\n", "ssl.keyStore.location is missing"),
             ("ssl.keyStore.location=/k\nssl.keyStore.type=DER\n", "must be PEM, JKS or PKCS12"),
             ("ssl.keyStore.location=/k.bcfks\n", "keytool -importkeystore"),
             ("ssl.crl=true\n", "ssl.crl.location is missing"),

@@ -1,6 +1,7 @@
 //! Records which keys the parser asks for. So there is no separate list of supported keys that could be out of date.
 
 use super::mistakes;
+use super::properties::Entry;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -12,6 +13,7 @@ pub struct Usage(Rc<RefCell<Record>>);
 #[derive(Debug, Default)]
 struct Record {
     keys: BTreeSet<String>,
+    properties: BTreeSet<String>,
     notes: BTreeMap<String, Vec<String>>,
 }
 
@@ -19,6 +21,17 @@ impl Usage {
     /// Records that the parser knows this key.
     pub fn add_key(&self, key: &str) {
         self.0.borrow_mut().keys.insert(key.into());
+    }
+
+    /// Records that `${name}` was expanded.
+    pub fn add_property(&self, name: &str) {
+        self.0.borrow_mut().properties.insert(name.into());
+    }
+
+    /// Whether the value of this entry was used for a `${name}`.
+    pub fn is_expanded(&self, entry: &Entry) -> bool {
+        let prefix = if entry.is_in_file() { "zookeeper." } else { "" };
+        self.0.borrow().properties.contains(&format!("{prefix}{}", entry.key))
     }
 
     /// Records a warning about the entry with this key.

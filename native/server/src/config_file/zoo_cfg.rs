@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use zebu_core::auth::DigestHash;
 use zebu_core::config::{AccessRules, Config, Ensemble, Reconfig, ServiceRules};
 use zebu_core::id::ServerId;
 
@@ -87,6 +88,8 @@ pub struct ZooCfg {
     pub service: ServiceRules,
     /// The rules for authentication and ACLs.
     pub access: Arc<AccessRules>,
+    /// `DigestAuthenticationProvider.digestAlg`. Logins must use this, since `access` can't name every algorithm.
+    pub digest_hash: Option<DigestHash>,
     /// The Kerberos settings, if clients log in with Kerberos.
     pub kerberos: Option<KerberosCfg>,
     /// The TLS settings, if clients can use TLS.

@@ -15,6 +15,15 @@ pub const HOME_VARIABLE: &str = if cfg!(windows) { "USERPROFILE" } else { "HOME"
 /// The environment variable with the directory for temporary files.
 pub const TEMP_VARIABLE: &str = if cfg!(windows) { "TMP" } else { "TMPDIR" };
 
+/// The name of the account that runs this process.
+pub fn name() -> Option<String> {
+    #[cfg(unix)]
+    if let Ok(Some(user)) = nix::unistd::User::from_uid(nix::unistd::getuid()) {
+        return Some(user.name);
+    }
+    std::env::var(NAME_VARIABLE).ok()
+}
+
 /// The user's name, or else the user's number.
 pub fn name_or_id() -> String {
     std::env::var(NAME_VARIABLE).unwrap_or_else(|_| {

@@ -10,7 +10,7 @@ use crate::peers::peer_security::PeerSecurity;
 use crate::peers::quorum::Quorum;
 use crate::ports::client_port::listener::ClientListener;
 use crate::ports::client_port::port::{ClientPort, ListenerMode};
-use crate::tls::Tls;
+use crate::tls::{PortTls, Tls};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -45,8 +45,7 @@ pub struct Listeners {
     pub metrics: Vec<prometheus_http::Port>,
 }
 
-pub async fn open_client_ports(context: &ServerContext) -> Result<Listeners, ServeError> {
-    let cfg = &context.cfg;
+pub async fn open_client_ports(cfg: &ZooCfg, tls: &PortTls) -> Result<Listeners, ServeError> {
     let client = match cfg.client_port {
         Some(port) => {
             let (host, key) = (cfg.client_host.as_deref(), "clientPort or clientPortAddress");
@@ -65,8 +64,23 @@ pub async fn open_client_ports(context: &ServerContext) -> Result<Listeners, Ser
         }
         None => None,
     };
-    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg, context.tls.metrics.clone())).await?;
+    let metrics = prometheus_http::listen(cfg, prometheus_http::ports(cfg, tls.metrics.clone())).await?;
     Ok(Listeners { client, secure, metrics })
+}
+
+/// Opens the ports if the system has to choose one for clients, and writes its choice into `cfg` for all reports.
+pub async fn choose_client_ports(cfg: &mut ZooCfg, tls: &PortTls) -> Result<Option<Listeners>, ServeError> {
+    if cfg.client_port != Some(0) && cfg.secure.as_ref().is_none_or(|secure| secure.port != Some(0)) {
+        return Ok(None);
+    }
+
+    let listeners = open_client_ports(cfg, tls).await?;
+    let port = |listener: &TcpListener| listener.local_addr().map(|address| address.port());
+    cfg.client_port = listeners.client.as_ref().map(port).transpose()?;
+    if let Some(secure) = &mut cfg.secure {
+        secure.port = listeners.secure.as_ref().map(port).transpose()?;
+    }
+    Ok(Some(listeners))
 }
 
 impl Listeners {

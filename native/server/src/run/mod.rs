@@ -28,7 +28,7 @@ use crate::store::thread::Storage;
 use crate::stream::Readers;
 use crate::support::entropy;
 use crate::tls::PortTls;
-use listeners::{open_client_ports, open_peer_ports};
+use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,7 +55,7 @@ pub struct Prepared {
 
 impl Prepared {
     /// Recovers the data and opens the ports. This blocks, so it must not be called from an asynchronous task.
-    pub fn new(cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
+    pub fn new(mut cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
         announce(&cfg, findings);
         let mut audit = cfg.audit.as_ref().map(ServerAudit::open).transpose().map_err(ServeError::Audit)?;
         let descriptors = Descriptors::reserve();
@@ -74,6 +74,7 @@ impl Prepared {
         let tls = PortTls::load(&cfg)?;
         let admin_scheme = Scheme::for_admin(&cfg, tls.admin.clone());
         let audit_log = audit.as_ref().map(|audit| audit.log.clone());
+        let chosen = clients.block_on(choose_client_ports(&mut cfg, &tls))?;
         let context = Arc::new(ServerContext {
             audit: audit_log,
             kerberos,
@@ -82,7 +83,8 @@ impl Prepared {
         });
 
         let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
-        let mut listeners = clients.block_on(open_client_ports(&context))?;
+        let mut listeners =
+            chosen.map_or_else(|| clients.block_on(open_client_ports(&context.cfg, &context.tls)), Ok)?;
         peers.block_on(observer_port::start(&context))?;
         audit.iter_mut().for_each(ServerAudit::started);
 

@@ -16,12 +16,16 @@ const MAX_SCRIPTS: usize = 32;
 /// The longest value. A few assignments that double a value could otherwise use up the memory.
 const MAX_VALUE: usize = 1 << 16;
 
+/// The most characters that all variables expand to. Each copy of a long value takes only a few bytes of script.
+const MAX_EXPANDED: usize = 1 << 22;
+
 /// The variables after some scripts.
 pub struct Shell<'a> {
     environment: &'a BTreeMap<String, String>,
     /// `None` after `unset`.
     variables: BTreeMap<String, Option<Vec<Cell>>>,
     scripts: usize,
+    expanded: usize,
     /// All assignments, with the name of the variable.
     pub assignments: Vec<(Origin, String)>,
     /// All other commands.
@@ -38,7 +42,14 @@ struct Place {
 impl<'a> Shell<'a> {
     /// Starts with these environment variables.
     pub fn new(environment: &'a BTreeMap<String, String>) -> Shell<'a> {
-        Shell { environment, variables: BTreeMap::new(), scripts: 0, assignments: Vec::new(), findings: Vec::new() }
+        Shell {
+            environment,
+            variables: BTreeMap::new(),
+            scripts: 0,
+            expanded: 0,
+            assignments: Vec::new(),
+            findings: Vec::new(),
+        }
     }
 
     /// The words of a variable.
@@ -193,7 +204,10 @@ impl<'a> Shell<'a> {
                 Part::Char(c) => cells.push(cell(Content::Char(*c))),
                 Part::Computed => cells.push(cell(Content::Computed)),
                 Part::Variable { name, operation } => match self.variable(name, operation.as_ref(), at) {
-                    Some(value) if cells.len() + value.len() <= MAX_VALUE => cells.extend(value),
+                    Some(value) if cells.len() + value.len() <= MAX_VALUE && self.expanded < MAX_EXPANDED => {
+                        self.expanded += value.len();
+                        cells.extend(value);
+                    }
                     Some(_) => cells.push(cell(Content::Computed)),
                     // Scripts often add to a list of options that is not set.
                     None if name.ends_with("JVMFLAGS") || assigned(parts).as_ref() == Some(name) => {}

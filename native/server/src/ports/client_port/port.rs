@@ -191,7 +191,9 @@ impl Admitted {
         let remote = self.remote;
         let handle = self.port.context.conns.open(remote, transport);
         let id = *self.id.insert(handle.id);
-        let mut link = ClientConn::new(id, &remote.ip().to_string()).with_rules(self.port.context.cfg.access.clone());
+        let mut link = ClientConn::new(id, &remote.ip().to_string())
+            .with_rules(self.port.context.cfg.access.clone())
+            .with_digest_hash(self.port.context.cfg.digest_hash);
         if self.port.context.cfg.access.sasl_users.is_some() {
             match entropy::secret() {
                 Ok(nonce) => link = link.with_sasl(&nonce),
