@@ -1,4 +1,5 @@
-//! Creates the first inputs for fuzzing, in the folder `corpus`, from the vectors of Apache's servers.
+//! Creates the first inputs for fuzzing, in the folder `corpus`, from the vectors of Apache's servers and from a
+//! short run of a server on loopback.
 //!
 //! ```text
 //! cargo run --manifest-path fuzz/Cargo.toml --example seeds
@@ -7,7 +8,11 @@
 use serde_json::Value;
 use std::error::Error;
 use std::fs;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+use zebu_server::{EnsembleBuilder, FreePort};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -69,7 +74,14 @@ fn main() -> Result<()> {
         // The body follows the file's header of 16 bytes.
         corpora.add("snapshot", file.get(16..).unwrap_or_default())?;
     }
+    for name in ["ec.jks", "trust.jks"] {
+        let store = fs::read(root.join("../native/tests/stores").join(name))?;
+        // The target adds the signature and the checksum.
+        corpora.add("jks", &store[4..store.len() - 20])?;
+    }
     texts(&mut corpora)?;
+    scripts(&mut corpora)?;
+    server_run(&mut corpora, &json(&vectors.join("client.json"))?)?;
     println!("{} seeds in {}", corpora.count, corpora.home.display());
     Ok(())
 }
@@ -133,6 +145,60 @@ fn log(corpora: &mut Corpora, file: &[u8]) -> Result<()> {
             _ => break,
         }
         rest = rest.get(13 + length..).unwrap_or_default();
+    }
+    Ok(())
+}
+
+/// The event stream and the recordings of a server. After its restart, the checkpoint has znodes and a session.
+fn server_run(corpora: &mut Corpora, vectors: &Value) -> Result<()> {
+    let (folder, admin) = (tempfile::tempdir()?, FreePort::find()?);
+    let mut ensemble = EnsembleBuilder::new(1)
+        .setting("recording.dir", folder.path().display())
+        .setting("admin.enableServer", true)
+        .setting("admin.serverAddress", admin.address().ip())
+        .setting("admin.serverPort", admin.address().port())
+        .start()?;
+    let mut events = BufReader::new(TcpStream::connect(admin.address())?);
+    events.get_mut().write_all(b"GET /commands/events HTTP/1.0\r\nHost: localhost\r\nAuthorization: ip\r\n\r\n")?;
+    while events.skip_until(b'\n')? > b"\r\n".len() {}
+
+    let mut client = TcpStream::connect(ensemble.address(1)?)?;
+    let exchanges = vectors["exchanges"].as_array().ok_or("no exchanges")?;
+    for (kind, count) in [("connect_new", 1), ("create", 5), ("setData", 1), ("setACL", 1), ("multi", 2), ("delete", 1)]
+    {
+        let is_wanted = |exchange: &&Value| exchange["name"].as_str().is_some_and(|name| name.starts_with(kind));
+        for exchange in exchanges.iter().filter(is_wanted).take(count) {
+            client.write_all(&hex(&exchange["sent_hex"])?)?;
+        }
+        // The stream is sent in batches.
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    ensemble.restart(1)?;
+    ensemble.stop(1)?;
+
+    let mut stream = Vec::new();
+    events.read_to_end(&mut stream)?;
+    corpora.add("events", &stream)?;
+    fs::read_dir(&folder)?.try_for_each(|file| recording(corpora, &fs::read(file?.path())?))
+}
+
+fn recording(corpora: &mut Corpora, mut file: &[u8]) -> Result<()> {
+    corpora.add("recording", file)?;
+
+    let mut values = Vec::new();
+    file.skip_until(b'\n')?;
+    snap::read::FrameDecoder::new(file).read_to_end(&mut values)?;
+    corpora.add("recording", &values)
+}
+
+fn scripts(corpora: &mut Corpora) -> Result<()> {
+    for script in [
+        "# flags\nA='-Dzookeeper.snapCount=7'\nexport SERVER_JVMFLAGS=\"$JVMFLAGS \\\n ${A} -Xloggc:$(date) `id`\"\n",
+        ": ${A:=1}; JVMFLAGS+=\" -Djute.maxbuffer=${B:-${A:+2}}\"; unset A\r\n[ -f x ] && . x || return\n",
+        "if true; then JVMFLAGS=@f; else A=(1 2); fi\nfor a in b; do eval c; done\nf() { local B=$1; }\n",
+        "case $A in a) JVMFLAGS = -Da;; esac\n(ZOO_DATADIR_AUTOCREATE_DISABLE=1)\nsource java.env\n",
+    ] {
+        corpora.add("shell", script.as_bytes())?;
     }
     Ok(())
 }

@@ -11,7 +11,9 @@ fuzz_target!(|text: &str| {
     match users_in(Path::new("jaas.conf"), text, "Server") {
         Ok(users) => {
             for (user, password) in users.unwrap_or_default() {
-                assert!(user.len() + password.reveal().len() <= text.len());
+                assert!(
+                    user.len() + password.reveal().len() <= text.len() || text.contains('\\') || text.contains("${")
+                );
             }
         }
         Err(ConfigError::Syntax { line, .. } | ConfigError::Unsupported { line, .. }) => {

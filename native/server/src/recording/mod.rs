@@ -21,7 +21,7 @@ pub mod player;
 #[cfg(feature = "recording")]
 mod queue;
 #[cfg(feature = "recording")]
-mod reader;
+pub mod reader;
 #[cfg(feature = "recording")]
 mod recorder;
 #[cfg(feature = "recording")]

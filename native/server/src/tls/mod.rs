@@ -26,7 +26,7 @@ mod record;
 mod revocation;
 mod status;
 #[cfg(feature = "tls")]
-mod store;
+pub mod store;
 #[cfg(feature = "tls")]
 mod subject;
 #[cfg(feature = "tls")]
