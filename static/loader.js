@@ -4,7 +4,7 @@
  * @returns {Promise<void>}
  */
 export async function load({ script, code, scenarios }) {
-  // The page keeps these files for offline use.
+  // Measurements find the program by these names.
   Object.assign(window, { zebuFiles: [script, code] });
 
   const program = fetch(code);
