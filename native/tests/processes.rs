@@ -136,18 +136,18 @@ fn frames_are_limited_and_pipelined_requests_stay_in_order() {
         );
     }
 
-    // The fourth connection from one address is closed at once, and a silent one after a while.
+    // The fourth connection from one address is refused, and a silent one after a while.
     drop(client);
     wait_for("the old connections to end", || server.ask("stat").filter(|s| s.contains("Connections: 1\n")));
     // On a slow machine, the first of the three may time out before the fourth connects.
     let mut silent = wait_for("the fourth to be refused", || {
         let three: Vec<_> = (0..3).map(|_| connect(server.client_port).expect("accepted")).collect();
-        server.ask("ruok").is_none_or(|answer| answer.is_empty()).then_some(three)
+        server.ask("envi").is_none_or(|answer| answer.is_empty()).then_some(three)
     });
     for stream in &mut silent {
         assert_eq!(stream.read(&mut [0; 8]).expect("closed cleanly"), 0, "without a session it is ended");
     }
-    wait_for("room for a connection", || server.ask("ruok").filter(|answer| answer == "imok"));
+    wait_for("room for a connection", || server.ask("envi").filter(|answer| !answer.is_empty()));
     server.wait_for_log("(maxClientCnxns)");
 }
 

@@ -2,9 +2,8 @@
 //! files, its peers and its operators.
 //!
 //! The system gives a new descriptor the lowest free number. A client connection that gets one of the highest numbers is
-//! closed at once, so these numbers stay free for the server itself.
+//! refused, so these numbers stay free for the server itself.
 
-use super::http;
 use crate::platform::socket::{descriptor, descriptor_limit, raise_descriptor_limit};
 use socket2::Socket;
 use tracing::{info, warn};
@@ -16,8 +15,17 @@ const FILES: u64 = 64;
 /// For connections on the quorum port and the election port.
 const PEERS: u64 = 640;
 
-/// For connections to AdminServer and the metrics port.
-const OPERATORS: u64 = 2 * http::MAX_CONNECTIONS as u64;
+/// For the connections of operators and their tools on one port.
+pub(crate) const PER_PORT: usize = 64;
+
+/// For AdminServer, the two metrics ports, and probes on the client ports.
+const OPERATORS: u64 = 4 * PER_PORT as u64;
+
+/// A port needs this many connections, however low the limit is.
+const SHARE_MIN: usize = 8;
+
+/// Every system allows at least this many.
+const LIMIT_MIN: u64 = 256;
 
 /// Decides which descriptors clients may use.
 #[derive(Clone, Copy, Debug)]
@@ -30,8 +38,7 @@ impl Descriptors {
     /// Raises the limit and reserves a part of it.
     pub fn reserve() -> Descriptors {
         let raised = raise_descriptor_limit();
-        // Every system allows at least this many.
-        let limit = descriptor_limit().unwrap_or(256);
+        let limit = descriptor_limit().unwrap_or(LIMIT_MIN);
         if let Err(error) = raised {
             warn!("can't raise the file descriptor limit above {limit}: {error}");
         }
@@ -55,6 +62,13 @@ impl Descriptors {
     }
 }
 
+/// How many of its `wanted` connections a port may have. With a low limit all get fewer, so that none takes the whole
+/// reserve.
+pub(crate) fn share(wanted: usize) -> usize {
+    let reserved = reserved_of(descriptor_limit().unwrap_or(LIMIT_MIN));
+    SHARE_MIN.max((wanted as u64 * reserved / (FILES + PEERS + OPERATORS)) as usize)
+}
+
 /// How many of `limit` descriptors are reserved: as many as the server can ever need, but at most half.
 fn reserved_of(limit: u64) -> u64 {
     (FILES + PEERS + OPERATORS).min(limit / 2)
@@ -67,7 +81,7 @@ mod tests {
 
     #[test]
     fn the_highest_numbers_are_reserved() {
-        for (limit, reserved) in [(64, 32), (256, 128), (1024, 512), (4096, 832), (1 << 30, 832)] {
+        for (limit, reserved) in [(64, 32), (256, 128), (1024, 512), (4096, 960), (1 << 30, 960)] {
             assert_eq!(reserved_of(limit), reserved, "{limit}");
         }
         let socket = Socket::from(TcpListener::bind("127.0.0.1:0").expect("a port"));

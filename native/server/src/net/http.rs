@@ -1,29 +1,32 @@
 //! The HTTP server for operators and their tools. It limits the number of connections and closes idle ones.
 
+use super::descriptors::{PER_PORT, share};
 use super::listen::accept;
+use super::places::{Activity, Grace, Place, Places};
 use super::refusals::Refusals;
 use crate::config_file::ZooCfg;
 use crate::tls::{Tls, first_byte, is_handshake};
+use axum::body::HttpBody as _;
 use axum::extract::{ConnectInfo, Request};
-use axum::http::StatusCode;
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
 use axum::{Extension, Router};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_io_timeout::TimeoutStream;
 use tracing::debug;
 
-/// The most open connections. Further ones wait to be accepted.
-pub const MAX_CONNECTIONS: usize = 64;
+/// On a full port. The first time is short, since a probe waits that long for each round of idle connections before it.
+const GRACE: Grace = Grace { waiting: Duration::from_millis(100), answering: Duration::from_secs(2) };
 
 /// How long a request may take from its header until the response begins, and how long a client may stop reading the
 /// response.
@@ -47,7 +50,8 @@ impl fmt::Display for Scheme {
     }
 }
 
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+/// A connection with or without TLS.
+pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 impl Scheme {
@@ -58,7 +62,7 @@ impl Scheme {
     }
 
     /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.
-    async fn open(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
+    pub async fn open(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
         let Some(first) = first_byte(&stream).await? else { return Ok(None) };
         match (self, is_handshake(first)) {
             (Scheme::Http | Scheme::Both(_), false) => Ok(Some(Box::new(stream))),
@@ -73,62 +77,82 @@ impl Scheme {
 /// Serves requests forever; they carry the client's address as [`ConnectInfo`]. A connection is closed if no request
 /// begins within `idle` or if a request makes no progress. `purpose` names the port in the log.
 pub async fn serve(scheme: Scheme, listener: TcpListener, router: Router, idle: Duration, purpose: &'static str) {
-    serve_within(scheme, listener, router, idle, REQUEST_TIMEOUT, purpose).await;
+    Port { scheme, router, idle, patience: REQUEST_TIMEOUT, purpose, refusals: Refusals::default() }
+        .run(listener)
+        .await;
 }
 
-async fn serve_within(
+/// What the connections of a port share.
+struct Port {
     scheme: Scheme,
-    listener: TcpListener,
     router: Router,
     idle: Duration,
     patience: Duration,
     purpose: &'static str,
-) {
-    let router = router.layer(from_fn(move |request, next| answer_within(patience, request, next)));
-    let places = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-    let refusals = Arc::new(Refusals::default());
-    loop {
-        // The semaphore is never closed.
-        let Ok(place) = places.clone().acquire_owned().await else { return };
-        let (stream, remote) = accept(&listener, purpose).await;
-        // Otherwise a record of the event stream can wait 40 ms. This only fails on a connection that has ended.
-        let _ = stream.set_nodelay(true);
-        let service = TowerToHyperService::new(router.clone().layer(Extension(ConnectInfo(remote))));
-        let (scheme, refusals) = (scheme.clone(), refusals.clone());
-        tokio::spawn(async move {
-            let stream = match timeout(idle.min(patience), scheme.open(stream)).await.unwrap_or_else(|e| Err(e.into()))
-            {
-                Ok(Some(stream)) => stream,
-                Ok(None) => return,
-                Err(e) if e.kind() == io::ErrorKind::InvalidData => {
-                    return refusals.log(format_args!("{purpose}: refused connection from {remote}: {e}"));
+    refusals: Refusals,
+}
+
+impl Port {
+    async fn run(self, listener: TcpListener) {
+        let (port, places) = (Arc::new(self), Places::new(share(PER_PORT), GRACE));
+        loop {
+            let (stream, remote) = accept(&listener, port.purpose).await;
+            let place = Arc::new(places.take(remote.ip()).await);
+
+            let port = port.clone();
+            tokio::spawn(async move {
+                let (purpose, refusals) = (port.purpose, &port.refusals);
+                match place.hold(port.serve(stream, remote, place.clone())).await {
+                    Some(Ok(())) => {}
+                    Some(Err(e)) if e.kind() == io::ErrorKind::InvalidData => {
+                        refusals.log(format_args!("{purpose}: refused connection from {remote}: {e}"));
+                    }
+                    Some(Err(e)) => debug!("{purpose}: {remote}: {e}"),
+                    None => refusals.log(format_args!("{purpose}: too many connections, closed one from {remote}")),
                 }
-                Err(e) => return debug!("{purpose}: {remote}: {e}"),
-            };
-            let mut stream = Box::pin(TimeoutStream::new(stream));
-            stream.as_mut().set_write_timeout_pinned(Some(patience));
-            let served = http1::Builder::new()
-                .timer(TokioTimer::new())
-                .header_read_timeout(idle)
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
-            if let Err(e) = served {
-                debug!("{purpose}: {remote}: {e}");
-            }
-            drop(place);
-        });
+            });
+        }
+    }
+
+    async fn serve(&self, stream: TcpStream, remote: SocketAddr, place: Arc<Place>) -> io::Result<()> {
+        let Port { idle, patience, .. } = *self;
+        // Otherwise a record of the event stream can wait 40 ms.
+        stream.set_nodelay(true)?;
+        let Some(stream) = timeout(idle.min(patience), self.scheme.open(stream)).await?? else { return Ok(()) };
+        let mut stream = Box::pin(TimeoutStream::new(stream));
+        stream.as_mut().set_write_timeout_pinned(Some(patience));
+
+        let limits = from_fn(move |request, next| answer_within(patience, place.clone(), request, next));
+        let router = self.router.clone().layer(limits).layer(Extension(ConnectInfo(remote)));
+        http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(idle)
+            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router))
+            .await
+            .map_err(io::Error::other)
     }
 }
 
-async fn answer_within(patience: Duration, request: Request, next: Next) -> Response {
+async fn answer_within(patience: Duration, place: Arc<Place>, request: Request, next: Next) -> Response {
     // These take as long as the size of the data requires. They check permissions first, and have their own limits.
-    if matches!(request.uri().path().rsplit('/').next(), Some("snapshot" | "snap" | "restore" | "rest")) {
-        return next.run(request).await;
+    let is_long = matches!(request.uri().path().rsplit('/').next(), Some("snapshot" | "snap" | "restore" | "rest"));
+    let mut response = if is_long {
+        place.set(Activity::Transfer);
+        next.run(request).await
+    } else {
+        place.set(if request.body().is_end_stream() { Activity::Answering } else { Activity::Waiting });
+        let answered = timeout(patience, next.run(request)).await;
+        answered.unwrap_or_else(|_| (StatusCode::REQUEST_TIMEOUT, "request timed out\n").into_response())
+    };
+
+    if response.body().size_hint().exact().is_some() {
+        place.set(Activity::Waiting);
+    } else {
+        // The connection must not keep its protected place after the stream.
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        place.set(Activity::Transfer);
     }
-    match timeout(patience, next.run(request)).await {
-        Ok(response) => response,
-        Err(_) => (StatusCode::REQUEST_TIMEOUT, "request timed out\n").into_response(),
-    }
+    response
 }
 
 #[cfg(test)]
@@ -147,8 +171,9 @@ mod tests {
                 _ => to_bytes(request.into_body(), 10).await.map(Vec::from).unwrap_or_default(),
             }
         });
-        let short = Duration::from_millis(200);
-        let server = tokio::spawn(serve_within(Scheme::Http, listener, router, short, short, "test"));
+        let (long, refusals) = (Duration::from_secs(600), Refusals::default());
+        let port = Port { scheme: Scheme::Http, router, idle: long, patience: long, purpose: "test", refusals };
+        let server = tokio::spawn(port.run(listener));
         // A missing body, a response that is not read, silence after a response, silence from the start.
         let kinds = [
             "POST / HTTP/1.1\r\nContent-Length: 1\r\n\r\n",
@@ -158,7 +183,7 @@ mod tests {
         ];
         for kind in kinds {
             let mut held = Vec::new();
-            for _ in 0..MAX_CONNECTIONS {
+            for _ in 0..PER_PORT {
                 let mut stream = TcpStream::connect(address).await.expect("connects");
                 stream.write_all(kind.as_bytes()).await.expect("is sent");
                 held.push(stream);
@@ -168,6 +193,23 @@ mod tests {
             let mut answer = String::new();
             let read = timeout(Duration::from_secs(30), late.read_to_string(&mut answer)).await;
             assert!(matches!(read, Ok(Ok(_))) && answer.starts_with("HTTP/1.1 200"), "{kind:?}: {answer:?}");
+        }
+        server.abort();
+    }
+
+    #[tokio::test]
+    async fn inactive_connections_are_closed() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let address = listener.local_addr().expect("its address");
+        let router = Router::new().fallback(|body: String| async { body });
+        let (short, refusals) = (Duration::from_millis(200), Refusals::default());
+        let port = Port { scheme: Scheme::Http, router, idle: short, patience: short, purpose: "test", refusals };
+        let server = tokio::spawn(port.run(listener));
+
+        for kind in ["POST / HTTP/1.1\r\nContent-Length: 1\r\n\r\n", "GET / HTTP/1.1\r\n\r\n", ""] {
+            let mut stream = TcpStream::connect(address).await.expect("connects");
+            stream.write_all(kind.as_bytes()).await.expect("is sent");
+            assert!(timeout(Duration::from_secs(30), stream.read_to_end(&mut Vec::new())).await.is_ok(), "{kind:?}");
         }
         server.abort();
     }

@@ -3,4 +3,5 @@
 pub mod descriptors;
 pub(crate) mod http;
 pub(crate) mod listen;
+pub(crate) mod places;
 pub(crate) mod refusals;

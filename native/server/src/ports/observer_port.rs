@@ -5,6 +5,7 @@
 
 use crate::config_file::lines;
 use crate::context::ServerContext;
+use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, listen_patiently};
 use crate::net::refusals::Refusals;
 use std::io;
@@ -36,12 +37,13 @@ pub async fn start(context: &Arc<ServerContext>) -> Result<(), ListenError> {
 }
 
 async fn accept(listener: TcpListener, context: Arc<ServerContext>) {
-    let (slots, refusals) = (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Refusals::default());
+    let most = share(MAX_CONNECTIONS);
+    let (slots, refusals) = (Arc::new(Semaphore::new(most)), Refusals::default());
     loop {
         let (stream, remote) = listen::accept(&listener, KEY).await;
         let Ok(slot) = slots.clone().try_acquire_owned() else {
             refusals.log(format_args!(
-                "{KEY}: refused connection from {remote}: the limit of {MAX_CONNECTIONS} open connections is reached"
+                "{KEY}: refused connection from {remote}: the limit of {most} open connections is reached"
             ));
             continue;
         };

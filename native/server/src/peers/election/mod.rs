@@ -13,6 +13,7 @@ mod reach;
 use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
+use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError};
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -179,13 +180,13 @@ impl Drop for ReconnectOnClose {
 
 async fn accept(listener: TcpListener, peers: Arc<Peers>) {
     let _reconnect = ReconnectOnClose(peers.clone());
-    let mut handshakes = JoinSet::new();
+    let (mut handshakes, most) = (JoinSet::new(), share(MAX_HANDSHAKES));
     loop {
         let (stream, remote) = listen::accept(&listener, "election port").await;
         while handshakes.try_join_next().is_some() {}
-        if handshakes.len() >= MAX_HANDSHAKES {
+        if handshakes.len() >= most {
             warn!(
-                "election port: rejected connection from {remote}: {MAX_HANDSHAKES} other connections have not sent their server id yet"
+                "election port: rejected connection from {remote}: {most} other connections have not sent their server id yet"
             );
             continue;
         }

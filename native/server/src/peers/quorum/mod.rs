@@ -18,6 +18,7 @@ use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::metrics::observers::Transport;
+use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError};
 use crate::store::backlog::{DiskBacklog, Source};
 use crate::store::live_snapshot::LiveSnapshot;
@@ -217,7 +218,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             silence: core.init_time().max(core.sync_time()),
             security,
         });
-        let (accepting, slots) = (shared.clone(), Arc::new(Semaphore::new(MAX_CONNECTIONS)));
+        let (accepting, slots) = (shared.clone(), Arc::new(Semaphore::new(share(MAX_CONNECTIONS))));
         let spawn = move |listener| tokio::spawn(accept(listener, accepting.clone(), slots.clone()));
         let listener = PeerListener::start(PeerPort::Quorum, cfg, own, spawn).await?;
         let runtime = Handle::current();
@@ -406,7 +407,7 @@ async fn accept<Q: Send + 'static>(listener: TcpListener, shared: Arc<Shared<Q>>
     loop {
         let (stream, remote) = listen::accept(&listener, "quorum port").await;
         let Ok(slot) = slots.clone().try_acquire_owned() else {
-            warn!("quorum port: refused connection from {remote}: {MAX_CONNECTIONS} connections are open");
+            warn!("quorum port: refused connection from {remote}: {} connections are open", share(MAX_CONNECTIONS));
             continue;
         };
         debug!("quorum port: accepted connection from {remote}");

@@ -4,3 +4,4 @@ mod connection;
 mod connection_metrics;
 pub mod listener;
 pub mod port;
+mod probe;

@@ -1,11 +1,14 @@
 //! The client port: accepts connections and checks their limits.
 
 use super::connection::{Connection, Served};
+use super::probe::Probe;
 use crate::clients::client_conns::Transport;
 use crate::clients::limits::Handshake;
 use crate::context::ServerContext;
-use crate::net::descriptors::Descriptors;
+use crate::net::descriptors::{Descriptors, PER_PORT, share};
+use crate::net::http::Scheme;
 use crate::net::listen::accept;
+use crate::net::places::{Grace, Place, Places};
 use crate::net::refusals::Refusals;
 use crate::platform::socket;
 use crate::ports::watch_cleanup;
@@ -15,7 +18,6 @@ use parking_lot::Mutex;
 use socket2::SockRef;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -33,6 +35,8 @@ pub struct ClientPort {
     by_ip: Mutex<HashMap<IpAddr, usize>>,
     descriptors: Descriptors,
     refused: Refused,
+    /// For connections above the limits, which may be probes.
+    spare: Arc<Places>,
 }
 
 /// A connection that counts towards the limits. Dropping it releases what the server keeps for it.
@@ -60,6 +64,17 @@ impl Drop for Admitted {
     }
 }
 
+/// Why a connection can't become a client.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+enum Limit {
+    #[error("no file descriptors left for clients")]
+    Descriptors,
+    #[error("{0} connections are open, which is the limit (maxCnxns)")]
+    All(usize),
+    #[error("{0} connections from this address are open, which is the limit (maxClientCnxns)")]
+    ByIp(usize),
+}
+
 /// Refused connections by reason.
 #[derive(Debug, Default)]
 pub struct Refused {
@@ -82,51 +97,79 @@ pub enum ListenerMode {
 impl ClientPort {
     /// Creates a port without listeners.
     pub fn new(context: Arc<ServerContext>, descriptors: Descriptors) -> ClientPort {
-        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default() }
+        // Without a grace period, since other clients wait to be accepted meanwhile.
+        let spare = Places::new(share(PER_PORT), Grace::default());
+        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default(), spare }
     }
 
     /// Accepts connections forever.
     pub async fn run(self: Arc<Self>, listener: TcpListener, mode: ListenerMode) {
         loop {
             let (stream, remote) = accept(&listener, "client port").await;
-            self.admit(stream, remote, mode.clone());
+            let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
+            match self.admit(&stream, remote) {
+                Ok(admitted) => tokio::spawn(admitted.serve(stream, mode.clone())),
+                Err(limit) => {
+                    let place = self.spare.take(remote.ip()).await;
+                    tokio::spawn(self.clone().serve_above(limit, place, stream, remote, mode.clone()))
+                }
+            };
         }
     }
 
-    /// Starts the task of a new connection, unless a limit is reached.
-    fn admit(self: &Arc<Self>, stream: TcpStream, remote: SocketAddr, mode: ListenerMode) {
-        let ip = remote.ip().to_canonical();
-        if !self.descriptors.admit(&SockRef::from(&stream)) {
-            self.refuse(remote, &self.refused.descriptors, "no file descriptors left for clients");
-            return;
+    /// Counts a new connection, unless a limit is reached.
+    fn admit(self: &Arc<Self>, stream: &TcpStream, remote: SocketAddr) -> Result<Admitted, Limit> {
+        if !self.descriptors.admit(&SockRef::from(stream)) {
+            return Err(Limit::Descriptors);
         }
         if !self.context.limits.connection_opened() {
-            let why = format_args!("{} connections are open, which is the limit (maxCnxns)", self.context.conns.len());
-            self.refuse(remote, &self.refused.all, why);
-            return;
+            return Err(Limit::All(self.context.conns.len()));
         }
-        {
-            let mut by_ip = self.by_ip.lock();
-            let count = by_ip.entry(ip).or_insert(0);
-            let most = self.context.cfg.max_client_cnxns;
-            if most > 0 && *count >= most {
-                let why = format_args!(
-                    "{} connections from this address are open, which is the limit (maxClientCnxns)",
-                    *count
-                );
-                self.refuse(remote, &self.refused.by_ip, why);
-                self.context.limits.connection_closed();
-                return;
-            }
-            *count += 1;
+
+        let mut by_ip = self.by_ip.lock();
+        let count = by_ip.entry(remote.ip()).or_insert(0);
+        let most = self.context.cfg.max_client_cnxns;
+        if most > 0 && *count >= most {
+            self.context.limits.connection_closed();
+            return Err(Limit::ByIp(*count));
         }
-        let admitted = Admitted { port: self.clone(), remote: SocketAddr::new(ip, remote.port()), id: None };
-        tokio::spawn(admitted.serve(stream, mode));
+        *count += 1;
+        Ok(Admitted { port: self.clone(), remote, id: None })
     }
 
-    fn refuse(&self, remote: SocketAddr, refusals: &Refusals, why: impl Display) {
+    /// Refuses a connection above a limit, unless it is a probe.
+    async fn serve_above(
+        self: Arc<Self>,
+        limit: Limit,
+        place: Place,
+        stream: TcpStream,
+        remote: SocketAddr,
+        mode: ListenerMode,
+    ) {
+        let scheme = match mode {
+            ListenerMode::Plain => Scheme::Http,
+            ListenerMode::Tls(tls) => Scheme::Https(tls),
+            ListenerMode::PlainOrTls(tls) => Scheme::Both(tls),
+        };
+        let Some(probe) = place.hold(Probe::recognise(stream, scheme)).await.flatten() else {
+            return self.refuse(remote, limit);
+        };
+
+        match place.hold(probe.answer(&self.context, &place)).await {
+            Some(Ok(())) => {}
+            Some(Err(e)) => debug!("client {remote}: {e}"),
+            None => self.refuse(remote, limit),
+        }
+    }
+
+    fn refuse(&self, remote: SocketAddr, limit: Limit) {
+        let refusals = match limit {
+            Limit::Descriptors => &self.refused.descriptors,
+            Limit::All(_) => &self.refused.all,
+            Limit::ByIp(_) => &self.refused.by_ip,
+        };
         self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
-        refusals.log(format_args!("client port: refused connection from {remote}: {why}"));
+        refusals.log(format_args!("client port: refused connection from {remote}: {limit}"));
     }
 }
 
