@@ -12,9 +12,12 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} can't be reached. Check that it runs, and read its log.
+      # Apache's server has no quorum_size while it looks for a leader, and no znode_count either.
       - alert: ZooKeeperNoLeader
         expr: |
-          max by (job) (max_over_time(quorum_size{job=~"(zebu|zookeeper).*"}[1d]))
+          max by (job) (max_over_time(quorum_size{job=~"(zebu|zookeeper).*"}[1d])
+              or ((looking_count_total{job=~"(zebu|zookeeper).*"} or looking_count{job=~"(zebu|zookeeper).*"}) > 0
+                unless znode_count))
             unless max by (job) (leader_uptime)
         for: 1m
         labels:
@@ -112,3 +115,45 @@ groups:
         annotations:
           summary: >-
             A znode on {{ $labels.instance }} will soon refuse writes. The log names it. Delete it and create it again.
+      - alert: ZooKeeperDiskSpaceLow
+        expr: |
+          disk_free_bytes{job=~"(zebu|zookeeper).*"} / disk_total_bytes < 0.15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Less than 15% of the disk of {{ $labels.key }} on {{ $labels.instance }} is free. Check autopurge.
+      - alert: ZooKeeperDiskAlmostFull
+        expr: |
+          disk_free_bytes{job=~"(zebu|zookeeper).*"} / disk_total_bytes < 0.05
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Less than 5% of the disk of {{ $labels.key }} on {{ $labels.instance }} is free. Make room now.
+      - alert: ZooKeeperCertificateExpiresSoon
+        expr: |
+          zebu_certificate_expiry_timestamp_seconds{job=~"(zebu|zookeeper).*"} - time() < 21 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The {{ $labels.key }} certificate of {{ $labels.instance }} has less than 21 days left. Renew it.
+      - alert: ZooKeeperCertificateExpiring
+        expr: |
+          zebu_certificate_expiry_timestamp_seconds{job=~"(zebu|zookeeper).*"} - time() < 3 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The {{ $labels.key }} certificate of {{ $labels.instance }} has less than 3 days left. Renew it now.
+      - alert: ZooKeeperRevocationListExpiring
+        expr: |
+          zebu_revocation_list_expiry_timestamp_seconds{job=~"(zebu|zookeeper).*"} - time() < 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A {{ $labels.key }} revocation list of {{ $labels.instance }} has less than a day left. Replace it.

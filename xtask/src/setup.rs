@@ -249,10 +249,16 @@ pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
     let program = on_path("promtool").unwrap_or_else(|| home.join("usr/bin/promtool"));
     if !program.is_file() {
         progress.show("apt-get download promtool");
+        // A new machine has no lists of packages.
+        if on_path("apt-get").is_some() && is_root() {
+            run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, COMMAND_TIMEOUT)?;
+        }
+
         let get = |package| download(Command::new("apt-get").args(["download", package]), &home, progress);
         // Before Debian 13 it was a part of the server's package.
         let package = get("promtool").or_else(|_| get("prometheus"));
-        let package = package.context("promtool is missing; put it on the PATH, or run `apt-get update` as root")?;
+        let advice = "put it on the PATH, or run `apt-get update` as root";
+        let package = package.map_err(|error| Unavailable(format!("missing: promtool; {advice} ({error:#})")))?;
         let mut unpack = Command::new("dpkg-deb");
         run::require_success(unpack.arg("--extract").arg(package).arg(&home), progress, COMMAND_TIMEOUT)?;
     }

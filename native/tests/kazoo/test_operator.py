@@ -368,6 +368,7 @@ class Measured(Operated):
     def test_every_metric_has_apaches_name(self):
         for server in self.everyone:
             wanted = set(GAUGES + COUNTERS)
+            wanted.update(f"{key}_disk_{part}_bytes" for key in ("datadir", "logdir") for part in ("free", "total"))
             wanted.update(f"{part}_{name}" for name in BASIC + ADVANCED for part in ("avg", "min", "max", "cnt", "sum"))
             wanted.update(f"{part}_{name}" for name in ADVANCED for part in ("p50", "p95", "p99", "p999"))
             if server is self.leader:
@@ -487,14 +488,13 @@ class Measured(Operated):
         client.create("/zookeeper/quota/quoted/zookeeper_limits", b"count=5,bytes=-1", makepath=True)
         client.create("/zookeeper/quota/quoted/zookeeper_stats", b"")
         client.create("/quoted/child", b"five!")
-        wanted = {"count_limit": 5, "count_usage": 2, "bytes_usage": 9}
+        wanted = {"count_limit": 5, "count_usage": 2, "bytes_limit": -1, "bytes_usage": 9}
         for server in self.everyone:
             wait_for("it has applied everything", lambda server=server: server.zxid() >= client.last_zxid)
             numbers, samples = monitor(server), scrape(server)
             for name, value in wanted.items():
                 self.assertEqual(numbers[f"quoted_quota_{name}_per_namespace"], value)
                 self.assertEqual(samples[f'quota_{name}_per_namespace{{key="quoted"}}'], value)
-            self.assertNotIn("quoted_quota_bytes_limit_per_namespace", numbers)
 
     def test_connections_are_counted(self):
         before = monitor(self.follower)

@@ -34,7 +34,7 @@ fn run_with(version: &str, class_path: &str, progress: &ProgressLine) -> Result<
     command.current_dir(root().join("native/compat/mixed"));
     command.args(["-B", "-m", "unittest", "-v"]);
     command.env("APACHE_CLASS_PATH", class_path).env("APACHE_VERSION", version);
-    command.env("ZEBU", zebu(progress)?).env("PROMTOOL", setup::promtool(progress)?);
+    command.env("ZEBU", zebu(progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest);
     clear(&dir, &mut outcome)?;

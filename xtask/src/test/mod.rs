@@ -73,6 +73,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "doc", about: "examples in the API documentation, and example programs", run: doc },
     Stage { name: "sim", about: "simulations with random faults; detection of injected bugs", run: sim },
     Stage { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
+    Stage { name: "alerts", about: "alert rules and dashboard queries", run: |p| on_linux(alerts, p) },
     Stage {
         name: "kazoo",
         about: "server processes, tested with the Python client kazoo",
@@ -180,6 +181,13 @@ fn doc(progress: &ProgressLine) -> Result<Outcome> {
         outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(outcome)
+}
+
+fn alerts(progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = Command::new(setup::python(progress)?);
+    command.current_dir(root().join("native/tests/alerts")).args(["-B", "-m", "unittest", "--verbose"]);
+    command.env("PROMTOOL", setup::promtool(progress)?);
+    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest))
 }
 
 fn sim(progress: &ProgressLine) -> Result<Outcome> {

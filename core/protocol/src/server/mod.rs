@@ -240,6 +240,13 @@ impl<R: ReadStore> Server<R> {
         &self.service
     }
 
+    /// While leading: calls `each` with the path of every quota that refused writes since the last call, and their
+    /// number. This is for metrics, and has no effect on the protocol.
+    pub fn take_quota_refusals(&mut self, mut each: impl FnMut(&str, u64)) {
+        let Some(lead) = &mut self.service.lead else { return };
+        core::mem::take(&mut lead.quota_refusals).iter().for_each(|(path, count)| each(path, *count));
+    }
+
     /// While leading: takes the latest znode and counter for which a write was refused because no value is left.
     pub fn take_used_up_counter(&mut self) -> Option<(String, Counter)> {
         self.service.lead.as_mut()?.prep.take_used_up_counter()

@@ -389,6 +389,7 @@ impl Service {
             tracker,
             containers: ContainerScan::new(rules.containers, now.mono),
             quota_reported: BTreeMap::new(),
+            quota_refusals: BTreeMap::new(),
             syncs: VecDeque::new(),
             proposals: ProposalBuffer::default(),
         });

@@ -31,6 +31,9 @@ use core::time::Duration;
 /// The shortest time between two reports about the same quota.
 const QUOTA_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The most quotas whose refusals are counted. A driver need not take the counts.
+const QUOTAS_COUNTED: usize = 1024;
+
 /// A client's request that waits for its transaction, its SYNC packet, or the requests before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
@@ -95,6 +98,9 @@ pub(super) struct LeaderService {
     pub(super) containers: ContainerScan,
     /// When each exceeded quota was last reported.
     pub(super) quota_reported: BTreeMap<String, Instant>,
+    /// How many writes each quota has refused since the driver last asked.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    pub(super) quota_refusals: BTreeMap<String, u64>,
     /// Syncs that are not answered yet, in order.
     pub(super) syncs: VecDeque<PendingSync>,
     #[cfg_attr(feature = "checkpoint", serde(skip))]
@@ -105,11 +111,23 @@ impl LeaderService {
     /// Reports an exceeded quota, unless it was reported recently.
     pub(super) fn report_quota(&mut self, now: Now, fx: &mut Effects) {
         let Some(OverQuota { path, excess, refused }) = self.prep.take_over_quota() else { return };
+        if refused {
+            self.count_refusal(&path);
+        }
+
         let due = |told: &Instant| *told + QUOTA_REPORT_INTERVAL <= now.mono;
         if self.quota_reported.get(&path).is_none_or(due) {
             self.quota_reported.retain(|_, told| !due(told));
             self.quota_reported.insert(path.clone(), now.mono);
             fx.report(|| ProtocolEvent::QuotaExceeded { path, excess, refused });
+        }
+    }
+
+    fn count_refusal(&mut self, path: &str) {
+        if let Some(count) = self.quota_refusals.get_mut(path) {
+            *count += 1;
+        } else if self.quota_refusals.len() < QUOTAS_COUNTED {
+            self.quota_refusals.insert(path.into(), 1);
         }
     }
 }

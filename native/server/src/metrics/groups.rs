@@ -2,6 +2,7 @@
 //! metrics.
 
 use super::observers::Observers;
+use super::quotas::QuotaRefusals;
 use super::report::Report;
 use super::summary::{Keyed, Summary};
 use zebu_core::wire::op::OpCode;
@@ -274,6 +275,8 @@ pub struct OwnerMetrics {
     pub leader_unavailable_time: Summary,
     /// Bytes written, by namespace (the first name of the path).
     pub write_per_namespace: Keyed,
+    /// Leader: writes that a hard quota refused.
+    pub quota_refusals: QuotaRefusals,
 }
 
 impl Default for OwnerMetrics {
@@ -310,6 +313,7 @@ impl Default for OwnerMetrics {
             unavailable_time: Summary::time(),
             leader_unavailable_time: Summary::time(),
             write_per_namespace: Keyed::new(Summary::plain()),
+            quota_refusals: QuotaRefusals::default(),
         }
     }
 }
@@ -332,6 +336,7 @@ impl OwnerMetrics {
                 leader_unavailable_time;
             keyed: ack_latency, write_per_namespace;
         );
+        self.quota_refusals.write_to(out);
     }
 }
 

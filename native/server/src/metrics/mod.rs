@@ -8,9 +8,11 @@ pub mod namespace;
 pub mod observers;
 pub mod process;
 pub mod prometheus;
+pub mod quotas;
 pub mod report;
 mod sharded;
 pub mod summary;
+pub mod window;
 
 use groups::{ApplyMetrics, ClientMetrics, DiskMetrics, OwnerMetrics};
 use parking_lot::Mutex;

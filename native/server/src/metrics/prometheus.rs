@@ -14,7 +14,7 @@ pub fn page(report: &Report) -> String {
     for (name, value) in report.iter() {
         by_name.entry(clean(name)).or_default().push(value);
         // Since ZooKeeper 3.10, the names of counters have this suffix.
-        if matches!(value, Value::Counter(_)) && !name.ends_with("_total") {
+        if matches!(value, Value::Counter(_) | Value::KeyedCounter(..)) && !name.ends_with("_total") {
             by_name.entry(clean(name) + "_total").or_default().push(value);
         }
     }
@@ -22,7 +22,7 @@ pub fn page(report: &Report) -> String {
     for (name, values) in by_name {
         let kind = match values.first() {
             Some(Value::Gauge(_) | Value::KeyedGauge(..)) => "gauge",
-            Some(Value::Counter(_)) => "counter",
+            Some(Value::Counter(_) | Value::KeyedCounter(..)) => "counter",
             Some(Value::Summary(_) | Value::Keyed(..)) | None => "summary",
         };
         // Writing to a String can't fail, here and below.
@@ -33,7 +33,7 @@ pub fn page(report: &Report) -> String {
                     let _ = writeln!(out, "{name} {}", float(number.as_f64()));
                 }
                 Value::Summary(summary) => lines(&mut out, &name, "", summary),
-                Value::KeyedGauge(key, number) => {
+                Value::KeyedGauge(key, number) | Value::KeyedCounter(key, number) => {
                     let _ = writeln!(out, "{name}{{key=\"{}\"}} {}", escaped(key), float(number.as_f64()));
                 }
                 Value::Keyed(key, summary) => lines(&mut out, &name, &format!("key=\"{}\"", escaped(key)), summary),

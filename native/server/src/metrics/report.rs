@@ -83,6 +83,8 @@ pub enum Value {
     Keyed(String, Box<Summary>),
     /// A gauge with a key.
     KeyedGauge(String, Number),
+    /// A counter with a key.
+    KeyedCounter(String, Number),
 }
 
 /// Metrics with Apache's names (without the `zk_` of `mntr`), in no particular order.
@@ -124,6 +126,11 @@ impl Report {
         self.metrics.push((name.into(), Value::KeyedGauge(key.into(), value.into())));
     }
 
+    /// Adds a counter with a key.
+    pub fn keyed_counter(&mut self, name: &'static str, key: &str, value: u64) {
+        self.metrics.push((name.into(), Value::KeyedCounter(key.into(), value.into())));
+    }
+
     /// All metrics.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.metrics.iter().map(|(name, value)| (&**name, value))
@@ -137,7 +144,9 @@ impl Report {
                 Value::Gauge(number) | Value::Counter(number) => out.push((name.to_string(), *number)),
                 Value::Summary(summary) => expand(name, summary, &mut out),
                 Value::Keyed(key, summary) => expand(&format!("{key}_{name}"), summary, &mut out),
-                Value::KeyedGauge(key, number) => out.push((format!("{key}_{name}"), *number)),
+                Value::KeyedGauge(key, number) | Value::KeyedCounter(key, number) => {
+                    out.push((format!("{key}_{name}"), *number))
+                }
             }
         }
         out

@@ -1,14 +1,11 @@
-//! Distributions: count, minimum, maximum, sum and quantiles.
+//! Distributions: count, minimum, maximum and sum of all values, and quantiles of the recent ones.
 
-use hdrhistogram::Histogram;
+use super::window::{Window, period};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The precision of quantiles in significant digits.
-const DIGITS: u8 = 2;
-
 /// The most keys in a set of distributions. The keys come from clients, and each takes a few kilobytes.
-const KEYS_MAX: usize = 256;
+pub(super) const KEYS_MAX: usize = 256;
 
 /// The unit of the values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,17 +33,13 @@ pub struct Summary {
     sum: u64,
     min: u64,
     max: u64,
-    /// The latest value, and how often it was added in a row. These are not in `earlier` yet. Most values of a batch are
-    /// equal, and the histogram is rarely in the CPU's cache.
-    latest: (u64, u64),
-    earlier: Histogram<u64>,
+    count: u64,
+    recent: Window,
 }
 
 impl Summary {
     fn new(unit: Unit, detail: Detail) -> Summary {
-        // This fails only for precisions above 5 digits.
-        let earlier = Histogram::new(DIGITS).expect("2 digits are possible");
-        Summary { unit, detail, sum: 0, min: u64::MAX, max: 0, latest: (0, 0), earlier }
+        Summary { unit, detail, sum: 0, min: u64::MAX, max: 0, count: 0, recent: Window::default() }
     }
 
     /// A distribution of numbers.
@@ -77,11 +70,8 @@ impl Summary {
         self.sum = self.sum.saturating_add(value.saturating_mul(times));
         self.min = self.min.min(value);
         self.max = self.max.max(value);
-        if self.latest.0 == value {
-            self.latest.1 += times;
-        } else {
-            record(&mut self.earlier, std::mem::replace(&mut self.latest, (value, times)));
-        }
+        self.count += times;
+        self.recent.add(period(), value, times);
     }
 
     /// Adds a time.
@@ -94,9 +84,8 @@ impl Summary {
         self.sum = self.sum.saturating_add(other.sum);
         self.min = self.min.min(other.min);
         self.max = self.max.max(other.max);
-        // This fails only for histograms of fixed size.
-        let _ = self.earlier.add(&other.earlier);
-        record(&mut self.earlier, other.latest);
+        self.count += other.count;
+        self.recent.merge(&other.recent);
     }
 
     /// Which quantiles are reported.
@@ -106,7 +95,7 @@ impl Summary {
 
     /// The number of values.
     pub fn count(&self) -> u64 {
-        self.earlier.len() + self.latest.1
+        self.count
     }
 
     /// The sum of all values.
@@ -129,14 +118,10 @@ impl Summary {
         if self.count() == 0 { 0.0 } else { self.sum() / self.count() as f64 }
     }
 
-    /// The quantile `q` (0 to 1); `None` if there are no values.
+    /// The quantile `q` (0 to 1) of the recent values; `None` if there are none.
     pub fn quantile(&self, q: f64) -> Option<f64> {
         // The histogram is approximate, but the smallest and largest values are exact.
-        (self.count() > 0).then(|| {
-            let mut all = self.earlier.clone();
-            record(&mut all, self.latest);
-            self.in_unit(all.value_at_quantile(q).clamp(self.min, self.max))
-        })
+        self.recent.quantile(period(), q).map(|value| self.in_unit(value.clamp(self.min, self.max)))
     }
 
     fn in_unit(&self, value: u64) -> f64 {
@@ -144,13 +129,6 @@ impl Summary {
             Unit::Plain => value as f64,
             Unit::Time => value as f64 / 1000.0,
         }
-    }
-}
-
-fn record(histogram: &mut Histogram<u64>, (value, times): (u64, u64)) {
-    if times > 0 {
-        // The histogram grows as needed, so this can't fail in practice.
-        let _ = histogram.record_n(value, times);
     }
 }
 

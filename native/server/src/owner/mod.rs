@@ -240,6 +240,9 @@ impl Owner<'_> {
 
     /// Executes the effects. Those for the disk come last, so that the other servers' disks start first.
     fn carry_out(&mut self) {
+        let metrics = &self.outputs.context.metrics;
+        self.server.take_quota_refusals(|path, count| metrics.owner.lock().quota_refusals.add(path, count));
+
         let Owner { fx, outputs, latency, .. } = self;
         let mut records = Records::new();
         if !fx.as_slice().is_empty() {

@@ -144,6 +144,7 @@ impl Prepared {
     fn start_tasks(&self) {
         let context = self.context();
         self.peers.spawn(context.disk.clone().watch());
+        self.peers.spawn(crate::metrics::window::keep_time());
         self.peers.spawn(tasks::relieve_memory(context.clone()));
         // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
         self.peers.spawn(tasks::report_touched(context.clone()));

@@ -18,6 +18,9 @@ pub static QUICK: Queue = Queue(Mutex::const_new(()));
 /// For the sizes of directories. A disk may hang, and metrics must still be answered then.
 pub static DISK: Queue = Queue(Mutex::const_new(()));
 
+/// For the free space, which must not wait for the sizes of directories.
+pub(super) static SPACE: Queue = Queue(Mutex::const_new(()));
+
 /// For lists of watches and ephemerals, which may take seconds.
 pub static SLOW: Queue = Queue(Mutex::const_new(()));
 

@@ -4,6 +4,7 @@
 pub mod background;
 pub mod configuration;
 pub mod connections;
+mod disk_space;
 pub mod environment;
 pub mod monitor;
 pub mod quorum;

@@ -1,10 +1,11 @@
 //! All metrics for `mntr`, `monitor` and Prometheus.
 
 use super::background::QUICK;
+use super::disk_space;
 use super::environment::file_descriptors;
 use crate::context::ServerContext;
-use crate::metrics::process;
 use crate::metrics::report::{Number, Report};
+use crate::metrics::{process, quotas};
 use crate::tls::PortTls;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -55,6 +56,12 @@ impl ServerContext {
         let ttl = self.tree.read(|s| s.tree.ttl_counts());
         out.counter("ttl_node_created_count", ttl.created);
         out.counter("ttl_node_deleted_count", ttl.deleted);
+        disk_space::write_to(self, &mut out).await;
+        // Also without a leader: it tells the alert rules that there should be one.
+        if !self.cfg.standalone {
+            out.gauge("quorum_size", self.voters());
+        }
+
         let Some(serving) = self.serving() else { return out };
         self.tree.read(|s| {
             out.gauge("znode_count", s.tree.len() + 1);
@@ -63,13 +70,10 @@ impl ServerContext {
             out.gauge("approximate_data_size", s.tree.approximate_size());
             out.gauge("global_sessions", s.tree.sessions().len());
             report_counters(&s.tree, &mut out);
-            report_quotas(&s.tree, &mut out);
+            quotas::write_to(&s.tree, &mut out);
         });
         let local = self.inspect(|server| server.service().local_sessions().len()).await;
         local.into_iter().for_each(|local| out.gauge("local_sessions", local));
-        if !self.cfg.standalone {
-            out.gauge("quorum_size", self.voters());
-        }
         if serving.role == ServerState::Observing {
             out.gauge("observer_master_id", serving.leader.0);
         }
@@ -119,21 +123,4 @@ fn report_counters(tree: &Tree, out: &mut Report) {
     let left = tree.high_counters().map(|high| high.left).min();
     out.gauge("znode_counters_high", tree.high_counters().count());
     out.gauge("znode_counter_max", left.map_or(0, |left| i64::from(i32::MAX) - i64::from(left)));
-}
-
-/// Adds quota limits (the hard limit if there is one) and usage. As in Apache's server, only quotas on top-level znodes
-/// are included.
-fn report_quotas(tree: &Tree, out: &mut Report) {
-    for (path, quota) in tree.quotas() {
-        let Some(key) = path.strip_prefix('/').filter(|name| !name.contains('/')) else { continue };
-        let limits = &quota.limits;
-        for (name, value) in [
-            ("quota_count_limit_per_namespace", limits.count_hard.or(limits.count)),
-            ("quota_bytes_limit_per_namespace", limits.bytes_hard.or(limits.bytes)),
-            ("quota_count_usage_per_namespace", quota.used.map(|used| used.count)),
-            ("quota_bytes_usage_per_namespace", quota.used.map(|used| used.bytes)),
-        ] {
-            value.into_iter().for_each(|value| out.keyed_gauge(name, key, value));
-        }
-    }
 }

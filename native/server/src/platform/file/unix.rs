@@ -97,6 +97,13 @@ pub fn free_space(dir: &Path) -> io::Result<u64> {
     Ok(bytes.try_into().unwrap_or(u64::MAX))
 }
 
+/// The size of the disk of `dir`.
+pub fn total_space(dir: &Path) -> io::Result<u64> {
+    let disk = nix::sys::statvfs::statvfs(dir)?;
+    let bytes = u128::from(disk.blocks()) * u128::from(disk.fragment_size());
+    Ok(bytes.try_into().unwrap_or(u64::MAX))
+}
+
 /// The reverse of `OsStr::as_encoded_bytes`.
 pub fn path_from_bytes(bytes: &[u8]) -> Option<&Path> {
     Some(Path::new(OsStr::from_bytes(bytes)))

@@ -126,6 +126,11 @@ pub fn free_space(dir: &Path) -> io::Result<u64> {
     fs4::available_space(dir)
 }
 
+/// The size of the disk of `dir`.
+pub fn total_space(dir: &Path) -> io::Result<u64> {
+    fs4::total_space(dir)
+}
+
 /// The reverse of `OsStr::as_encoded_bytes`, for paths that are valid Unicode.
 pub fn path_from_bytes(bytes: &[u8]) -> Option<&Path> {
     std::str::from_utf8(bytes).ok().map(Path::new)
