@@ -1,11 +1,14 @@
 //! Requests to an AdminServer.
 
 use super::Stream;
-use axum::body::{Body, Bytes, HttpBody as _};
+use axum::body::{Body, Bytes, HttpBody as _, to_bytes};
 use axum::http::{Request, Response};
 use hyper_util::rt::TokioIo;
 use std::future::poll_fn;
 use std::pin::Pin;
+
+/// The longest error message, bytes.
+const MAX_ERROR: usize = 8192;
 
 /// Sends one request on a new connection, and waits for the head of the response.
 pub async fn send(stream: impl Stream + 'static, request: Request<Body>) -> Result<Response<Body>, axum::Error> {
@@ -15,6 +18,14 @@ pub async fn send(stream: impl Stream + 'static, request: Request<Body>) -> Resu
     // The response reports the errors of the connection.
     tokio::spawn(connection);
     Ok(sender.send_request(request).await.map_err(axum::Error::new)?.map(Body::new))
+}
+
+/// The message in an error response, or else its status.
+pub async fn reason(response: Response<Body>) -> String {
+    let status = response.status().as_u16();
+    let body = to_bytes(response.into_body(), MAX_ERROR).await.unwrap_or_default();
+    let json: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+    json["error"].as_str().map_or_else(|| format!("HTTP status {status}"), String::from)
 }
 
 /// The next bytes of a body, or `None` at its end. Nothing is lost if the future is dropped.

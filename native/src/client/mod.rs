@@ -6,6 +6,7 @@
 //! let (zxid, response) = client.request(Request::GetData { path: "/a".into(), watch: true }).await?;
 //! ```
 
+pub mod auth_file;
 mod dial;
 mod handle;
 pub mod http;

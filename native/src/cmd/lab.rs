@@ -1,5 +1,6 @@
 //! `zebu lab`: serves the lab, with running servers, recordings or a data folder in its live mode.
 
+use crate::client::auth_file;
 use crate::cmd::cli::access::TlsAccess;
 use crate::cmd::demo::explain_port;
 use crate::lab::collector::Collector;
@@ -8,6 +9,7 @@ use crate::lab::files::LabFiles;
 use crate::lab::routes::{self, Live};
 use crate::lab::source::Source;
 use crate::output::{say, say_error};
+use axum::http::HeaderValue;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -16,6 +18,7 @@ use tokio::net::TcpListener;
 use zebu_core::client::HostPort;
 use zebu_core::stream::{self, Decoder};
 use zebu_server::stream::Filter;
+use zebu_server::support::entropy;
 
 /// The default of `admin.serverPort`.
 const ADMIN_PORT: u16 = 8080;
@@ -43,15 +46,18 @@ pub struct Args {
     /// Show znodes without their data.
     #[arg(long, conflicts_with_all = ["file", "data_bytes"])]
     no_contents: bool,
-    /// Address on which to serve the web lab. Anyone who can connect to it can see the znodes and session ids [default:
-    /// 127.0.0.1:8080, or 127.0.0.1:8000 with --servers or --data]
+    /// Address on which to serve the web lab. Anyone who can connect to it can see the znodes and session ids, unless
+    /// they were read with credentials [default: 127.0.0.1:8080, or 127.0.0.1:8000 with --servers or --data]
     #[arg(long, value_name = "ADDRESS")]
     http: Option<SocketAddr>,
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// Credentials for the AdminServers, for example digest:user:password. The user needs all permissions on the root
-    /// znode.
+    /// File with the credentials for the AdminServers, for example digest:user:password. The user needs all permissions
+    /// on the root znode.
+    #[arg(long, value_name = "FILE", conflicts_with = "auth")]
+    auth_file: Option<PathBuf>,
+    /// The credentials themselves. Other users of this machine can see them, so prefer --auth-file.
     #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
     auth: String,
     /// URL path of the AdminServer's commands, as set by admin.commandURL on the servers.
@@ -102,6 +108,8 @@ async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
     if args.no_contents && args.data.is_empty() {
         args.filter.data_bytes = 0;
     }
+
+    let key = access_key(&args)?;
     let live = if let Some(path) = &args.file {
         Live::File(read_file(path).map_err(|error| format!("can't open {}: {error}", path.display()))?.into())
     } else if !args.data.is_empty() {
@@ -114,11 +122,28 @@ async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
         Live::Off
     };
     let page = if matches!(live, Live::Off) { "" } else { "#/live" };
-    say!("The lab is at http://{}/{page}\nPress Ctrl-C to stop.", listener.local_addr()?);
-    Ok(routes::serve(listener, files, live).await?)
+    let query = key.as_ref().map(|key| format!("?key={key}")).unwrap_or_default();
+    say!("The lab is at http://{}/{query}{page}\nPress Ctrl-C to stop.", listener.local_addr()?);
+    Ok(routes::serve(listener, files, live, key).await?)
 }
 
-fn watch(mut args: Args) -> Result<Live, String> {
+/// A secret for the lab's address, if the lab reads with credentials that its visitors may not have.
+fn access_key(args: &Args) -> Result<Option<String>, String> {
+    let has_credentials = args.auth_file.is_some() || args.auth != "ip" || args.access.has_certificate();
+    if args.servers.is_empty() || !has_credentials {
+        return Ok(None);
+    }
+
+    let bytes = entropy::secret().map_err(|error| format!("the system has no random numbers: {error}"))?;
+    Ok(Some(format!("{:032x}", u128::from_be_bytes(bytes))))
+}
+
+fn watch(mut args: Args) -> Result<Live, Box<dyn Error>> {
+    let authorization = match &args.auth_file {
+        Some(file) => auth_file::read(file)?,
+        None => HeaderValue::from_str(&args.auth.replacen(':', " ", 1))?,
+    };
+
     let (collector, tls) = (Collector::start(), args.access.tls()?);
     args.servers.sort();
     args.servers.dedup();
@@ -126,7 +151,7 @@ fn watch(mut args: Args) -> Result<Live, String> {
         let source = Source {
             address,
             command_url: args.command_url.clone(),
-            authorization: args.auth.replacen(':', " ", 1),
+            authorization: authorization.clone(),
             tls: tls.clone(),
             filter: args.filter.clone(),
             is_in_demo: false,

@@ -63,6 +63,7 @@ pub fn run(args: Args) -> ExitCode {
         report.try_certificates(&cfg);
         report.is_accepted = report.errors.is_empty();
         report.warnings.extend(cfg.remarks);
+        report.warnings.extend(cfg.admin.and_then(|admin| admin.acl_warning()));
     }
     match try_line(format_args!("{}", if json { report.json() } else { report.text() })) {
         Ok(_) => ExitCode::from(u8::from(!report.is_accepted)),

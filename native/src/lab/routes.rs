@@ -11,6 +11,7 @@ use axum::serve::ListenerExt as _;
 use bytes::Bytes;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
+use subtle::ConstantTimeEq as _;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use zebu_core::sim::command::Command;
@@ -36,19 +37,23 @@ pub enum Live {
     Servers { capture: watch::Receiver<Capture>, orders: Option<mpsc::Sender<Order>> },
 }
 
-/// Serves the lab forever.
+/// Serves the lab forever. With a `key`, the live mode answers only requests that have it.
 ///
 /// # Errors
 /// The listener fails.
-pub async fn serve(listener: TcpListener, lab: LabFiles, live: Live) -> std::io::Result<()> {
-    let routes: Router = files::router(lab).route("/live/{name}", any(respond).with_state(live));
+pub async fn serve(listener: TcpListener, lab: LabFiles, live: Live, key: Option<String>) -> std::io::Result<()> {
+    let routes: Router = files::router(lab).route("/live/{name}", any(respond).with_state((live, key)));
     // Without this option, events only arrive a little later.
     let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
     axum::serve(listener, routes.into_make_service_with_connect_info::<SocketAddr>()).await
 }
 
-async fn respond(State(live): State<Live>, ConnectInfo(remote): ConnectInfo<SocketAddr>, request: Request) -> Response {
-    let result = match check_page(request.headers()) {
+async fn respond(
+    State((live, key)): State<(Live, Option<String>)>,
+    ConnectInfo(remote): ConnectInfo<SocketAddr>,
+    request: Request,
+) -> Response {
+    let result = match check_page(request.headers()).and_then(|()| check_key(request.headers(), key.as_deref())) {
         Ok(()) => answer(live, remote.ip().to_canonical().is_loopback(), request).await,
         Err(why) => Err((StatusCode::FORBIDDEN, why.into())),
     };
@@ -98,6 +103,16 @@ fn check_page(headers: &HeaderMap) -> Result<(), &'static str> {
         return Err("requests from other web pages are not allowed");
     }
     Ok(())
+}
+
+/// The page takes the key from its address. A cookie would also go to the other ports of this machine.
+fn check_key(headers: &HeaderMap, key: Option<&str>) -> Result<(), &'static str> {
+    let Some(key) = key else { return Ok(()) };
+    if headers.get("zebu-lab").is_some_and(|sent| sent.as_bytes().ct_eq(key.as_bytes()).into()) {
+        Ok(())
+    } else {
+        Err("this lab shows protected data; open the whole address that `zebu lab` printed, with its key")
+    }
 }
 
 #[cfg(test)]

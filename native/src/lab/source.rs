@@ -3,8 +3,8 @@
 use super::collector::{Collector, DELAY};
 use crate::client::{self, http};
 use crate::output::say_error;
-use axum::body::{Body, Bytes, to_bytes};
-use axum::http::{Request, StatusCode, Version, header};
+use axum::body::{Body, Bytes};
+use axum::http::{HeaderValue, Request, StatusCode, Version, header};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use zebu_core::client::{ConnectError, HostPort};
@@ -21,9 +21,6 @@ const SILENCE: Duration = Duration::from_secs(3);
 
 /// After this time without a step, a new connection is tried. The server's machine may have been restarted.
 const DEAD: Duration = Duration::from_secs(30);
-
-/// The longest error message, bytes.
-const MAX_ERROR: usize = 8192;
 
 /// Why there is no stream.
 #[derive(Debug, thiserror::Error)]
@@ -48,8 +45,8 @@ enum SourceError {
          admin.commandURL, pass that path to --command-url"
     )]
     NotFound,
-    #[error("access denied; use `zebu lab --auth` with a user that has all permissions on /")]
-    Denied,
+    #[error("access denied ({0}); use `zebu lab --auth-file` with a user that has all permissions on /")]
+    Denied(String),
     #[error(
         "this server is ignored, because {1} has the same server id ({0}); list each server only once, and don't mix \
          ensembles"
@@ -69,7 +66,7 @@ pub struct Source {
     /// Its `admin.commandURL`.
     pub command_url: String,
     /// The header `Authorization`.
-    pub authorization: String,
+    pub authorization: HeaderValue,
     /// The TLS settings, if it has TLS.
     pub tls: Option<ClientTls>,
     /// The filter.
@@ -173,19 +170,10 @@ impl Source {
             StatusCode::OK if is_stream => Ok(response.into_body()),
             // Apache 3.8 answers unknown commands with 200.
             StatusCode::OK | StatusCode::NOT_FOUND => Err(SourceError::NotFound),
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(SourceError::Denied),
-            status => {
-                let reason = error_in(response.into_body()).await;
-                Err(SourceError::Refused(reason.unwrap_or_else(|| format!("HTTP status {}", status.as_u16()))))
-            }
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(SourceError::Denied(http::reason(response).await)),
+            _ => Err(SourceError::Refused(http::reason(response).await)),
         }
     }
-}
-
-/// The message in the body of an error response, if it has one.
-async fn error_in(body: Body) -> Option<String> {
-    let json: serde_json::Value = serde_json::from_slice(&to_bytes(body, MAX_ERROR).await.ok()?).ok()?;
-    json["error"].as_str().map(String::from)
 }
 
 /// Waits for more of the stream. Reports the server as silent if that takes long.

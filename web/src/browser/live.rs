@@ -29,8 +29,12 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, St
     let Some(window) = window.filter(|window| window.origin().starts_with("http")) else {
         return done.emit(Err(String::new()));
     };
+
+    // `zebu lab` puts a key into the address if it reads with credentials.
+    let search = window.location().search().unwrap_or_default();
+    let key = search.split(['?', '&']).find_map(|pair| pair.strip_prefix("key=")).unwrap_or("1");
     let init = RequestInit::new();
-    init.set_headers(&Array::of1(&Array::of2(&"zebu-lab".into(), &"1".into())));
+    init.set_headers(&Array::of1(&Array::of2(&"zebu-lab".into(), &key.into())));
     if let Some(body) = body {
         init.set_method("POST");
         init.set_body(&body.into());

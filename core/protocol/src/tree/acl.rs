@@ -58,6 +58,11 @@ impl AclTable {
         self.entries.iter().map(|(key, entry)| (*key, &*entry.list))
     }
 
+    /// The number of nodes that have the stored ACL with this key.
+    pub fn uses(&self, key: i64) -> u64 {
+        self.entries.get(&key).map_or(0, |entry| entry.uses)
+    }
+
     /// The number of stored ACLs.
     pub fn len(&self) -> usize {
         self.entries.len()

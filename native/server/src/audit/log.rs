@@ -7,9 +7,12 @@ use crate::support::printable::printable;
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::{self, Write as _};
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::{error, info};
+use zebu_core::auth;
+use zebu_core::wire::record::Id;
 
 /// How an operation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +58,11 @@ impl LogFile {
 }
 
 impl AuditLog {
+    /// Records a command of the AdminServer.
+    pub fn command(&self, name: &str, ids: &[Id], ip: IpAddr, result: AuditResult) {
+        self.write(&[("user", &users(ids)), ("ip", &ip.to_string()), ("operation", name)], result);
+    }
+
     /// Writes one event.
     pub(super) fn write(&self, fields: &[(&str, &str)], result: AuditResult) {
         let line = format!("{:.6} AUDIT {}", jiff::Timestamp::now(), event(fields, result));
@@ -75,6 +83,11 @@ impl AuditLog {
             to_stderr(&line);
         }
     }
+}
+
+/// The field `user`: the names of a client's identities, without secrets.
+pub(super) fn users(ids: &[Id]) -> String {
+    auth::who(ids).into_iter().map(|id| id.user).filter(|user| !user.is_empty()).collect::<Vec<_>>().join(",")
 }
 
 /// Joins the fields with tabs. Clients choose paths and user names, so these are escaped: they must not be able to add

@@ -5,5 +5,5 @@ mod log;
 mod writes;
 
 pub use ephemerals::EphemeralAudit;
-pub use log::{AuditLog, ServerAudit};
+pub use log::{AuditLog, AuditResult, ServerAudit};
 pub use writes::WriteAudit;

@@ -1,6 +1,6 @@
 //! Audits the writes of one client connection. Only this server knows the client's identities.
 
-use super::log::{AuditLog, AuditResult};
+use super::log::{AuditLog, AuditResult, users};
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -43,9 +43,7 @@ impl WriteAudit {
     pub fn submitted(&mut self, submission: &Submission) {
         match submission {
             Submission::Write { session, xid, op, body, auth } => {
-                let users: Vec<String> =
-                    auth::who(auth).into_iter().map(|id| id.user).filter(|u| !u.is_empty()).collect();
-                let write = Write { session: *session, users: users.join(","), op: *op, body: body.clone() };
+                let write = Write { session: *session, users: users(auth), op: *op, body: body.clone() };
                 self.pending.push_back((*xid, Some(write)));
             }
             Submission::Sync { xid, .. } | Submission::Read { xid, .. } => self.pending.push_back((*xid, None)),

@@ -56,6 +56,7 @@ pub use properties::parse as parse_properties;
 pub use quorum_security::QuorumSasl;
 pub use recording::RecordingCfg;
 pub use review::{Review, warnings};
+pub use text::read as read_text;
 pub use tls::{ClientAuth, SecureCfg, Store, TlsCfg};
 pub use zoo_cfg::ZooCfg;
 

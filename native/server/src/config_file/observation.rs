@@ -4,6 +4,7 @@ use super::error::ConfigError;
 use super::keys::{Keys, MILLIS, bare, millis};
 use super::properties::Entry;
 use super::words::WORDS;
+use axum::http::Uri;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -26,6 +27,21 @@ pub struct Admin {
     pub restore: RestorePolicy,
     /// `admin.rateLimiterIntervalInMS`: the minimum time between two restores.
     pub restore_interval: Duration,
+    /// `admin.checkEveryAcl`; `None` if the operator hasn't decided, which works like `false`.
+    pub check_every_acl: Option<bool>,
+    /// `admin.allowedHosts`: more names for the headers `Host` and `Origin`, or `*`.
+    pub allowed_hosts: Vec<String>,
+}
+
+impl Admin {
+    /// The warning for a configuration that lets the AdminServer pass over ACLs without saying so.
+    pub fn acl_warning(&self) -> Option<String> {
+        const WARNING: &str = "admin.checkEveryAcl is not set, so the AdminServer gives access to all znodes, whatever \
+            their ACLs, to everybody with all permissions on /. Let backup jobs log in as a superuser and set \
+            admin.checkEveryAcl=true, or set it to false to keep this";
+        let reaches_data = self.snapshots || self.restore == RestorePolicy::MayOverwrite;
+        (reaches_data && self.check_every_acl.is_none()).then(|| WARNING.into())
+    }
 }
 
 /// What the command `restore` may replace.
@@ -82,8 +98,23 @@ pub fn admin(keys: &mut Keys<'_>) -> Result<Option<Admin>, ConfigError> {
             Some(_) => RestorePolicy::MayOverwrite,
         },
         restore_interval: millis(interval),
+        check_every_acl: keys.word("admin.checkEveryAcl", &["false", "true"])?.map(|index| index == 1),
+        allowed_hosts: allowed_hosts(keys)?,
     };
     Ok(enabled.then_some(admin))
+}
+
+/// People also write a port or a whole URL. Only the name counts.
+fn allowed_hosts(keys: &mut Keys<'_>) -> Result<Vec<String>, ConfigError> {
+    let Some(entry) = keys.find("admin.allowedHosts") else { return Ok(Vec::new()) };
+    let is_plain = |name: &&str| name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.[:]".contains(c));
+    let name = |text: &str| match text {
+        "*" => Some(text.to_string()),
+        _ => text.parse::<Uri>().ok()?.host().filter(is_plain).map(String::from),
+    };
+
+    let names: Option<_> = entry.value.split([',', ' ', '\t']).filter(|text| !text.is_empty()).map(name).collect();
+    names.ok_or_else(|| keys.wrong(entry, "host names separated by commas, such as zk.example.com, or * for all names"))
 }
 
 /// Reads the `metricsProvider.` keys; `None` unless Apache's Prometheus provider is configured.

@@ -32,6 +32,10 @@ const GRACE: Grace = Grace { waiting: Duration::from_millis(100), answering: Dur
 /// response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The subject of the client's verified certificate, if it has one. Every request carries it.
+#[derive(Clone, Debug)]
+pub struct ClientSubject(pub Option<String>);
+
 /// Whether a port uses TLS.
 #[derive(Clone)]
 pub enum Scheme {
@@ -62,14 +66,17 @@ impl Scheme {
     }
 
     /// Performs the TLS handshake, if there has to be one. `None` if the client only checked that the port is open.
-    pub async fn open(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
+    pub async fn open(&self, stream: TcpStream) -> io::Result<Option<(Box<dyn Stream>, ClientSubject)>> {
         let Some(first) = first_byte(&stream).await? else { return Ok(None) };
         match (self, is_handshake(first)) {
-            (Scheme::Http | Scheme::Both(_), false) => Ok(Some(Box::new(stream))),
+            (Scheme::Http | Scheme::Both(_), false) => Ok(Some((Box::new(stream), ClientSubject(None)))),
             (Scheme::Http, true) => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, "the client uses TLS, but this port does not"))
             }
-            (Scheme::Https(tls), _) | (Scheme::Both(tls), true) => Ok(Some(Box::new(tls.accept(stream).await?.0))),
+            (Scheme::Https(tls), _) | (Scheme::Both(tls), true) => {
+                let (stream, subject) = tls.accept(stream).await?;
+                Ok(Some((Box::new(stream), ClientSubject(subject))))
+            }
         }
     }
 }
@@ -118,12 +125,14 @@ impl Port {
         let Port { idle, patience, .. } = *self;
         // Otherwise a record of the event stream can wait 40 ms.
         stream.set_nodelay(true)?;
-        let Some(stream) = timeout(idle.min(patience), self.scheme.open(stream)).await?? else { return Ok(()) };
+        let Some((stream, subject)) = timeout(idle.min(patience), self.scheme.open(stream)).await?? else {
+            return Ok(());
+        };
         let mut stream = Box::pin(TimeoutStream::new(stream));
         stream.as_mut().set_write_timeout_pinned(Some(patience));
 
         let limits = from_fn(move |request, next| answer_within(patience, place.clone(), request, next));
-        let router = self.router.clone().layer(limits).layer(Extension(ConnectInfo(remote)));
+        let router = self.router.clone().layer(limits).layer(Extension(ConnectInfo(remote))).layer(Extension(subject));
         http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(idle)

@@ -2,6 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeSet, HashMap};
+use zebu_core::id::Zxid;
 use zebu_core::tree::{Tree, path};
 use zebu_core::wire::record::{Acl, SessionEntry};
 use zebu_core::wire::snapshot_body::{BodyWriter, NodeSink as _, StatPersisted};
@@ -29,11 +30,14 @@ pub struct Filter {
     /// If a server has more than N events per second, show its write rate instead of individual writes.
     #[arg(long, value_name = "N", default_value_t = Filter::default().rate, value_parser = number::<MAX_RATE>)]
     pub rate: u32,
+    /// Transactions up to this one appear empty. The server sets this, not the reader.
+    #[arg(skip)]
+    pub hidden_upto: Option<Zxid>,
 }
 
 impl Default for Filter {
     fn default() -> Filter {
-        Filter { path: path::ROOT.into(), znodes: 2000, data_bytes: 80, rate: 1000 }
+        Filter { path: path::ROOT.into(), znodes: 2000, data_bytes: 80, rate: 1000, hidden_upto: None }
     }
 }
 
@@ -70,14 +74,14 @@ impl Filter {
 
     /// The parameters of a request for this filter.
     pub fn to_query(&self) -> String {
-        let Filter { path, znodes, data_bytes, rate } = self;
+        let Filter { path, znodes, data_bytes, rate, .. } = self;
         let path: String = form_urlencoded::byte_serialize(path.as_bytes()).collect();
         format!("path={path}&znodes={znodes}&data_bytes={data_bytes}&rate={rate}")
     }
 
     /// The same filter without any znodes of users.
     pub(super) fn without_znodes(&self) -> Filter {
-        Filter { path: path::CONFIG.into(), znodes: 0, data_bytes: 0, rate: self.rate }
+        Filter { path: path::CONFIG.into(), znodes: 0, data_bytes: 0, ..*self }
     }
 
     /// The same filter with the highest rate limit.
@@ -98,7 +102,7 @@ impl Filter {
     /// A transaction without what is filtered out. Empty if it can't be decoded.
     pub(super) fn txn(&self, txn: &Bytes) -> Bytes {
         let Ok(mut txn) = Txn::decode(txn.clone()) else { return Bytes::new() };
-        if !self.shorten(&mut txn.body) {
+        if Some(txn.header.zxid) <= self.hidden_upto || !self.shorten(&mut txn.body) {
             txn.body = TxnBody::Multi { txns: Vec::new() };
         }
         // The digest belongs to the complete tree.
@@ -254,7 +258,7 @@ mod tests {
     #[test]
     fn parameters_are_checked() {
         let read = |query: &str| Filter::from_query(&form_urlencoded::parse(query.as_bytes()).into_owned().collect());
-        let filter = Filter { path: "/a &b/锁".into(), znodes: 7, data_bytes: 0, rate: 5 };
+        let filter = Filter { path: "/a &b/锁".into(), znodes: 7, data_bytes: 0, rate: 5, hidden_upto: None };
         assert_eq!(read(&filter.to_query()), Ok(filter));
         for query in ["path=a", "znodes=20001", "rate=-1", "colour=red"] {
             assert!(read(query).is_err_and(|why| why.contains(query)), "{query}");

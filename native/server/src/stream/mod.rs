@@ -1,6 +1,7 @@
 //! The server's end of the event stream ([`zebu_core::stream`]).
 
 mod filter;
+mod guard;
 mod observer;
 mod peer_conns;
 mod readers;
@@ -8,6 +9,7 @@ mod state_schedule;
 mod traffic;
 
 pub use filter::Filter;
+pub use guard::AclCheck;
 pub use observer::Observer;
 pub use peer_conns::PeerConns;
 pub use readers::{Readers, Refused, Subscription, Subscriptions};

@@ -2,6 +2,7 @@
 //! gap.
 
 use super::filter::Filter;
+use super::guard::{AclCheck, Guard};
 use super::observer::Observer;
 use bytes::Bytes;
 use futures_core::Stream;
@@ -47,6 +48,7 @@ struct Reader {
     is_authorized: Box<dyn Fn() -> bool + Send>,
     /// The root's ACL when `is_authorized` was last called.
     root_acl: Option<Arc<[Acl]>>,
+    guard: Option<Guard>,
     /// `None` during a gap.
     observer: Option<Observer>,
     unsent: Vec<u8>,
@@ -79,10 +81,11 @@ pub struct Subscriptions(mpsc::Sender<NewReader>);
 
 impl Subscriptions {
     /// Adds a reader as soon as the owner thread wakes up. `is_authorized` is called again whenever the root's ACL
-    /// changes; the stream ends when it returns false.
+    /// changes; the stream ends when it returns false. It also ends at the first ACL that fails `every_acl`.
     pub fn add(
         &self,
         filter: Filter,
+        every_acl: Option<AclCheck>,
         is_authorized: Box<dyn Fn() -> bool + Send>,
     ) -> impl Future<Output = Result<Subscription, Refused>> + use<> {
         let ((sender, queue), queued) = (unbounded_channel(), Arc::<AtomicUsize>::default());
@@ -91,6 +94,7 @@ impl Subscriptions {
             postponed: None,
             is_authorized,
             root_acl: None,
+            guard: every_acl.map(Guard::new),
             observer: None,
             unsent: stream::begin(),
             queue: sender,
@@ -150,6 +154,7 @@ impl Readers {
         };
         if reply.send(result).is_ok() && result.is_ok() {
             self.admitted.push(now);
+            reader.follow_acls(server, &[]);
             // The demo shows how a restarted server catches up.
             if server.service().serving().is_none() && start.is_none() {
                 reader.postponed = Some(reader.filter.clone());
@@ -181,6 +186,7 @@ impl Readers {
     /// To be called with the effects of that input.
     pub fn stepped<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, effects: &[Effect]) {
         for reader in &mut self.readers {
+            reader.follow_acls(server, effects);
             if let Some(observer) = &mut reader.observer {
                 observer.stepped(server, now, effects, &mut reader.unsent);
             }
@@ -197,6 +203,21 @@ impl Readers {
 }
 
 impl Reader {
+    fn follow_acls<R: ReadStore>(&mut self, server: &Server<R>, effects: &[Effect]) {
+        let Some(guard) = &mut self.guard else { return };
+        guard.stepped(server, effects);
+
+        let hidden_upto = Some(guard.hidden_upto());
+        if let Some(filter) = &mut self.postponed {
+            filter.hidden_upto = hidden_upto;
+        }
+        if std::mem::replace(&mut self.filter.hidden_upto, hidden_upto) != hidden_upto
+            && let Some(observer) = &mut self.observer
+        {
+            observer.set_filter(self.filter.clone());
+        }
+    }
+
     /// Returns whether the stream continues.
     fn flush<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) -> bool {
         if let Some(filter) = self.postponed.take_if(|_| server.service().serving().is_some()) {
@@ -221,6 +242,9 @@ impl Reader {
         }
         if self.unsent.is_empty() {
             return true;
+        }
+        if self.guard.as_ref().is_some_and(|guard| !guard.permits(server)) {
+            return false;
         }
         let acl = server.store().read(|s| s.tree.get(path::ROOT).and_then(|root| s.tree.acl_of(root)).cloned());
         if (acl.is_none() || acl != self.root_acl) && !(self.is_authorized)() {
@@ -262,7 +286,7 @@ mod tests {
     #[tokio::test]
     async fn a_slow_reader_gets_a_gap_and_then_the_state() {
         let (server, (mut readers, subscriptions)) = (server(), Readers::new());
-        let added = subscriptions.add(Filter::default(), Box::new(|| true));
+        let added = subscriptions.add(Filter::default(), None, Box::new(|| true));
         let large = [Effect::Halt(zebu_core::effect::HaltReason::Storage("x".repeat(1 << 20)))];
         for _ in 0..50 {
             readers.stepped(&server, Instant::ZERO, &large);

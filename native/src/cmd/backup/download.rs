@@ -1,6 +1,6 @@
 //! Downloads a snapshot from the AdminServer of Zebu, or of Apache ZooKeeper 3.9 and later.
 
-use crate::client::http::{next_bytes, send};
+use crate::client::http::{next_bytes, reason, send};
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use std::fmt;
@@ -76,7 +76,7 @@ pub enum DownloadError {
     #[error("the server did not respond in time")]
     Timeout(#[from] Elapsed),
     #[error("access denied ({0}); use --auth-file with an identity that has all permissions on the znode /")]
-    Denied(StatusCode),
+    Denied(String),
     #[error("the server sent no snapshot: {0}")]
     Refused(String),
     #[error("skipping this server: it has no leader, so its data may be out of date")]
@@ -128,7 +128,7 @@ impl AdminClient {
     async fn json(&self, response: Response<Body>) -> Result<serde_json::Value, DownloadError> {
         let status = response.status();
         if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
-            return Err(DownloadError::Denied(status));
+            return Err(DownloadError::Denied(timeout(self.patience, reason(response)).await?));
         }
         let body = timeout(self.patience, to_bytes(response.into_body(), JSON_MAX)).await?;
         let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();

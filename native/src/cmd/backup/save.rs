@@ -4,12 +4,13 @@ use super::directory::{self, DirectoryError};
 use super::download::{AdminClient, AdminUrl, DownloadError};
 use super::outcome::{self, Outcome};
 use super::time;
+use crate::client::auth_file::{self, AuthFileError};
 use crate::cmd::cli::access::TlsAccess;
 use crate::cmd::disk;
 use crate::output::say_error;
 use axum::http::HeaderValue;
 use jiff::Timestamp;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -76,8 +77,8 @@ enum SaveError {
     Exists(PathBuf),
     #[error("{} is not a regular file; give the name of a new file", .0.display())]
     NotAFile(PathBuf),
-    #[error("{}: expected one line with scheme:auth, for example digest:user:password", .0.display())]
-    Identity(PathBuf),
+    #[error(transparent)]
+    Identity(#[from] AuthFileError),
     #[error("{0}")]
     Tls(String),
     #[error("can't start the async runtime: {0}")]
@@ -147,7 +148,7 @@ fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<Outcome,
 
 fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
     let client = AdminClient {
-        authorization: args.auth_file.as_deref().map_or(Ok(HeaderValue::from_static("ip")), authorization)?,
+        authorization: args.auth_file.as_deref().map_or(Ok(HeaderValue::from_static("ip")), auth_file::read)?,
         tls: args.tls.tls().map_err(SaveError::Tls)?,
         patience: Duration::from_millis(args.timeout.into()),
     };
@@ -178,11 +179,4 @@ async fn fetch(
     }
     files::rename(partial, &args.file)?;
     Ok(backup)
-}
-
-/// Reads `scheme:auth` from a file, since every user of the machine can see the command line.
-fn authorization(file: &Path) -> Result<HeaderValue, SaveError> {
-    let text = fs::read_to_string(file).map_err(FileError::new("can't read", file))?;
-    let value = HeaderValue::from_str(&text.trim().replacen([':', ' '], " ", 1));
-    value.ok().filter(|value| !value.is_empty()).ok_or_else(|| SaveError::Identity(file.into()))
 }

@@ -50,6 +50,11 @@ pub struct Access {
 }
 
 impl TlsAccess {
+    /// Whether the client shows a certificate.
+    pub fn has_certificate(&self) -> bool {
+        self.cert.is_some()
+    }
+
     /// The TLS settings, if TLS was requested.
     ///
     /// # Errors

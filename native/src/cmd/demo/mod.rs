@@ -20,6 +20,7 @@ use crate::lab::files::LabFiles;
 use crate::lab::routes::{self, Live, Order};
 use crate::lab::source::Source;
 use crate::output::say_error;
+use axum::http::HeaderValue;
 use children::Children;
 use controls::Controls;
 pub use plan::explain_port;
@@ -109,7 +110,7 @@ async fn start(args: Args) -> Result<Demo, String> {
     let (sender, orders) = mpsc::channel(16);
     let live = Live::Servers { capture: collector.capture(), orders: Some(sender) };
     tokio::spawn(async move {
-        if let Err(error) = routes::serve(listener, files, live).await {
+        if let Err(error) = routes::serve(listener, files, live, None).await {
             say_error!("the web server of the lab failed: {error}");
         }
     });
@@ -131,7 +132,7 @@ fn collect_events(plan: &Plan) -> Collector {
     for server in &plan.servers {
         match server.free_admin_address() {
             Ok(address) => {
-                let (command_url, authorization) = ("/commands".into(), "ip".into());
+                let (command_url, authorization) = ("/commands".into(), HeaderValue::from_static("ip"));
                 let source = Source {
                     address,
                     command_url,

@@ -199,7 +199,7 @@ impl Plan {
             "# `zebu demo` overwrites this file every time it starts.\n\
              tickTime=2000\ninitLimit=10\nsyncLimit=5\n\
              dataDir={}\nclientPort={}\nclientPortAddress={}\n\
-             4lw.commands.whitelist=*\nadmin.serverPort={}\n",
+             4lw.commands.whitelist=*\nadmin.checkEveryAcl=false\nadmin.serverPort={}\n",
             escape(&server.dir.to_string_lossy()),
             server.client.port(),
             server.client.ip(),

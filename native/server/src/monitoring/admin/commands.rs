@@ -1,10 +1,13 @@
 //! The commands of AdminServer and how each is run.
 
 use super::json::Pairs;
+use super::login::Caller;
+use super::policy::{Action, Attempt};
 use super::response::{failure, refusal, success};
 use super::restore::Restores;
 use super::snapshot::Snapshots;
-use super::{auth, clients, quorum, server};
+use super::{clients, quorum, server};
+use crate::audit::AuditResult;
 use crate::config_file::Admin;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::NOT_SERVING;
@@ -12,7 +15,6 @@ use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
 use axum::body::{Body, to_bytes};
 use axum::http::{Response, StatusCode};
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The longest body of a request, except for `restore`.
@@ -26,10 +28,8 @@ pub struct Call {
     pub is_post: bool,
     /// The query parameters.
     pub query: HashMap<String, String>,
-    /// The client's address.
-    pub remote: IpAddr,
-    /// The `Authorization` header.
-    pub authorization: Option<String>,
+    /// Who sent it.
+    pub caller: Caller,
     /// The request body.
     pub body: Body,
 }
@@ -159,9 +159,15 @@ impl Command {
         )
     }
 
-    /// Whether it needs all permissions on the root znode.
-    const fn needs_auth(self) -> bool {
-        matches!(self, Command::Restore | Command::ShedConnections | Command::Snapshot)
+    /// What the policy has to permit; `None` if everybody may run it.
+    const fn action(self) -> Option<Action> {
+        match self {
+            Command::Dump | Command::Watches | Command::WatchesByPath => Some(Action::ListPaths),
+            Command::Restore => Some(Action::Restore),
+            Command::ShedConnections => Some(Action::ShedConnections),
+            Command::Snapshot => Some(Action::Snapshot),
+            _ => None,
+        }
     }
 }
 
@@ -191,11 +197,15 @@ impl Commands {
         if command.needs_server() && serving.is_none() {
             return failure(name, StatusCode::OK, NOT_SERVING);
         }
-        if command.needs_auth()
-            && let Err(refusal) = auth::check(context, call.authorization.as_deref(), call.remote)
+
+        let attempt = |action| Attempt { context: context.clone(), caller: call.caller.clone(), command: name, action };
+        if let Some(attempt) = command.action().map(attempt)
+            && let Err(refusal) = attempt.check()
         {
-            return failure(name, refusal.status(), refusal.text(name));
+            attempt.audit(AuditResult::Failure);
+            return refusal.response(name);
         }
+
         let nothing = Pairs::<&str, ()>(Vec::new());
         // The commands below need a server that serves clients.
         let Some(serving) = serving else {
@@ -234,7 +244,7 @@ impl Commands {
                 success(name, &nothing)
             }
             Command::Observers => success(name, &quorum::observers(context).await),
-            Command::Restore => self.restores.clone().run(name, &call.query, call.body).await,
+            Command::Restore => self.restores.clone().run(attempt(Action::Restore), &call.query, call.body).await,
             Command::Ruok => success(name, &nothing),
             Command::ServerStats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, false))).await,
             Command::SetTraceMask => self.set_trace_mask(&call),
@@ -242,7 +252,7 @@ impl Commands {
                 Ok(body) => clients::shed(context, name, &body),
                 Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request body is too large"),
             },
-            Command::Snapshot => self.snapshots.take(context, name, &call.query).await,
+            Command::Snapshot => self.snapshots.take(&attempt(Action::Snapshot), &call.query).await,
             Command::StatReset => {
                 context.metrics.reset();
                 success(name, &nothing)

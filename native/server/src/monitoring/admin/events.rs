@@ -1,13 +1,14 @@
 //! `events`: the event stream. It shows the data of all znodes, so it has the access rules of `snapshot`.
 
-use super::auth::{self, Refusal};
+use super::login::Caller;
+use super::policy::{Action, Attempt};
 use super::response::failure;
+use crate::audit::AuditResult;
 use crate::context::ServerContext;
 use crate::stream::{Filter, Refused, Subscription, Subscriptions};
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 use zebu_core::input::Input;
 
@@ -26,13 +27,12 @@ pub struct Events {
 
 impl Events {
     /// Responds with a stream that has no end.
-    pub async fn respond(
-        &self,
-        query: &HashMap<String, String>,
-        authorization: Option<String>,
-        remote: IpAddr,
-    ) -> Response<Body> {
-        match self.subscribe(query, authorization, remote).await {
+    pub async fn respond(&self, query: &HashMap<String, String>, caller: Caller) -> Response<Body> {
+        let attempt = Attempt { context: self.context.clone(), caller, command: NAME, action: Action::Events };
+        let subscribed = self.subscribe(query, attempt.clone()).await;
+        attempt.audit(if subscribed.is_ok() { AuditResult::Success } else { AuditResult::Failure });
+
+        match subscribed {
             Ok(subscription) => {
                 let mut response = Response::new(Body::from_stream(subscription));
                 response
@@ -47,15 +47,9 @@ impl Events {
     async fn subscribe(
         &self,
         query: &HashMap<String, String>,
-        authorization: Option<String>,
-        remote: IpAddr,
+        attempt: Attempt,
     ) -> Result<Subscription, (StatusCode, String)> {
-        let context = self.context.clone();
-        let check = move || auth::check(&context, authorization.as_deref(), remote);
-        check().map_err(|refusal| match refusal {
-            Refusal::Missing => (refusal.status(), format!("Auth info is missing for command: {NAME}")),
-            Refusal::NotAuthenticated | Refusal::NotAuthorized => (refusal.status(), refusal.text(NAME).into()),
-        })?;
+        attempt.check().map_err(|refusal| (refusal.status(), refusal.to_string()))?;
         if !self.is_enabled {
             return Err((
                 StatusCode::SERVICE_UNAVAILABLE,
@@ -63,7 +57,7 @@ impl Events {
             ));
         }
         let filter = Filter::from_query(query).map_err(|why| (StatusCode::BAD_REQUEST, why))?;
-        let added = self.subscriptions.add(filter, Box::new(move || check().is_ok()));
+        let added = self.subscriptions.add(filter, attempt.acl_check(), Box::new(move || attempt.check().is_ok()));
         // Wakes the owner thread.
         self.context.owner.push(Input::Tick);
         added.await.map_err(|refused| match refused {

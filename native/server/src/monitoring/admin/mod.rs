@@ -3,16 +3,18 @@
 //! It listens on localhost unless `admin.serverAddress` is set. Apache's server listens on all addresses, so anyone who
 //! can reach it sees paths and sessions.
 
-mod auth;
 mod clients;
 mod commands;
 mod events;
 mod json;
+mod login;
+mod policy;
 mod quorum;
 mod rate_limit;
 mod response;
 mod restore;
 mod server;
+mod sites;
 mod snapshot;
 
 use crate::config_file::Admin;
@@ -22,12 +24,13 @@ use crate::net::listen::listen;
 use crate::stream::Subscriptions;
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{ConnectInfo, Query, Request};
+use axum::extract::{Query, Request};
 use axum::http::{Method, Response, StatusCode, header};
 use commands::{COMMANDS, Call, Commands};
 use events::Events;
+use login::Caller;
+use sites::Sites;
 use std::collections::HashMap;
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use tracing::{info, warn};
 
@@ -45,22 +48,36 @@ pub async fn run(cfg: Admin, scheme: http::Scheme, context: Arc<ServerContext>, 
     if let Ok(address) = listener.local_addr() {
         info!("AdminServer: listening on {scheme}://{address}{}", cfg.base);
     }
-    let idle = cfg.idle;
-    http::serve(scheme, listener, router(cfg, context, subscriptions), idle, "AdminServer").await;
+
+    let is_public = listener.local_addr().is_ok_and(|address| !address.ip().to_canonical().is_loopback());
+    let routes = Arc::new(Routes {
+        sites: Sites::new(&cfg, !is_public),
+        events: Events { context: context.clone(), subscriptions, is_enabled: cfg.snapshots },
+        commands: Commands::new(&cfg, context.clone()),
+        base: cfg.base,
+        context,
+    });
+    let router = Router::new().fallback(move |request: Request| async move { respond(&routes, request).await });
+    http::serve(scheme, listener, router, cfg.idle, "AdminServer").await;
 }
 
-fn router(cfg: Admin, context: Arc<ServerContext>, subscriptions: Subscriptions) -> Router {
-    let events = Arc::new(Events { context: context.clone(), subscriptions, is_enabled: cfg.snapshots });
-    let commands = Arc::new(Commands::new(&cfg, context));
-    let base = cfg.base;
-    Router::new().fallback(move |request: Request| {
-        let (commands, events, base) = (commands.clone(), events.clone(), base.clone());
-        async move { respond(&base, &commands, &events, request).await }
-    })
+/// What all requests share.
+struct Routes {
+    context: Arc<ServerContext>,
+    base: String,
+    sites: Option<Sites>,
+    commands: Commands,
+    events: Events,
 }
 
-async fn respond(base: &str, commands: &Commands, events: &Events, request: Request) -> Response<Body> {
+async fn respond(routes: &Routes, request: Request) -> Response<Body> {
+    let Routes { context, base, sites, commands, events } = routes;
     let path = request.uri().path();
+    if let Some(Err(foreign)) = sites.as_ref().map(|sites| sites.check(&request)) {
+        let name = path.rsplit('/').next().unwrap_or_default();
+        return response::failure(name, StatusCode::FORBIDDEN, &foreign.to_string());
+    }
+
     let name = match path.strip_prefix(base) {
         Some("" | "/") => return links(base),
         Some(rest) if rest.starts_with('/') => rest.trim_start_matches('/').to_string(),
@@ -72,14 +89,12 @@ async fn respond(base: &str, commands: &Commands, events: &Events, request: Requ
         _ => return plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and POST are supported\n"),
     };
     let Query(query) = Query::<HashMap<String, String>>::try_from_uri(request.uri()).unwrap_or_default();
-    let remote = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(address)| address.ip());
-    let authorization = request.headers().get(header::AUTHORIZATION).and_then(|v| v.to_str().ok()).map(String::from);
-    let body = request.into_body();
-    let remote = remote.unwrap_or(IpAddr::from([0, 0, 0, 0])).to_canonical();
+
+    let caller = Caller::of(&request, &context.cfg);
     if name == events::NAME {
-        return events.respond(&query, authorization, remote).await;
+        return events.respond(&query, caller).await;
     }
-    commands.run(Call { name, is_post, query, remote, authorization, body }).await
+    commands.run(Call { name, is_post, query, caller, body: request.into_body() }).await
 }
 
 /// A page with a link to each command. As in Apache's server, it has no content type.

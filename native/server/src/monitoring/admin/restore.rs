@@ -1,8 +1,10 @@
 //! `restore`: receives a backup, checks it, and has the leader replace the data of the whole ensemble with it.
 
 use super::json::Pairs;
+use super::policy::{Attempt, Refusal};
 use super::rate_limit::RateLimit;
 use super::response::{failure, success};
+use crate::audit::AuditResult;
 use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::platform::file::free_space;
@@ -55,6 +57,8 @@ const UNPACKED_RATIO_MAX: u64 = 100;
 enum RestoreError {
     #[error("restores are disabled by admin.restore.enabled=false")]
     Disabled,
+    #[error(transparent)]
+    Denied(#[from] Refusal),
     #[error("another restore is running on this server")]
     Running,
     #[error("the next restore is allowed in {0} s; to change the interval, set admin.rateLimiterIntervalInMS")]
@@ -86,6 +90,7 @@ enum RestoreError {
 impl RestoreError {
     fn status(&self) -> StatusCode {
         match self {
+            Self::Denied(refusal) => refusal.status(),
             Self::Disabled | Self::NoLeader | Self::Discarded => StatusCode::SERVICE_UNAVAILABLE,
             Self::Running | Self::TooEarly(_) => StatusCode::TOO_MANY_REQUESTS,
             Self::Upload(_) | Self::Invalid(Unusable::Wrong(_)) => StatusCode::BAD_REQUEST,
@@ -116,10 +121,20 @@ impl Restores {
     }
 
     /// Restores the backup in `body`. The work has its own thread, so it is finished even if the client stops waiting.
-    pub async fn run(self: Arc<Self>, command: &str, query: &HashMap<String, String>, body: Body) -> Response<Body> {
+    pub async fn run(self: Arc<Self>, attempt: Attempt, query: &HashMap<String, String>, body: Body) -> Response<Body> {
         let overwrite = self.policy == RestorePolicy::MayOverwrite
             && query.get("overwrite").is_some_and(|text| text.eq_ignore_ascii_case("true"));
-        let work = move || self.exclusively(body, overwrite).inspect_err(|error| self.report(error));
+        let command = attempt.command;
+        let work = move || {
+            let result = self.exclusively(&attempt, body, overwrite).inspect_err(|error| self.report(error));
+            attempt.audit(match result {
+                Ok(_) => AuditResult::Success,
+                Err(RestoreError::Unconfirmed) => AuditResult::Invoked,
+                Err(_) => AuditResult::Failure,
+            });
+            result
+        };
+
         match tokio::task::spawn_blocking(work).await.unwrap_or(Err(RestoreError::Unconfirmed)) {
             Ok(zxid) => success(command, &Pairs(vec![("last_zxid", zxid.0)])),
             Err(error) => failure(command, error.status(), &error.to_string()),
@@ -134,7 +149,7 @@ impl Restores {
         counter.fetch_add(1, Relaxed);
     }
 
-    fn exclusively(&self, body: Body, overwrite: bool) -> Result<Zxid, RestoreError> {
+    fn exclusively(&self, attempt: &Attempt, body: Body, overwrite: bool) -> Result<Zxid, RestoreError> {
         if self.policy == RestorePolicy::Disabled {
             return Err(RestoreError::Disabled);
         }
@@ -147,7 +162,11 @@ impl Restores {
         if self.policy == RestorePolicy::OnlyEmpty && !self.context.tree.read(|state| is_empty(&state.tree)) {
             return Err(RestoreRefusal::NotEmpty.into());
         }
-        let result = self.receive(body).and_then(|backup| self.restore(&backup, overwrite).map(|()| backup.zxid));
+        let result = self.receive(body).and_then(|backup| {
+            // The client decides how long the upload takes.
+            attempt.check()?;
+            self.restore(&backup, overwrite).map(|()| backup.zxid)
+        });
         for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
             if let Err(error) = files::remove(&path) {
                 warn!("AdminServer: {error}; this temporary file will be removed when the server restarts");

@@ -1,8 +1,10 @@
 //! `snapshot`: streams the current state as a snapshot file, or writes it to the data directory.
 
 use super::json::Pairs;
+use super::policy::Attempt;
 use super::rate_limit::RateLimit;
 use super::response::{failure, success};
+use crate::audit::AuditResult;
 use crate::config_file::Admin;
 use crate::context::{OwnerRequest, ServerContext};
 use crate::store::live_snapshot::LiveSnapshot;
@@ -41,12 +43,14 @@ impl Snapshots {
     }
 
     /// Takes a snapshot of the state at the zxid in the header `last_zxid`.
-    pub async fn take(
-        &self,
-        context: &ServerContext,
-        command: &str,
-        query: &HashMap<String, String>,
-    ) -> Response<Body> {
+    pub async fn take(&self, attempt: &Attempt, query: &HashMap<String, String>) -> Response<Body> {
+        let response = self.respond(attempt, query).await;
+        attempt.audit(if response.status().is_success() { AuditResult::Success } else { AuditResult::Failure });
+        response
+    }
+
+    async fn respond(&self, attempt: &Attempt, query: &HashMap<String, String>) -> Response<Body> {
+        let Attempt { context, command, .. } = attempt;
         if !self.enabled {
             let what = "snapshots are disabled by admin.snapshot.enabled=false";
             return failure(command, StatusCode::SERVICE_UNAVAILABLE, what);
@@ -61,7 +65,7 @@ impl Snapshots {
             );
             return failure(command, StatusCode::TOO_MANY_REQUESTS, &what);
         }
-        let taken = if streaming { download(context).await } else { write_on_server(context, command).await };
+        let taken = if streaming { download(attempt).await } else { write_on_server(context, command).await };
         taken.unwrap_or_else(|error| {
             context.metrics.counters.snapshot_error_count.fetch_add(1, Relaxed);
             failure(command, StatusCode::INTERNAL_SERVER_ERROR, &format!("can't make the snapshot: {error}"))
@@ -75,10 +79,16 @@ impl Snapshots {
     }
 }
 
-async fn download(context: &ServerContext) -> Result<Response<Body>, SnapshotFailure> {
-    // On the owner thread, so that the role and the tree belong together.
-    let begun = context.inspect(|server| server.service().serving().map(|_| LiveSnapshot::begin(server.store()))).await;
-    let snapshot = begun.ok_or(SnapshotFailure::Cancelled)?.ok_or(SnapshotFailure::NoLeader)?;
+async fn download(attempt: &Attempt) -> Result<Response<Body>, SnapshotFailure> {
+    // On the owner thread, so that the role, the ACLs and the tree belong together.
+    let again = attempt.clone();
+    let begun = attempt.context.inspect(move |server| {
+        server.service().serving().map(|_| again.check().map(|()| LiveSnapshot::begin(server.store())))
+    });
+    let snapshot = match begun.await.ok_or(SnapshotFailure::Cancelled)?.ok_or(SnapshotFailure::NoLeader)? {
+        Ok(snapshot) => snapshot,
+        Err(refusal) => return Ok(refusal.response(attempt.command)),
+    };
 
     let (zxid, size) = (snapshot.zxid(), snapshot.file_size() + LAST_ZXID_SIZE as u64);
     let mut response = Response::new(stream(snapshot));

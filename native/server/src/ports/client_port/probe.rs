@@ -34,7 +34,7 @@ impl Probe {
     /// `None` for any other connection, which is closed then.
     pub(super) async fn recognise(stream: TcpStream, scheme: Scheme) -> Option<Probe> {
         let reading = async {
-            let (mut stream, mut word) = (scheme.open(stream).await.ok()??, [0; 4]);
+            let (mut stream, mut word) = (scheme.open(stream).await.ok()??.0, [0; 4]);
             stream.read_exact(&mut word).await.ok()?;
             WORDS.contains(&&word).then_some(Probe { stream, word })
         };

@@ -1,0 +1,74 @@
+//! Finds the identities of an HTTP client. They are those that the same credentials give on the client port.
+
+use crate::config_file::ZooCfg;
+use crate::net::http::ClientSubject;
+use axum::extract::{ConnectInfo, Request};
+use axum::http::header;
+use std::net::{IpAddr, SocketAddr};
+use subtle::ConstantTimeEq as _;
+use zebu_core::auth::{self, sasl, x509};
+use zebu_core::config::AccessRules;
+use zebu_core::wire::record::Id;
+
+/// What the header `Authorization` proved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Login {
+    Missing,
+    Failed,
+    Accepted,
+}
+
+/// The sender of a request.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    pub address: IpAddr,
+    pub login: Login,
+    /// From its address, its certificate and the header.
+    pub ids: Vec<Id>,
+}
+
+impl Caller {
+    /// Checks the credentials of a request.
+    pub fn of(request: &Request, cfg: &ZooCfg) -> Caller {
+        let remote = request.extensions().get::<ConnectInfo<SocketAddr>>();
+        let address = remote.map_or(IpAddr::from([0, 0, 0, 0]), |remote| remote.ip().to_canonical());
+        let mut ids = vec![Id { scheme: "ip".into(), id: address.to_string() }];
+        if cfg.access.x509
+            && let Some(ClientSubject(Some(subject))) = request.extensions().get()
+        {
+            ids.extend(x509::identities(&cfg.access, subject));
+        }
+
+        let header = request.headers().get(header::AUTHORIZATION).map(|value| value.as_bytes().trim_ascii());
+        let login = match header {
+            None | Some([]) => Login::Missing,
+            Some(header) => match proved(cfg, header, &ids).map(|more| auth::add(&mut ids, more)) {
+                Some(Ok(_)) => Login::Accepted,
+                Some(Err(_)) | None => Login::Failed,
+            },
+        };
+        Caller { address, login, ids }
+    }
+
+    /// Whether it has an identity of this scheme.
+    pub fn has(&self, scheme: &str) -> bool {
+        self.ids.iter().any(|id| id.scheme == scheme)
+    }
+}
+
+/// The identities of a header `<scheme> <credentials>`, for example `ip` or `digest user:password`.
+fn proved(cfg: &ZooCfg, header: &[u8], ids: &[Id]) -> Option<Vec<Id>> {
+    let text = str::from_utf8(header).ok()?;
+    let (scheme, credentials) = text.split_once(' ').unwrap_or((text, ""));
+    match scheme {
+        "sasl" => sasl_user(&cfg.access, credentials.trim()),
+        _ => auth::authenticate_with(&cfg.access, cfg.digest_hash, scheme, Some(credentials.trim().as_bytes()), ids),
+    }
+}
+
+/// One request has no room for a SASL exchange, so it carries the password from the JAAS file.
+fn sasl_user(rules: &AccessRules, credentials: &str) -> Option<Vec<Id>> {
+    let (user, password) = credentials.split_once(':')?;
+    let expected = rules.sasl_users.as_ref()?.get(user)?.reveal();
+    bool::from(expected.as_bytes().ct_eq(password.as_bytes())).then(|| sasl::identities(rules, user))
+}
