@@ -2,13 +2,13 @@
 
 use crate::output::say_error;
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::config::MemberKind;
-use zebu_server::config_file::{LARGEST_ID, ServerLine, bracketed};
-use zebu_server::platform::file::create_dirs;
+use zebu_server::config_file::{LARGEST_ID, ServerLine, SessionSecrets, bracketed};
+use zebu_server::platform::file::{create_dirs, with_mode};
 use zebu_server::platform::user::shell_word;
 
 /// Write the configuration of a new server.
@@ -31,12 +31,20 @@ pub struct Args {
     /// Port of the AdminServer. Servers on the same host need different ones.
     #[arg(long, value_name = "PORT", default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
     admin_port: u16,
+    /// Create DIR/session-secret, so that sessions can't be taken over by their id. Only for server 1 or a standalone
+    /// server. All servers of the ensemble must be Zebu servers.
+    #[arg(long, conflicts_with = "session_secret_file")]
+    new_session_secret: bool,
+    /// Use this copy of the ensemble's session secret. The server reads it at each start.
+    #[arg(long, value_name = "FILE")]
+    session_secret_file: Option<PathBuf>,
 }
 
 const AFTER_HELP: &str = "\
 Examples:
   zebu init /srv/zookeeper
-  zebu init /srv/zookeeper --servers zk1,zk2,zk3 --id 1
+  zebu init /srv/zookeeper --servers zk1,zk2,zk3 --id 1 --new-session-secret
+  zebu init /srv/zookeeper --servers zk1,zk2,zk3 --id 2 --session-secret-file /srv/zookeeper/session-secret
 
 Servers talk to each other on ports 2888 and 3888. For other ports, write each entry of --servers as
 HOST:QUORUMPORT:ELECTIONPORT. Existing files are never overwritten.";
@@ -78,29 +86,60 @@ fn execute(args: &Args) -> Result<String, String> {
     }
     let dir = std::path::absolute(&args.dir).map_err(|error| format!("{}: {error}", args.dir.display()))?;
     let data = dir.join("data");
-    let text = config(&data, args, &servers)?;
+    let secret = secret_file(args, &dir)?;
+    let text = config(&data, secret.as_deref(), args, &servers)?;
+
     fs::create_dir_all(&dir)
         .and_then(|()| create_dirs(&data))
         .map_err(|error| format!("can't create {}: {error}", data.display()))?;
     let mut files = Vec::new();
     if let Some(id) = args.id {
-        files.push((data.join("myid"), format!("{id}\n")));
+        files.push((data.join("myid"), format!("{id}\n"), 0o666));
     }
-    files.push((dir.join("zoo.cfg"), text));
-    if let Some((old, _)) = files.iter().find(|(file, _)| file.exists()) {
+    if let Some(file) = secret.filter(|_| args.new_session_secret) {
+        let text = SessionSecrets::generate().map_err(|error| format!("can't make a session secret: {error}"))?;
+        files.push((file, text, 0o600));
+    }
+    files.push((dir.join("zoo.cfg"), text, 0o666));
+
+    Ok(write_new(&files)? + "\n" + &next_steps(&dir.join("zoo.cfg"), args, &servers))
+}
+
+/// The value of `sessionSecretFile`.
+fn secret_file(args: &Args, dir: &Path) -> Result<Option<PathBuf>, String> {
+    if args.new_session_secret {
+        // The same command on each host must not give each its own secret.
+        if args.id.is_some_and(|id| id != 1) {
+            return Err("all servers need the same session secret, so only server 1 can create it; copy its file \
+                        session-secret to this host, and use --session-secret-file FILE"
+                .into());
+        }
+        return Ok(Some(dir.join("session-secret")));
+    }
+
+    let Some(file) = &args.session_secret_file else { return Ok(None) };
+    SessionSecrets::load(file).map_err(|why| format!("--session-secret-file {}: {why}", file.display()))?;
+    std::path::absolute(file).map(Some).map_err(|error| format!("{}: {error}", file.display()))
+}
+
+/// Creates all files, each with its text and mode, or none of them. Returns a line for each.
+fn write_new(files: &[(PathBuf, String, u32)]) -> Result<String, String> {
+    if let Some((old, ..)) = files.iter().find(|(file, ..)| file.exists()) {
         return Err(format!("{} already exists; nothing was written", old.display()));
     }
     let mut out = String::new();
-    for (index, (file, text)) in files.iter().enumerate() {
-        if let Err(error) = File::create_new(file).and_then(|mut open| open.write_all(text.as_bytes())) {
+    for (index, (file, text, mode)) in files.iter().enumerate() {
+        let created = with_mode(*mode).write(true).create_new(true).open(file);
+        if let Err(error) = created.and_then(|mut open| open.write_all(text.as_bytes())) {
             // None of these files existed before. What is left would stop the next attempt.
-            let left = files.iter().take(index + 1).filter(|(file, _)| fs::remove_file(file).is_err() && file.exists());
-            let left: String = left.map(|(file, _)| format!("; delete {}", file.display())).collect();
+            let left =
+                files.iter().take(index + 1).filter(|(file, ..)| fs::remove_file(file).is_err() && file.exists());
+            let left: String = left.map(|(file, ..)| format!("; delete {}", file.display())).collect();
             return Err(format!("can't write {}: {error}{left}", file.display()));
         }
         out += &format!("wrote {}\n", file.display());
     }
-    Ok(out + "\n" + &next_steps(&dir.join("zoo.cfg"), args.client_port, &servers))
+    Ok(out)
 }
 
 /// Reads the list of servers. A host without ports gets the usual ones.
@@ -137,10 +176,11 @@ fn members(words: &[String]) -> Result<Vec<ServerLine>, String> {
 }
 
 /// The text of `zoo.cfg`.
-fn config(data: &Path, args: &Args, servers: &[ServerLine]) -> Result<String, String> {
-    let data = data
-        .to_str()
-        .ok_or_else(|| format!("the path {} is not valid UTF-8; choose another directory", data.display()))?;
+fn config(data: &Path, secret: Option<&Path>, args: &Args, servers: &[ServerLine]) -> Result<String, String> {
+    let secret = match secret {
+        Some(file) => format!("sessionSecretFile={}", path_value(file)?),
+        None => "#sessionSecretFile=/path/to/session-secret".into(),
+    };
     let mut text = format!(
         "\
 # Configuration of a ZooKeeper server. After a change, restart the server.
@@ -156,6 +196,9 @@ clientPort={}
 #clientPortAddress=127.0.0.1
 # Maximum number of connections from one client IP address. Set it to 0 for no limit.
 maxClientCnxns=60
+# With a secret, sessions can't be taken over by their id. All servers must be Zebu servers with the same secret.
+# Read docs/session-secret.md before you change this in an ensemble that has clients.
+{secret}
 
 # Basic time unit in milliseconds. Session timeouts are between 2 and 20 ticks.
 tickTime=2000
@@ -172,10 +215,12 @@ autopurge.snapRetainCount=3
 4lw.commands.whitelist=srvr,mntr,ruok
 # Port of the AdminServer (monitoring over HTTP). Only programs on this host can connect.
 admin.serverPort={}
+# Its commands that show or replace znodes check the ACL of every znode, not only that of /.
+admin.checkEveryAcl=true
 # To serve Prometheus metrics at http://HOST:7000/metrics, uncomment this line.
 #metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 ",
-        escape(data),
+        path_value(data)?,
         args.client_port,
         args.admin_port
     );
@@ -187,6 +232,12 @@ admin.serverPort={}
         text.push_str(&format!("server.{id}={server}{role}\n"));
     }
     Ok(text)
+}
+
+fn path_value(path: &Path) -> Result<String, String> {
+    path.to_str()
+        .map(escape)
+        .ok_or_else(|| format!("the path {} is not valid UTF-8; choose another directory", path.display()))
 }
 
 /// Escapes a value for a Java properties file. Apache's server reads such files as Latin-1.
@@ -203,12 +254,21 @@ pub fn escape(value: &str) -> String {
     escaped
 }
 
-fn next_steps(file: &Path, client_port: u16, servers: &[ServerLine]) -> String {
+fn next_steps(file: &Path, args: &Args, servers: &[ServerLine]) -> String {
+    let client_port = args.client_port;
     let file = shell_word(&file.display().to_string());
     let voters = servers.iter().filter(|server| server.kind == MemberKind::Participant).count();
     let mut text = String::new();
     if servers.len() > 1 {
         text.push_str("Run the same command on the other servers, each with its own --id.\n");
+    }
+    if args.new_session_secret && servers.len() > 1 {
+        text.push_str(
+            "Copy session-secret to them first, and replace --new-session-secret with --session-secret-file FILE.\n",
+        );
+    }
+    if !args.new_session_secret && args.session_secret_file.is_none() {
+        text.push_str("This server has no session secret. To protect sessions, see sessionSecretFile in zoo.cfg.\n");
     }
     if voters > 0 && voters % 2 == 0 {
         let less = voters - 1;
@@ -237,7 +297,15 @@ mod tests {
 
     fn init(dir: &Path, servers: &[&str], id: Option<usize>) -> Result<String, String> {
         let servers = servers.iter().map(ToString::to_string).collect();
-        execute(&Args { dir: dir.into(), servers, id, client_port: 2181, admin_port: 8080 })
+        execute(&Args {
+            dir: dir.into(),
+            servers,
+            id,
+            client_port: 2181,
+            admin_port: 8080,
+            new_session_secret: false,
+            session_secret_file: None,
+        })
     }
 
     #[test]

@@ -10,8 +10,8 @@ use super::system_properties::SystemProperties;
 use super::usage::Usage;
 use super::zoo_cfg::ZooCfg;
 use super::{
-    https, kerberos, limits, literals, observation, operation, quorum_security, recording, security, service, storage,
-    timeouts, tls,
+    https, kerberos, limits, literals, observation, operation, quorum_security, recording, security, service,
+    session_secret, storage, timeouts, tls,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -104,6 +104,7 @@ pub fn parse(
         service: service::rules(keys, id, max_buffer)?,
         access: Arc::new(security::access(file, keys, secure.is_some(), &mut remarks)?),
         digest_hash: security::digest_hash(keys)?,
+        session_secrets: session_secret::read(keys, &mut remarks)?,
         kerberos: kerberos::read(file, keys)?,
         secure,
         quorum_security: quorum_security::read(file, keys, &mut remarks)?,

@@ -7,6 +7,7 @@ use super::members::ServerLine;
 use super::observation::{Admin, Prometheus};
 use super::operation::AuditTarget;
 use super::recording::RecordingCfg;
+use super::session_secret::SessionSecrets;
 use super::storage::StorageCfg;
 use super::timeouts::Timeouts;
 use super::tls::SecureCfg;
@@ -90,6 +91,8 @@ pub struct ZooCfg {
     pub access: Arc<AccessRules>,
     /// `DigestAuthenticationProvider.digestAlg`. Logins must use this, since `access` can't name every algorithm.
     pub digest_hash: Option<DigestHash>,
+    /// The content of `sessionSecretFile`. Apache's server has no such key.
+    pub session_secrets: SessionSecrets,
     /// The Kerberos settings, if clients log in with Kerberos.
     pub kerberos: Option<KerberosCfg>,
     /// The TLS settings, if clients can use TLS.

@@ -39,6 +39,9 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
     if cfg.busy_poll {
         info!("busyPoll is on: a steady stream of writes gets a lower latency, and may use a whole core");
     }
+    if cfg.session_secrets.is_set() {
+        info!("session secret fingerprints: {}", cfg.session_secrets.fingerprints());
+    }
     if let Some(kerberos) = &cfg.kerberos {
         info!("Kerberos for clients: principal {}, keytab {}", kerberos.principal, kerberos.keytab.display());
     }

@@ -22,6 +22,9 @@ pub fn conf(c: &Configuration) -> String {
         c.backlog,
         c.server_id,
     );
+    if let Some(fingerprints) = &c.secret_fingerprints {
+        push(&mut out, format_args!("sessionSecretFingerprints={fingerprints}\n"));
+    }
     if let Some(q) = &c.quorum {
         push(
             &mut out,
@@ -60,6 +63,7 @@ mod tests {
             max_session_ms: 40000,
             backlog: -1,
             server_id: 1,
+            secret_fingerprints: None,
             quorum: Some(QuorumConfiguration {
                 init_limit: 10,
                 sync_limit: 5,

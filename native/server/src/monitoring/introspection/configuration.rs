@@ -32,6 +32,8 @@ pub struct Configuration {
     pub backlog: i32,
     /// 0 for a standalone server.
     pub server_id: i64,
+    /// The fingerprints of the session secrets, if there are any.
+    pub secret_fingerprints: Option<String>,
     /// The settings of an ensemble member.
     pub quorum: Option<QuorumConfiguration>,
 }
@@ -71,6 +73,7 @@ impl ServerContext {
             max_session_ms: cfg.timeouts.max_session_ms,
             backlog: cfg.client_backlog.unwrap_or(-1),
             server_id: if cfg.standalone { 0 } else { cfg.id.0 },
+            secret_fingerprints: cfg.session_secrets.is_set().then(|| cfg.session_secrets.fingerprints()),
             quorum: cfg.own_line().filter(|_| !cfg.standalone).map(|own| self.quorum_configuration(own)),
         }
     }

@@ -5,6 +5,7 @@ mod finishing;
 mod incoming;
 mod kerberos;
 mod memory;
+mod password;
 mod read_allowance;
 mod reading;
 mod sizes;
@@ -522,8 +523,8 @@ impl Connection {
                 frames(&bytes).for_each(|frame| self.metrics.wrote(frame));
                 self.out.extend_from_slice(&bytes);
             }
-            ClientConnEffect::Submit(request) => {
-                match &request {
+            ClientConnEffect::Submit(mut request) => {
+                match &mut request {
                     Submission::Connect(_) if self.leads_without_clients() => {
                         self.closing = Some(CloseReason::NotServing);
                         return;
@@ -535,6 +536,7 @@ impl Connection {
                             self.closing = Some(CloseReason::BadRequest(why));
                             return;
                         }
+                        password::to_core(&self.context.cfg.session_secrets, request, self.handle.remote);
                         let deficit = self.context.limits.token_deficit();
                         self.context.metrics.clients.with(|group| group.connection_token_deficit.add(deficit));
                         let counters = &self.context.metrics.counters;
@@ -573,7 +575,7 @@ impl Connection {
         self.start_steps(effects);
     }
 
-    fn on_server(&mut self, msg: ToClient) {
+    fn on_server(&mut self, mut msg: ToClient) {
         if let Some(audit) = &mut self.audit {
             audit.answered(&msg);
         }
@@ -581,6 +583,9 @@ impl Connection {
             && let Some(size) = self.metrics.replied(outcome)
         {
             self.read_answered(size);
+        }
+        if let ToClient::Connected(response) = &mut msg {
+            password::to_client(&self.context.cfg.session_secrets, response);
         }
         let connects = matches!(msg, ToClient::Connected(_));
         // The server may have become the leader since the request was submitted.

@@ -1,0 +1,158 @@
+//! The file of `sessionSecretFile`, and the session passwords that follow from it.
+
+use super::error::ConfigError;
+use super::keys::Keys;
+use super::text;
+use crate::support::entropy;
+use hmac::{Hmac, KeyInit as _, Mac as _};
+use sha2::Sha256;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::Path;
+use std::{fmt, iter};
+use subtle::ConstantTimeEq as _;
+use zebu_core::id::SessionId;
+use zebu_core::processor;
+
+/// Every client can test guesses against its own password, so a secret must be long.
+const SHORTEST_SECRET: usize = 32;
+
+/// Ends the reading of a wrong file, such as `/dev/urandom`.
+const LARGEST_FILE: usize = 16 << 10;
+
+/// Why a file of secrets can't be used. No message quotes the file.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretFileError {
+    /// The file can't be read.
+    #[error("it can't be read: {0}")]
+    Unreadable(#[from] io::Error),
+    /// It is too large to be the right file.
+    #[error("it has more than {LARGEST_FILE} bytes; check the path")]
+    TooLarge,
+    /// It has only blank lines and comments.
+    #[error("it contains no secret; `openssl rand -hex 32` makes one")]
+    Empty,
+    /// The line with this number is not a secret.
+    #[error(
+        "its line {0} is neither `none` nor {SHORTEST_SECRET} or more ASCII characters without spaces and quotes; \
+         `openssl rand -hex 32` makes a secret"
+    )]
+    Line(usize),
+}
+
+/// The secrets of a server. By default there is none, and passwords are those of Apache's server.
+#[derive(Clone, Debug, Default)]
+pub struct SessionSecrets {
+    current: Secret,
+    /// Their passwords are accepted too, so that servers can change the secret one at a time.
+    others: Vec<Secret>,
+}
+
+impl SessionSecrets {
+    /// The text of a file with one new secret.
+    ///
+    /// # Errors
+    /// The system has no random numbers.
+    pub fn generate() -> Result<String, getrandom::Error> {
+        Ok(hex::encode(entropy::secret::<32>()?) + "\n")
+    }
+
+    /// Reads a file with one secret in each line.
+    ///
+    /// # Errors
+    /// The file can't be read, or has other content.
+    pub fn load(file: &Path) -> Result<SessionSecrets, SecretFileError> {
+        let mut bytes = Vec::new();
+        if File::open(file)?.take(LARGEST_FILE as u64 + 1).read_to_end(&mut bytes)? > LARGEST_FILE {
+            return Err(SecretFileError::TooLarge);
+        }
+
+        let text = text::decode(&bytes);
+        let mut secrets = (1..)
+            .zip(text.lines().map(str::trim))
+            .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
+            .map(|(number, line)| Secret::parse(line).ok_or(SecretFileError::Line(number)));
+        let current = secrets.next().ok_or(SecretFileError::Empty)??;
+        Ok(SessionSecrets { current, others: secrets.collect::<Result<_, _>>()? })
+    }
+
+    /// The password that the client of `session` gets.
+    pub(crate) fn password(&self, session: SessionId) -> Vec<u8> {
+        self.current.password(session)
+    }
+
+    /// Whether `password` belongs to `session`. The time doesn't show how much of it is right.
+    pub(crate) fn accepts(&self, session: SessionId, password: &[u8]) -> bool {
+        self.all().any(|secret| secret.password(session).ct_eq(password).into())
+    }
+
+    /// Whether there is at least one real secret.
+    pub(crate) fn is_set(&self) -> bool {
+        self.all().any(|secret| secret.0.is_some())
+    }
+
+    /// Public names of the secrets, with which operators compare servers.
+    pub(crate) fn fingerprints(&self) -> String {
+        self.all().map(Secret::fingerprint).collect::<Vec<_>>().join(",")
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Secret> {
+        iter::once(&self.current).chain(&self.others)
+    }
+}
+
+/// Reads the file that `sessionSecretFile` names.
+pub(super) fn read(keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Result<SessionSecrets, ConfigError> {
+    let Some(entry) = keys.find("sessionSecretFile") else { return Ok(SessionSecrets::default()) };
+    let secrets = SessionSecrets::load(Path::new(&entry.value))
+        .map_err(|why| keys.wrong(entry, format_args!("a file with the secret that all servers share, but {why}")))?;
+
+    if secrets.all().any(|secret| secret.0.is_none()) {
+        remarks.push(
+            "sessionSecretFile has the line `none`, so sessions can still be taken over by their id; finish the steps \
+             in docs/session-secret.md"
+                .into(),
+        );
+    }
+    Ok(secrets)
+}
+
+/// One line of the file; without a key for the line `none`.
+#[derive(Clone, Default)]
+struct Secret(Option<Hmac<Sha256>>);
+
+impl Secret {
+    fn parse(line: &str) -> Option<Secret> {
+        if line.eq_ignore_ascii_case("none") {
+            return Some(Secret(None));
+        }
+
+        // Quotes or a comment in one server's copy would silently make it another secret.
+        let is_plain = line.bytes().all(|byte| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\''));
+        if !is_plain || line.len() < SHORTEST_SECRET {
+            return None;
+        }
+        Hmac::new_from_slice(line.as_bytes()).ok().map(|key| Secret(Some(key)))
+    }
+
+    /// All versions must compute the same, or an upgrade ends sessions. The C client needs exactly 16 bytes.
+    fn password(&self, session: SessionId) -> Vec<u8> {
+        self.sign(&session.0.to_be_bytes(), 16).unwrap_or_else(|| processor::password(session).to_vec())
+    }
+
+    /// The message is longer than a session id, so this is not part of any password.
+    fn fingerprint(&self) -> String {
+        self.sign(b"fingerprint", 4).map_or_else(|| "none".into(), hex::encode)
+    }
+
+    fn sign(&self, message: &[u8], length: usize) -> Option<Vec<u8>> {
+        let tag = self.0.clone()?.chain_update(message).finalize().into_bytes();
+        Some(tag.into_iter().take(length).collect())
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.fingerprint())
+    }
+}

@@ -1,0 +1,38 @@
+//! Translates between the session passwords of clients and those of the core.
+//!
+//! The core only knows the password that follows from the id. So its recordings and streams contain neither the secret
+//! nor a password made with it, and replay without them.
+
+use crate::config_file::SessionSecrets;
+use bytes::Bytes;
+use std::net::SocketAddr;
+use tracing::warn;
+use zebu_core::processor;
+use zebu_core::wire::client::{ConnectRequest, ConnectResponse};
+
+/// Replaces a right password with the core's, and any other with one that the core refuses.
+pub fn to_core(secrets: &SessionSecrets, request: &mut ConnectRequest, remote: SocketAddr) {
+    let given = std::mem::take(&mut request.passwd);
+    let session = request.session;
+    if session.0 == 0 {
+        return;
+    }
+
+    if secrets.accepts(session, &given) {
+        request.passwd = Bytes::copy_from_slice(&processor::password(session));
+    } else {
+        warn!(
+            "client {remote}: wrong password for session {:#x}; if the session is its own, compare sessionSecretFile \
+             on all servers (fingerprints here: {})",
+            session.0,
+            secrets.fingerprints()
+        );
+    }
+}
+
+/// Gives the client the password of the current secret, unless the response is a refusal.
+pub fn to_client(secrets: &SessionSecrets, response: &mut ConnectResponse) {
+    if response.session.0 != 0 {
+        response.passwd = secrets.password(response.session).into();
+    }
+}
