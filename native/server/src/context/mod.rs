@@ -8,6 +8,7 @@ use crate::clients::limits::Limits;
 use crate::config_file::ZooCfg;
 use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
+use crate::net::refusals::Refusals;
 use crate::store::backlog::DiskBacklog;
 use crate::store::request::StoreRequest;
 use crate::store::shared_tree::SharedTree;
@@ -88,6 +89,8 @@ pub struct ServerContext {
     pub last_snapshot: LastSnapshot,
     /// The members of the ensemble.
     pub members: Mutex<Membership>,
+    /// Handshakes with a wrong session password.
+    pub(crate) wrong_passwords: Refusals,
 }
 
 impl ServerContext {
@@ -108,6 +111,7 @@ impl ServerContext {
             metrics,
             trace: TraceMask::default(),
             last_snapshot,
+            wrong_passwords: Refusals::default(),
             members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
             cfg,
         }

@@ -536,7 +536,7 @@ impl Connection {
                             self.closing = Some(CloseReason::BadRequest(why));
                             return;
                         }
-                        password::to_core(&self.context.cfg.session_secrets, request, self.handle.remote);
+                        password::to_core(&self.context, request, self.handle.remote);
                         let deficit = self.context.limits.token_deficit();
                         self.context.metrics.clients.with(|group| group.connection_token_deficit.add(deficit));
                         let counters = &self.context.metrics.counters;

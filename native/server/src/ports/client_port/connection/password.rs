@@ -4,29 +4,30 @@
 //! nor a password made with it, and replay without them.
 
 use crate::config_file::SessionSecrets;
+use crate::context::ServerContext;
 use bytes::Bytes;
 use std::net::SocketAddr;
-use tracing::warn;
 use zebu_core::processor;
 use zebu_core::wire::client::{ConnectRequest, ConnectResponse};
 
 /// Replaces a right password with the core's, and any other with one that the core refuses.
-pub fn to_core(secrets: &SessionSecrets, request: &mut ConnectRequest, remote: SocketAddr) {
+pub fn to_core(context: &ServerContext, request: &mut ConnectRequest, remote: SocketAddr) {
     let given = std::mem::take(&mut request.passwd);
     let session = request.session;
     if session.0 == 0 {
         return;
     }
 
+    let secrets = &context.cfg.session_secrets;
     if secrets.accepts(session, &given) {
         request.passwd = Bytes::copy_from_slice(&processor::password(session));
     } else {
-        warn!(
+        context.wrong_passwords.log(format_args!(
             "client {remote}: wrong password for session {:#x}; if the session is its own, compare sessionSecretFile \
              on all servers (fingerprints here: {})",
             session.0,
             secrets.fingerprints()
-        );
+        ));
     }
 }
 
