@@ -37,8 +37,8 @@ fn a_refused_command_names_the_reason_and_changes_nothing() {
     let digest = world.digest();
     let both = true;
     for (command, code, words) in [
-        (Command::Kill { server: s(7) }, "no-such-server", "there is no server 7: this simulation has servers 1 to 3"),
-        (Command::Kill { server: s(0) }, "no-such-server", "there is no server 0: this simulation has servers 1 to 3"),
+        (Command::Kill { server: s(7) }, "no-such-server", "there is no server 7: this simulation has 3 servers"),
+        (Command::Kill { server: s(0) }, "no-such-server", "there is no server 0: this simulation has 3 servers"),
         (Command::Kill { server: s(1) }, "server-down", "server 1 is down: restart it first"),
         (Command::Pause { server: s(1) }, "server-down", "server 1 is down: restart it first"),
         (Command::Restart { server: s(3) }, "server-runs", "server 3 is already running"),

@@ -26,6 +26,9 @@ use zebu_protocol::status::{Deadline, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
 
+/// Describes every event of the load's clients.
+const LOAD_EVENT: &str = "the clients of the load go on";
+
 impl World {
     /// The view at this moment.
     pub fn view(&self) -> WorldView {
@@ -37,10 +40,10 @@ impl World {
         WorldView {
             at: self.now,
             events: self.executed,
-            servers: self.processes.iter().map(|p| self.server_view(p, labels)).collect(),
+            servers: (0..self.processes.len()).map(|index| self.server_view(index, labels)).collect(),
             links: self.link_views(),
             flights,
-            clients: self.clients.values().map(|a| a.view()).collect(),
+            clients: self.clients.values().filter(|a| !self.is_load(Place::Client(a.id))).map(|a| a.view()).collect(),
             checks: self
                 .checks
                 .all()
@@ -131,7 +134,7 @@ impl World {
     /// labels is most of the work.
     pub fn flights_from(&self, mut known: Vec<Flight>) -> Vec<Flight> {
         let mut flights: Vec<Flight> = Vec::new();
-        for (id, conn) in &self.net.conns {
+        for (id, conn) in self.net.conns.iter().filter(|(_, conn)| !self.is_load(conn.ends[0])) {
             for towards in [0u8, 1] {
                 for packet in &conn.channels[usize::from(towards)].queue {
                     if !matches!(packet.payload, Payload::Syn | Payload::Fin) {
@@ -181,10 +184,13 @@ impl World {
                 (Place::Client(id), format!("client {id}'s recipe continues"), false)
             }
             Next::ClientTimer(id) => (Place::Client(id), format!("client {id} sends a ping"), true),
-            Next::RandomFault => (Place::Server(ServerId(1)), "a random fault begins or ends".into(), true),
-            Next::Sweep => (Place::Server(ServerId(1)), "a random request, fault or check begins".into(), true),
+            Next::RandomFault => (self.first_place(), "a random fault begins or ends".into(), true),
+            Next::Sweep => (self.first_place(), "a random request, fault or check begins".into(), true),
             Next::Queued(due) => self.due_text(due, 0)?,
         };
+        if self.is_load(place) {
+            return Some(NextEvent { at, place: self.first_place(), what: LOAD_EVENT.into(), quiet: true });
+        }
         Some(NextEvent { at, place, what, quiet })
     }
 
@@ -215,7 +221,9 @@ impl World {
                 continue;
             }
             let at = at.max(self.now);
-            let Some((place, what, quiet)) = self.due_text(due, ahead) else { continue };
+            let Some((place, what, quiet)) = self.due_text(due, ahead).filter(|text| !self.is_load(text.0)) else {
+                continue;
+            };
             all.push((at, number, Upcoming { event: NextEvent { at, place, what, quiet }, message, timer: None }));
         }
         for process in &self.processes {
@@ -225,7 +233,7 @@ impl World {
             let event = NextEvent { at: at.max(self.now), place: Place::Server(process.id), what, quiet };
             all.push((event.at, u64::MAX, Upcoming { event, message: None, timer }));
         }
-        for (id, actor) in &self.clients {
+        for (id, actor) in self.clients.iter().filter(|(id, _)| !self.is_load(Place::Client(**id))) {
             let Some(at) = actor.timer() else { continue };
             let (place, what) = (Place::Client(*id), format!("client {id} sends a ping"));
             let event = NextEvent { at: at.max(self.now), place, what, quiet: true };
@@ -239,6 +247,11 @@ impl World {
 
     fn due_text(&self, due: Due, ahead: usize) -> Option<(Place, String, bool)> {
         Some(match due {
+            Due::Arrive { conn, .. } if self.is_load_conn(conn) => {
+                (self.net.conns.get(&conn)?.ends[0], LOAD_EVENT.into(), true)
+            }
+            Due::Load => (self.first_place(), LOAD_EVENT.into(), true),
+            Due::TimedFault { .. } => (self.first_place(), "a timed fault begins or ends".into(), false),
             Due::Arrive { conn, towards } => {
                 let c = self.net.conns.get(&conn)?;
                 let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
@@ -299,8 +312,8 @@ impl World {
         }
     }
 
-    fn server_view(&self, process: &Process, labels: &mut Labels) -> ServerView {
-        let known = self.config_of(process.id.0 as usize - 1);
+    fn server_view(&self, index: usize, labels: &mut Labels) -> ServerView {
+        let (process, known) = (&self.processes[index], self.config_of(index));
         let members = match &process.server {
             Some(server) => server.peer().members().clone(),
             None => Membership { committed: known.ensemble, proposed: known.proposed },

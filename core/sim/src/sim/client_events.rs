@@ -4,6 +4,7 @@ use crate::sim::World;
 use crate::sim::actor::ending_text;
 use crate::sim::command::ClientId;
 use crate::sim::net::{ConnKind, Packet, Payload};
+use crate::sim::process::Process;
 use crate::sim::trace::{SessionChange, TraceEvent};
 use crate::sim::view::Place;
 use alloc::string::{String, ToString};
@@ -85,14 +86,19 @@ impl World {
 
     /// A client's connection is gone, or could not be made: it tries the next server.
     pub(super) fn client_lost(&mut self, id: ClientId, conn: u64) {
-        let servers = self.processes.len() as i64;
         let Some(actor) = self.clients.get_mut(&id).filter(|a| a.conn == Some(conn)) else { return };
         actor.conn = None;
-        actor.home = ServerId(actor.home.0 % servers.max(1) + 1);
+        actor.home = server_after(&self.processes, actor.home);
         let mut out = Vec::new();
         actor.client.on_disconnected(&mut out);
         self.client_outputs(id, out);
-        self.redial(id, REDIAL);
+        self.redial_later(id);
+    }
+
+    /// Clients of the load wait for a random time of up to a second, like Apache's Java client.
+    fn redial_later(&mut self, id: ClientId) {
+        let wait = if self.is_load(Place::Client(id)) { Duration::from_millis(self.rng.below(1000)) } else { REDIAL };
+        self.redial(id, wait);
     }
 
     /// The client closes its connection.
@@ -149,12 +155,11 @@ impl World {
                     self.send(conn, Place::Client(id), Payload::Frame(frame.slice(4..)));
                 }
                 ClientOutput::Reconnect => {
-                    let servers = self.processes.len() as i64;
                     self.leave_server(id);
                     if let Some(actor) = self.clients.get_mut(&id) {
-                        actor.home = ServerId(actor.home.0 % servers.max(1) + 1);
+                        actor.home = server_after(&self.processes, actor.home);
                     }
-                    self.redial(id, REDIAL);
+                    self.redial_later(id);
                 }
                 ClientOutput::Event(event) => self.client_event(id, event),
             }
@@ -165,9 +170,14 @@ impl World {
     }
 
     fn client_event(&mut self, id: ClientId, event: ClientEvent) {
+        let is_load = self.is_load(Place::Client(id));
         let Some(actor) = self.clients.get_mut(&id) else { return };
         let home = actor.home;
         self.checks.on_client_event(self.now, id, home, &event);
+        if is_load {
+            return self.on_load_event(id, event);
+        }
+
         match event {
             ClientEvent::Connected { session, fresh, .. } => {
                 let what = if fresh { SessionChange::Opened } else { SessionChange::Resumed { server: home } };
@@ -245,4 +255,9 @@ impl World {
             }
         }
     }
+}
+
+/// The server that a client tries after this one.
+fn server_after(processes: &[Process], server: ServerId) -> ServerId {
+    processes.iter().find(|process| process.id > server).or(processes.first()).map_or(server, |process| process.id)
 }

@@ -50,6 +50,7 @@ impl World {
             replayed: recovered.entries.len(),
         });
         self.record(|| TraceEvent::Started { server });
+        self.net.topology.powered_off.remove(&server);
         self.net.refuse_old(self.now, Place::Server(server), &mut self.queue);
         let mut fx = core::mem::take(&mut self.fx);
         let snapshot = recovered.snapshot;
@@ -67,10 +68,12 @@ impl World {
         self.drive_all(index, inputs);
     }
 
-    /// Servers have a lineage in a sweep and in a world with an operator. Saved runs of other worlds must repeat exactly.
+    /// Servers have a lineage in a sweep, in a deployment and in a world with an operator. Saved runs of other worlds
+    /// must repeat exactly.
     fn stored_lineage(&self, index: usize) -> Option<Lineage> {
         let is_sweep = self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare);
-        (is_sweep || self.has_operator).then(|| self.processes[index].disk.media.lineage.clone())
+        (is_sweep || self.has_operator || self.deployed.is_some())
+            .then(|| self.processes[index].disk.media.lineage.clone())
     }
 
     /// Recovers the state from a server's disk.
@@ -139,6 +142,7 @@ impl World {
         }
         let (unsynced, kept) = (loss.unsynced as u32, loss.kept as u32);
         self.record(|| TraceEvent::Stopped { server, unsynced, kept });
+        self.measure_leader(false);
         self.report_violations();
     }
 
@@ -169,7 +173,7 @@ impl World {
         process.continue_snapshots();
         process.set_timer();
         if process.disk.begin_sync() {
-            let wait = self.spec.disk_sync.draw(&mut process.rng) + process.disk.extra;
+            let wait = process.sync_time.unwrap_or(self.spec.disk_sync).draw(&mut process.rng) + process.disk.extra;
             let (server, run) = (process.id, process.run);
             self.queue.push(self.now + wait, Due::DiskDone { server, run });
         }
@@ -224,6 +228,7 @@ impl World {
                 Effect::Serving(serving) => {
                     self.checks.on_serving(index, serving, &self.processes);
                     self.record(|| TraceEvent::Serving { server, epoch: serving.map(|s| s.epoch) });
+                    self.measure_leader(serving.is_some() && self.processes[index].server.as_ref().is_some_and(leads));
                     if serving.is_none() {
                         for link in self.processes[index].client_conns.keys().copied().collect::<Vec<_>>() {
                             self.pass_to_client_conn(index, link, ToClient::Close(CloseReason::NotServing), inputs);
@@ -287,7 +292,7 @@ impl World {
     fn begin_sync(&mut self, index: usize) {
         let process = &mut self.processes[index];
         if process.is_running() && process.disk.begin_sync() {
-            let wait = self.spec.disk_sync.draw(&mut process.rng) + process.disk.extra;
+            let wait = process.sync_time.unwrap_or(self.spec.disk_sync).draw(&mut process.rng) + process.disk.extra;
             let (server, run) = (process.id, process.run);
             self.queue.push(self.now + wait, Due::DiskDone { server, run });
         }

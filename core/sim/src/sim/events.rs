@@ -6,7 +6,7 @@ use crate::sim::queue::Due;
 use crate::sim::trace::LossReason;
 use crate::sim::view::Place;
 use crate::sim::{Next, Stepped, World};
-use zebu_protocol::id::{ConnId, ServerId};
+use zebu_protocol::id::ConnId;
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::PeerMsg;
 
@@ -25,12 +25,12 @@ impl World {
             }
             Next::RandomFault => {
                 self.on_random_fault();
-                (Place::Server(ServerId(1)), true)
+                (self.first_place(), true)
             }
             Next::Sweep => {
                 // Like the commands that it gives, it has no number of its own in the trace.
                 self.on_sweep_timer();
-                return Some(Stepped { at, place: Place::Server(ServerId(1)), quiet: true });
+                return Some(Stepped { at, place: self.first_place(), quiet: true });
             }
             Next::Queued(due) => self.on_due(due)?,
         };
@@ -57,6 +57,8 @@ impl World {
             Due::Break { conn, message } => self.on_break(conn, message),
             Due::GiveUp { conn, end } => self.on_give_up(conn, end),
             Due::StallEnds { server, link } => self.on_stall_ends(server, link),
+            Due::TimedFault { at } => self.is_timed_fault_due(at).then(|| self.on_timed_fault()),
+            Due::Load => self.on_load(),
             Due::Ready { server, run } => self.on_ready(server, run),
             Due::SendHistory { server, run, conn, request } => {
                 self.on_send_history((server, run), ConnId(conn), request)
@@ -75,6 +77,8 @@ impl World {
         };
         match due {
             Due::Arrive { conn, towards } => self.net.can_arrive(conn, towards, |place| self.is_paused(place)),
+            Due::TimedFault { at } => self.is_timed_fault_due(at),
+            Due::Load => true,
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
             Due::Break { conn, message } => self.can_break(conn, message),
             Due::GiveUp { conn, end } => self.net.conns.get(&conn).is_some_and(|c| c.listens(end)),
@@ -107,9 +111,7 @@ impl World {
     fn on_arrival(&mut self, conn: u64, towards: u8) -> Option<(Place, bool)> {
         let (processes, clients) = (&self.processes, &self.clients);
         let paused = |place| match place {
-            Place::Server(id) => {
-                usize::try_from(id.0).ok().and_then(|n| processes.get(n.wrapping_sub(1))).is_some_and(|p| p.paused)
-            }
+            Place::Server(id) => processes.iter().any(|p| p.paused && p.id == id),
             Place::Client(id) => clients.get(&id).is_some_and(|a| a.paused),
         };
         let Arrival::Packet(packet) = self.net.arrive(conn, towards, paused) else { return None };
@@ -120,8 +122,9 @@ impl World {
             self.record_loss(&packet, from, place, LossReason::Duplicate);
             return Some((place, true));
         }
-        let quiet = is_heartbeat(&packet.payload);
-        if self.spec.trace {
+        let is_load = self.is_load_conn(conn);
+        let quiet = is_load || is_heartbeat(&packet.payload);
+        if self.spec.trace && !is_load {
             self.record_delivery(conn, towards, &packet);
         }
         match place {
@@ -188,13 +191,14 @@ impl World {
             (Place::Server(from), Place::Server(to)) => listening && self.knows_ports(from, to),
             _ => listening,
         };
+        let is_refused = !listening && self.net.passes_refusal(from, to);
         let up = self.net.decide_dial(self.now, conn, listening, &mut self.queue);
         match (from, to) {
             (Place::Server(from), Place::Server(to)) => {
                 let index = self.index(from)?;
                 match kind {
                     ConnKind::Election if up => self.on_election_connected(index, Some(Place::Server(to)), conn),
-                    ConnKind::Election => self.on_election_dial_failed(index, to, !listening),
+                    ConnKind::Election => self.on_election_dial_failed(index, to, is_refused),
                     _ if up => self.drive(index, Input::Connected { to, conn: ConnId(conn) }),
                     _ => self.drive(index, Input::DialFailed { to }),
                 }

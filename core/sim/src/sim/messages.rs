@@ -20,7 +20,7 @@ impl World {
             self.check_packet(conn, towards, &payload);
         }
         let sent = self.net.send(self.now, conn, towards, payload, &mut self.queue);
-        if self.spec.trace && sent.is_some() {
+        if self.spec.trace && sent.is_some() && !self.is_load_conn(conn) {
             self.record_sent(conn, towards);
         }
         if let Some(id) = sent
@@ -28,6 +28,11 @@ impl World {
         {
             self.apply_rules(conn, towards, id);
         }
+    }
+
+    /// Whether a connection belongs to a client of the load.
+    pub(super) fn is_load_conn(&self, conn: u64) -> bool {
+        self.load.is_some() && self.net.conns.get(&conn).is_some_and(|conn| self.is_load(conn.ends[0]))
     }
 
     /// Describes a message in words.
@@ -69,7 +74,11 @@ impl World {
     }
 
     pub(super) fn record_loss(&mut self, packet: &Packet, from: Place, to: Place, why: LossReason) {
-        if !self.spec.trace || matches!(packet.payload, Payload::Syn | Payload::Fin) {
+        if !self.spec.trace
+            || self.is_load(from)
+            || self.is_load(to)
+            || matches!(packet.payload, Payload::Syn | Payload::Fin)
+        {
             return;
         }
         let kind = match &packet.payload {

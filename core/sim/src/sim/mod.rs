@@ -17,6 +17,7 @@ mod client_id;
 mod client_port;
 mod clock;
 pub mod command;
+pub mod deployment;
 mod disk;
 mod effects;
 mod election_port;
@@ -25,6 +26,7 @@ mod execute;
 pub mod fault;
 #[doc(hidden)]
 pub mod label;
+pub mod load;
 mod messages;
 #[doc(hidden)]
 pub mod model;
@@ -39,6 +41,8 @@ mod snapshots;
 pub mod spec;
 pub mod sweep;
 mod sync_from_disk;
+pub mod timed_fault;
+mod topology;
 pub mod trace;
 pub mod view;
 mod workload;
@@ -51,15 +55,18 @@ pub use spec::WorldSpec;
 use crate::sim::actor::Actor;
 use crate::sim::check::Checks;
 use crate::sim::command::ClientId;
+use crate::sim::deployment::Deployed;
 use crate::sim::disk::Media;
 use crate::sim::fault::MessageRule;
 use crate::sim::fault::RandomFaults;
+use crate::sim::load::LoadClients;
 use crate::sim::model::Model;
 use crate::sim::net::Net;
 use crate::sim::process::Process;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::StartMode;
 use crate::sim::sweep::driver::SweepDriver;
+use crate::sim::timed_fault::ScheduledFault;
 use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use alloc::boxed::Box;
@@ -103,6 +110,9 @@ pub struct World {
     has_operator: bool,
     /// The data directory that a restore of the operator's backup makes.
     backup: Option<Box<Media>>,
+    deployed: Option<Arc<Deployed>>,
+    load: Option<Box<LoadClients>>,
+    timed_faults: Vec<ScheduledFault>,
     records: Vec<TraceRecord>,
     fx: Effects,
 }
@@ -131,18 +141,21 @@ enum Next {
 impl World {
     /// A world at time 0, before its first event.
     pub fn new(spec: WorldSpec) -> World {
+        let count = i64::from(spec.servers) + i64::from(spec.observers);
+        World::with_servers(spec, &(1..=count).map(ServerId).collect::<Vec<_>>())
+    }
+
+    fn with_servers(spec: WorldSpec, ids: &[ServerId]) -> World {
         let root = Rng::new(spec.seed);
         let mut clocks = root.fork(1);
-        let count = i64::from(spec.servers) + i64::from(spec.observers);
-        let processes: Vec<Process> = (1..=count)
-            .map(|id| Process::new(ServerId(id), spec.drift(&mut clocks), root.fork(1000 + id as u64)))
-            .collect();
+        let processes: Vec<Process> =
+            ids.iter().map(|id| Process::new(*id, spec.drift(&mut clocks), root.fork(1000 + id.0 as u64))).collect();
         let mut queue = Queue::default();
-        for process in &processes {
+        for (position, process) in (0..).zip(&processes) {
             let gap = match spec.start {
                 StartMode::All => Some(0),
                 StartMode::None => None,
-                StartMode::Staggered { gap_ms } => Some(u64::from(gap_ms) * (process.id.0 as u64 - 1)),
+                StartMode::Staggered { gap_ms } => Some(u64::from(gap_ms) * position),
             };
             if let Some(gap) = gap {
                 queue.push(Instant::ZERO + Duration::from_millis(gap), Due::Start { server: process.id });
@@ -153,7 +166,7 @@ impl World {
             executed: 0,
             queue,
             net: Net::new(&spec, root.fork(2)),
-            checks: Checks::new(&spec),
+            checks: Checks::new(&spec, ids),
             links_touched: Instant::ZERO,
             rules: Vec::new(),
             random_faults: None,
@@ -162,6 +175,9 @@ impl World {
             origin: None,
             has_operator: false,
             backup: None,
+            deployed: None,
+            load: None,
+            timed_faults: Vec::new(),
             processes,
             clients: BTreeMap::new(),
             rng: root.fork(3),
@@ -316,6 +332,11 @@ impl World {
     }
 
     fn index(&self, id: ServerId) -> Option<usize> {
-        usize::try_from(id.0).ok().and_then(|n| n.checked_sub(1)).filter(|n| *n < self.processes.len())
+        self.processes.iter().position(|process| process.id == id)
+    }
+
+    /// The place of events that belong to the whole world.
+    fn first_place(&self) -> Place {
+        Place::Server(self.server_ids().next().unwrap_or(ServerId(1)))
     }
 }

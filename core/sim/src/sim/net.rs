@@ -6,6 +6,7 @@
 
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Span, WorldSpec};
+use crate::sim::topology::Topology;
 use crate::sim::view::Place;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -144,6 +145,8 @@ pub(crate) struct Net {
     /// How long a machine waits for an acknowledgement before it closes the connection; for ever if `None`.
     #[serde(skip)]
     ack_timeout: Option<Duration>,
+    #[serde(skip)]
+    pub topology: Topology,
 }
 
 /// How long it takes until a connection over a cut link fails.
@@ -168,6 +171,7 @@ impl Net {
         Net {
             conns: BTreeMap::new(),
             links: BTreeMap::new(),
+            topology: Topology::default(),
             next_conn: 1,
             next_packet: 1,
             chance: rng.fork(1),
@@ -190,14 +194,30 @@ impl Net {
 
     /// Whether the link from `from` to `to` is cut.
     pub fn is_cut(&self, from: Place, to: Place) -> bool {
-        self.link(from, to).cut_since.is_some()
+        self.link(from, to).cut_since.is_some() || self.topology.is_cut(from, to)
+    }
+
+    /// Whether `from` learns that no server listens at `to`. Without a deployment it even does over a cut link, because
+    /// saved runs must repeat exactly.
+    pub fn passes_refusal(&self, from: Place, to: Place) -> bool {
+        match self.topology.distances {
+            Some(_) => !self.is_cut(from, to) && !self.is_cut(to, from),
+            None => !self.topology.is_cut(from, to),
+        }
+    }
+
+    /// The shortest round trip between two servers, with the delays of faults.
+    pub fn usual_round_trip(&self, a: ServerId, b: ServerId) -> Duration {
+        let (a, b) = (Place::Server(a), Place::Server(b));
+        let one_way = Duration::from_micros(self.topology.latency(a, b).unwrap_or(self.latency).min_us);
+        one_way * 2 + self.link(a, b).extra + self.link(b, a).extra
     }
 
     fn latency(&mut self, from: Place, to: Place) -> Duration {
         let both_servers = matches!((from, to), (Place::Server(_), Place::Server(_)));
         let span = if both_servers { self.latency } else { self.client_latency };
         let extra = if self.links.is_empty() { Duration::ZERO } else { self.link(from, to).extra };
-        span.draw(&mut self.rng) + extra
+        self.topology.latency(from, to).unwrap_or(span).draw(&mut self.rng) + extra + self.topology.delay(from, to)
     }
 
     /// Starts to connect. [`Due::Dialled`] completes it.
@@ -205,7 +225,7 @@ impl Net {
         let id = self.next_conn;
         self.next_conn += 1;
         let wait = if self.is_cut(from, to) || self.is_cut(to, from) {
-            DIAL_TIMEOUT
+            self.topology.dial_timeout(from).unwrap_or(DIAL_TIMEOUT)
         } else {
             self.latency(from, to) + self.latency(to, from)
         };
@@ -253,7 +273,9 @@ impl Net {
     pub fn send(&mut self, now: Instant, id: u64, towards: u8, payload: Payload, queue: &mut Queue) -> Option<u64> {
         let unacknowledged = self.ack_timeout.is_some() && !self.is_acknowledged(id);
         let conn = self.conns.get_mut(&id)?;
-        if unacknowledged && conn.listens(1 - towards) {
+        // A real server sets this timeout only for its election connections.
+        let has_timeout = self.topology.distances.is_none() || conn.kind == ConnKind::Election;
+        if unacknowledged && has_timeout && conn.listens(1 - towards) {
             let end = 1 - towards;
             let waits = core::mem::replace(&mut conn.gives_up[usize::from(end)], true);
             if let Some(ack_timeout) = self.ack_timeout.filter(|_| !waits) {
@@ -361,7 +383,7 @@ impl Net {
     pub fn arrive(&mut self, id: u64, towards: u8, paused: impl Fn(Place) -> bool) -> Arrival {
         let Some(conn) = self.conns.get(&id) else { return Arrival::Nothing };
         let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
-        let held = paused(to) || (!self.links.is_empty() && self.is_cut(from, to));
+        let held = paused(to) || self.is_cut(from, to);
         let Some(conn) = self.conns.get_mut(&id) else { return Arrival::Nothing };
         let channel = &mut conn.channels[usize::from(towards)];
         if !channel.open {

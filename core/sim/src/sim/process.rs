@@ -4,6 +4,7 @@ use crate::sim::client_port::lag::ClientLag;
 use crate::sim::clock::Clock;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::running_snapshot::RunningSnapshot;
+use crate::sim::spec::Span;
 use crate::sim::view::ReadView;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -30,6 +31,8 @@ pub(crate) struct Process {
     pub clock: Clock,
     pub rng: Rng,
     pub disk: Disk,
+    /// How long a sync takes, if that differs from the other servers.
+    pub sync_time: Option<Span>,
     /// The server, while the process runs.
     pub server: Option<Server<Unshared>>,
     /// Paused: nothing reaches the server, and its timers wait.
@@ -99,6 +102,7 @@ impl Process {
             clock: Clock::new(ppm),
             rng,
             disk: Disk::new(),
+            sync_time: None,
             server: None,
             paused: false,
             resumed_at: Instant::ZERO,

@@ -36,6 +36,10 @@ pub(crate) enum Due {
     SendHistory { server: ServerId, run: u32, conn: u64, request: HistoryRequest },
     /// A stalled client connection continues.
     StallEnds { server: ServerId, link: ClientConnId },
+    /// A timed fault begins, changes or ends.
+    TimedFault { at: Instant },
+    /// The next write of the load is due.
+    Load,
 }
 
 /// The queue.

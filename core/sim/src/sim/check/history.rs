@@ -103,10 +103,10 @@ impl History {
     }
 
     /// Begins with the disks of a real ensemble. Their transactions after `committed` count as proposed.
-    pub fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
+    pub fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media], ids: &[ServerId]) {
         let snapshot = (base > Zxid::ZERO).then_some((base, Bytes::new()));
         for (zxid, txn) in snapshot.iter().chain(committed).cloned() {
-            let by = ServerId(disks.iter().position(|media| media.last() >= zxid).unwrap_or(0) as i64 + 1);
+            let by = ids[disks.iter().position(|media| media.last() >= zxid).unwrap_or(0)];
             self.order.push(CommittedTxn { zxid, txn, session: SessionId(0), cxid: 0, digest: None, by });
         }
         let mut upto = self.last();

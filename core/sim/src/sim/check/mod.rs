@@ -65,6 +65,8 @@ pub struct Checks {
     first: Option<Rule>,
     new_violations: Vec<(Rule, String)>,
     servers: Vec<ServerRecord>,
+    /// The ids of these servers.
+    ids: Vec<ServerId>,
     /// The established leader of each epoch.
     leaders: BTreeMap<Epoch, ServerId>,
     /// The server that first synchronised others in each epoch, by its index.
@@ -82,12 +84,13 @@ pub struct Checks {
 }
 
 impl Checks {
-    pub(crate) fn new(spec: &WorldSpec) -> Checks {
+    pub(crate) fn new(spec: &WorldSpec, ids: &[ServerId]) -> Checks {
         Checks {
             broken: BTreeMap::new(),
             first: None,
             new_violations: Vec::new(),
-            servers: alloc::vec![ServerRecord::default(); (spec.servers + spec.observers) as usize],
+            servers: alloc::vec![ServerRecord::default(); ids.len()],
+            ids: ids.into(),
             leaders: BTreeMap::new(),
             candidates: BTreeMap::new(),
             history: History::new(spec.ensemble()),
@@ -121,7 +124,7 @@ impl Checks {
 
     /// Begins with the disks of a real ensemble. The snapshot at `base` and the transactions `committed` are committed.
     pub(crate) fn inherit(&mut self, base: Zxid, committed: &[(Zxid, Bytes)], disks: &[Media]) {
-        self.history.inherit(base, committed, disks);
+        self.history.inherit(base, committed, disks, &self.ids);
     }
 
     /// The sessions of the real ensemble, once there has been a leader.
@@ -136,7 +139,8 @@ impl Checks {
     }
 
     /// Adds a server.
-    pub(crate) fn new_server(&mut self) {
+    pub(crate) fn new_server(&mut self, id: ServerId) {
+        self.ids.push(id);
         self.servers.push(ServerRecord::default());
     }
 
@@ -199,7 +203,7 @@ impl Checks {
         if known && let Err(why) = self.history.holds_at(recovered.snapshot, recovered.tree.digest()) {
             self.violate(
                 Rule::CommittedStays,
-                format!("server {} starts from an incorrect snapshot: {why}", index + 1),
+                format!("server {} starts from an incorrect snapshot: {why}", self.ids[index]),
             );
         }
     }
@@ -217,7 +221,7 @@ impl Checks {
     /// A server exits.
     pub(crate) fn on_halt(&mut self, index: usize, why: &HaltReason) {
         if !(self.servers[index].disk_failed && matches!(why, HaltReason::Storage(_))) {
-            self.violate(Rule::NoHalt, format!("server {} exits: {why}", index + 1));
+            self.violate(Rule::NoHalt, format!("server {} exits: {why}", self.ids[index]));
         }
     }
 
@@ -236,7 +240,7 @@ impl Checks {
 
     /// A server writes a record to its disk.
     pub(crate) fn on_stored(&mut self, index: usize, leading: bool, record: &Record) {
-        let server = index + 1;
+        let server = self.ids[index];
         let before = self.servers[index].logged;
         match record {
             Record::Txn { zxid, txn } => {
@@ -262,7 +266,7 @@ impl Checks {
 
     /// A record becomes durable on a disk; `media` is the state before it.
     pub(crate) fn on_durable(&mut self, index: usize, media: &Media, record: &Record) {
-        let server = index + 1;
+        let server = self.ids[index];
         match record {
             Record::Txn { .. } | Record::Membership(_) => {}
             Record::AcceptedEpoch(epoch) if *epoch < media.accepted => {
@@ -300,8 +304,10 @@ impl Checks {
     pub(crate) fn after_writing(&mut self, processes: &[Process]) {
         for (index, zxid) in core::mem::take(&mut self.cuts) {
             if let Err(few) = self.history.still_durable(zxid, processes) {
-                let why =
-                    format!("server {} removes committed transaction {zxid}, leaving it on only {few}", index + 1);
+                let why = format!(
+                    "server {} removes committed transaction {zxid}, leaving it on only {few}",
+                    self.ids[index]
+                );
                 self.violate(Rule::CommittedStays, why);
             }
         }
@@ -310,7 +316,10 @@ impl Checks {
     /// A server has made a new snapshot.
     pub(crate) fn on_snapshot(&mut self, index: usize, upto: Zxid, digest: i64) {
         if let Err(why) = self.history.holds_at(upto, digest) {
-            self.violate(Rule::CommittedStays, format!("server {} writes an incorrect snapshot: {why}", index + 1));
+            self.violate(
+                Rule::CommittedStays,
+                format!("server {} writes an incorrect snapshot: {why}", self.ids[index]),
+            );
         }
     }
 
@@ -322,7 +331,7 @@ impl Checks {
             PeerMsg::NewLeader { epoch, .. } => return self.on_candidate(index, *epoch),
             _ => return,
         };
-        let server = index + 1;
+        let server = self.ids[index];
         if zxid.counter() == 0 {
             let epoch = zxid.epoch();
             if media.accepted > epoch {
@@ -353,14 +362,14 @@ impl Checks {
     fn on_candidate(&mut self, index: usize, epoch: Epoch) {
         let first = *self.candidates.entry(epoch).or_insert(index);
         if first != index {
-            let why = format!("servers {} and {} both lead epoch {epoch}", first + 1, index + 1);
+            let why = format!("servers {} and {} both lead epoch {epoch}", self.ids[first], self.ids[index]);
             self.violate(Rule::OneCandidatePerEpoch, why);
         }
     }
 
     /// A server promises an epoch to its leader and reports the end of its history.
     fn on_epoch_promise(&mut self, index: usize, media: &Media, last: Zxid) {
-        let (server, promised) = (index + 1, self.servers[index].promised);
+        let (server, promised) = (self.ids[index], self.servers[index].promised);
         if media.accepted != promised {
             let why = format!(
                 "server {server} promises epoch {promised}, but the accepted epoch on its disk is {}",
@@ -376,13 +385,13 @@ impl Checks {
     pub(crate) fn on_vote(&mut self, index: usize, id: ServerId, media: &Media, note: &Notification) {
         let own = note.vote.leader == id && note.vote.zxid <= self.servers[index].logged;
         if note.state == ServerState::Looking && own {
-            self.check_durable_end(index + 1, media, note.vote.zxid, "the others");
+            self.check_durable_end(self.ids[index], media, note.vote.zxid, "the others");
         }
     }
 
     /// The end of the history that a server reports must survive a crash. (Zero is always allowed: it requests
     /// everything.)
-    fn check_durable_end(&mut self, server: usize, media: &Media, last: Zxid, whom: &str) {
+    fn check_durable_end(&mut self, server: ServerId, media: &Media, last: Zxid, whom: &str) {
         if last != Zxid::ZERO && last != media.base() && media.entry(last).is_none() {
             let why = format!(
                 "server {server} tells {whom} that its history ends at {last}, but its log on disk covers {} to {}",
@@ -517,7 +526,7 @@ mod tests {
 
     #[test]
     fn two_candidates_of_one_epoch_are_detected() {
-        let mut checks = Checks::new(&WorldSpec::default());
+        let mut checks = Checks::new(&WorldSpec::default(), &[1, 2, 3, 4, 5].map(ServerId));
         checks.on_candidate(2, Epoch(1));
         checks.on_candidate(2, Epoch(1));
         checks.on_candidate(4, Epoch(2));

@@ -148,7 +148,7 @@ impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             CommandError::NoSuchServer { server, servers } => {
-                write!(f, "there is no server {server}: this simulation has servers 1 to {servers}")
+                write!(f, "there is no server {server}: this simulation has {servers} servers")
             }
             CommandError::Running(id) => write!(f, "server {id} is already running"),
             CommandError::Down(id) => write!(f, "server {id} is down: restart it first"),

@@ -26,6 +26,20 @@ impl World {
     /// # Errors
     /// Why it was refused; the world is then as it was.
     pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
+        self.carry_out_command(command)?;
+        self.end_repaired_faults(command);
+        Ok(())
+    }
+
+    /// Carries out a command of a timed fault, unless its server or client is in that state already, or gone.
+    pub(in crate::sim) fn command_if_needed(&mut self, command: &Command) {
+        if self.validate(command).is_ok() {
+            let result = self.carry_out_command(command);
+            debug_assert_eq!(result, Ok(()));
+        }
+    }
+
+    fn carry_out_command(&mut self, command: &Command) -> Result<(), CommandError> {
         self.validate(command)?;
         // The checks of a sweep assume that it knows all faults. (Its driver isn't in the world while it acts.)
         if self.sweep.take().is_some() {
@@ -46,7 +60,8 @@ impl World {
         }
         match command {
             Command::Kill { server } => {
-                let silent = self.rng.chance(self.spec.power_loss_ppm.into());
+                let silent =
+                    self.rng.chance(self.spec.power_loss_ppm.into()) || self.net.topology.powered_off.contains(server);
                 self.on_index(*server, |w, i| w.kill(i, silent));
             }
             Command::Restart { server } => self.on_index(*server, World::start),
@@ -117,10 +132,14 @@ impl World {
             Command::ReplaceMembers { client, members } => self.replace_members(*client, members),
             Command::Operate { server, what } => self.on_index(*server, |w, i| w.operate(i, what)),
         }
+        self.measure_leader(false);
         Ok(())
     }
 
     fn connect(&mut self, client: ClientId, server: ServerId) {
+        if self.deployed.is_some() {
+            self.net.topology.client_sites.insert(client, self.site_of(server));
+        }
         self.clients.insert(client, Actor::new(client, server, self.spec.session_ms));
         self.redial(client, Duration::ZERO);
     }

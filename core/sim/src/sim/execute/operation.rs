@@ -118,7 +118,7 @@ impl World {
         for client in self.clients.keys().copied().collect::<Vec<_>>() {
             self.kill_client(client);
         }
-        self.checks.begin_again(self.spec.ensemble(), base);
+        self.checks.begin_again(self.first_ensemble(), base);
     }
 
     /// Runs another ensemble with the member list of this server, and returns the directory of its counterpart.

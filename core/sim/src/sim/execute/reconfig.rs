@@ -53,7 +53,7 @@ impl World {
         members.push((id, WorldSpec::member(id, MemberKind::Participant, true)));
         process.own_config = Some(Ensemble::new(members.into_iter().collect()));
         self.processes.push(process);
-        self.checks.new_server();
+        self.checks.new_server(id);
         self.start(self.processes.len() - 1);
     }
 
@@ -84,7 +84,7 @@ impl World {
         let known = running.max_by_key(|(id, members)| (Some(*id) == leader, members.committed.version()));
         match known {
             Some((_, members)) => members.clone(),
-            None => Membership { committed: self.spec.ensemble(), proposed: None },
+            None => Membership { committed: self.first_ensemble(), proposed: None },
         }
     }
 
@@ -92,6 +92,9 @@ impl World {
     pub(in crate::sim) fn config_of(&self, index: usize) -> Config {
         let process = &self.processes[index];
         let mut config = self.spec.config(process.id);
+        if let Some(deployed) = &self.deployed {
+            deployed.configure(&mut config);
+        }
         if let Some(own) = &process.own_config {
             config.ensemble = own.clone();
         }

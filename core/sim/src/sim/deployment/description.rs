@@ -1,0 +1,238 @@
+//! A deployment as data.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+use serde::{Deserialize, Serialize};
+use zebu_protocol::id::ServerId;
+
+/// An ensemble with its sites, timeouts and load.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Deployment {
+    /// Its name in reports.
+    pub name: String,
+    /// The members.
+    pub servers: Vec<DeployedServer>,
+    /// The sites of servers and clients.
+    pub sites: Vec<Site>,
+    /// The round trip within a site, microseconds.
+    pub local_round_trip_us: u32,
+    /// The round trip between sites that aren't in `round_trips`, microseconds.
+    pub remote_round_trip_us: u32,
+    /// Round trips between two sites or two servers. One between servers overrides that of their sites.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub round_trips: Vec<RoundTrip>,
+    /// How long a disk takes for a sync, microseconds.
+    pub sync_us: u32,
+    /// The servers' timeouts.
+    pub timeouts: Timeouts,
+    /// What the clients do.
+    pub load: Load,
+    /// The leader at the beginning. By default, the first election decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<ServerId>,
+}
+
+/// A member of a deployment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DeployedServer {
+    /// Its id.
+    pub id: ServerId,
+    /// Its host name or address. An IPv6 address is in brackets.
+    pub host: String,
+    /// The name of its site.
+    pub site: String,
+    /// Whether it is an observer.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub observer: bool,
+    /// Its group, if the voters have groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<i64>,
+    /// Its weight in its group; 1 by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weight: Option<u32>,
+    /// Overrides [`Deployment::sync_us`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync_us: Option<u32>,
+}
+
+/// A place whose machines can fail or be cut off together.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Site {
+    /// Its name.
+    pub name: String,
+    /// The number of its clients. They begin at its own servers, if it has any.
+    #[serde(default)]
+    pub clients: u32,
+}
+
+/// One server, or a site with its servers and clients.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Location {
+    /// The server with this id.
+    Server(ServerId),
+    /// The site with this name.
+    Site(String),
+}
+
+/// The time that `ping` shows between two locations.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RoundTrip {
+    /// Two sites or two servers, in any order.
+    pub between: [Location; 2],
+    /// Microseconds.
+    pub us: u32,
+}
+
+/// The keys of `zoo.cfg` that decide how fast a failure is noticed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Timeouts {
+    /// `tickTime`.
+    pub tick_ms: u32,
+    /// `initLimit`.
+    pub init_limit: u32,
+    /// `syncLimit`.
+    pub sync_limit: u32,
+    /// `minSessionTimeout`; 2 ticks by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub min_session_ms: Option<u32>,
+    /// `maxSessionTimeout`; 20 ticks by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_session_ms: Option<u32>,
+    /// `cnxTimeout`.
+    pub connect_ms: u32,
+    /// `fastleader.minNotificationInterval`.
+    pub min_notification_ms: u32,
+    /// `fastleader.maxNotificationInterval`.
+    pub max_notification_ms: u32,
+    /// The sum of `observer.election.DelayMs` and `observer.reconnectDelayMs`.
+    pub observer_wait_ms: u32,
+}
+
+/// The steady load of all clients together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Load {
+    /// Writes per second.
+    pub writes_per_second: u32,
+    /// Reads per second.
+    pub reads_per_second: u32,
+    /// The session timeout that clients request.
+    pub session_ms: u32,
+}
+
+impl Deployment {
+    /// The member with this id.
+    pub fn server(&self, id: ServerId) -> Option<&DeployedServer> {
+        self.servers.iter().find(|server| server.id == id)
+    }
+
+    /// The members in a site.
+    pub fn servers_in<'a>(&'a self, site: &'a str) -> impl Iterator<Item = ServerId> + 'a {
+        self.servers.iter().filter(move |server| server.site == site).map(|server| server.id)
+    }
+
+    /// The position of a site in [`Deployment::sites`].
+    pub fn site_index(&self, name: &str) -> Option<usize> {
+        self.sites.iter().position(|site| site.name == name)
+    }
+
+    /// The round trip between two locations, microseconds.
+    pub fn round_trip_us(&self, a: &Location, b: &Location) -> u32 {
+        let listed = |a: &Location, b: &Location| {
+            let joins = |[x, y]: &[Location; 2]| (x, y) == (a, b) || (x, y) == (b, a);
+            self.round_trips.iter().rfind(|trip| joins(&trip.between)).map(|trip| trip.us)
+        };
+        let (site_a, site_b) = (self.site_of(a), self.site_of(b));
+        let default = if site_a == site_b { self.local_round_trip_us } else { self.remote_round_trip_us };
+        listed(a, b).or_else(|| listed(&site_a, &site_b)).unwrap_or(default)
+    }
+
+    fn site_of(&self, location: &Location) -> Location {
+        match location {
+            Location::Server(id) => self.server(*id).map_or(Location::Server(*id), |s| Location::Site(s.site.clone())),
+            Location::Site(_) => location.clone(),
+        }
+    }
+
+    /// The session timeout that the clients get, milliseconds.
+    pub fn granted_session_ms(&self) -> u32 {
+        let (min, max) = self.timeouts.session_limits_ms();
+        self.load.session_ms.max(min).min(max)
+    }
+}
+
+impl DeployedServer {
+    /// A voter without a group.
+    pub fn new(id: ServerId, host: String, site: String) -> DeployedServer {
+        DeployedServer { id, host, site, observer: false, group: None, weight: None, sync_us: None }
+    }
+}
+
+impl Timeouts {
+    /// The shortest and the longest session timeout.
+    pub fn session_limits_ms(&self) -> (u32, u32) {
+        let ticks = |count| self.tick_ms.saturating_mul(count);
+        (self.min_session_ms.unwrap_or(ticks(2)), self.max_session_ms.unwrap_or(ticks(20)))
+    }
+}
+
+impl Default for Deployment {
+    /// No servers and no sites yet.
+    fn default() -> Deployment {
+        Deployment {
+            name: String::new(),
+            servers: Vec::new(),
+            sites: Vec::new(),
+            local_round_trip_us: 500,
+            remote_round_trip_us: 10_000,
+            round_trips: Vec::new(),
+            sync_us: 2000,
+            timeouts: Timeouts::default(),
+            load: Load::default(),
+            leader: None,
+        }
+    }
+}
+
+impl Default for Timeouts {
+    /// Those of Apache's sample file.
+    fn default() -> Timeouts {
+        Timeouts {
+            tick_ms: 2000,
+            init_limit: 10,
+            sync_limit: 5,
+            min_session_ms: None,
+            max_session_ms: None,
+            connect_ms: 5000,
+            min_notification_ms: 200,
+            max_notification_ms: 2000,
+            observer_wait_ms: 200,
+        }
+    }
+}
+
+impl Default for Load {
+    fn default() -> Load {
+        Load { writes_per_second: 10, reads_per_second: 0, session_ms: 18_000 }
+    }
+}
+
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Location::Server(id) => write!(f, "server {id}"),
+            Location::Site(name) => write!(f, "site {name}"),
+        }
+    }
+}

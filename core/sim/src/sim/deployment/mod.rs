@@ -1,0 +1,16 @@
+//! Describes a real installation: its servers, sites, timeouts and load.
+//!
+//! [`World::deployed`](crate::sim::World::deployed) simulates it. A deployment has no field for passwords, paths or
+//! other text of a configuration file, so it can be shared.
+
+mod description;
+mod presets;
+#[cfg(test)]
+mod tests;
+mod validation;
+mod world;
+
+pub use description::{DeployedServer, Deployment, Load, Location, RoundTrip, Site, Timeouts};
+pub use presets::Preset;
+pub use validation::{DeploymentError, MOST_CLIENTS, MOST_SERVERS, MOST_SITES};
+pub(super) use world::Deployed;

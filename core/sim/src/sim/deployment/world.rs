@@ -1,0 +1,130 @@
+//! Makes a world from a deployment.
+
+use super::description::{Deployment, Location};
+use super::validation::DeploymentError;
+use crate::sim::World;
+use crate::sim::spec::{Fidelity, FirstVote, Hazards, Span, WorldSpec};
+use crate::sim::topology::{Distances, Node};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::config::{Config, Ensemble};
+use zebu_protocol::id::{Epoch, ServerId};
+
+/// A real server closes an election connection that has had no acknowledgement for this long.
+const ELECTION_KEEPALIVE_MS: u32 = 5000;
+
+/// A deployment that was checked.
+#[derive(Debug)]
+pub(in crate::sim) struct Deployed {
+    pub description: Deployment,
+    pub ensemble: Ensemble,
+}
+
+impl Deployment {
+    /// The options for [`World::deployed`]: those of a real server, with this deployment's timeouts.
+    pub fn world_spec(&self, seed: u64) -> WorldSpec {
+        let observers = self.servers.iter().filter(|server| server.observer).count();
+        let latency = around(self.local_round_trip_us.div_ceil(2));
+        WorldSpec {
+            servers: (self.servers.len() - observers) as u32,
+            observers: observers as u32,
+            seed,
+            latency,
+            client_latency: latency,
+            disk_sync: around(self.sync_us),
+            tick_ms: self.timeouts.tick_ms,
+            init_limit: self.timeouts.init_limit,
+            sync_limit: self.timeouts.sync_limit,
+            max_notification_ms: self.timeouts.max_notification_ms,
+            session_ms: self.load.session_ms.cast_signed(),
+            // TCP keeps trying for many minutes, so the servers' own timeouts come first.
+            reset_after_ms: u32::MAX,
+            hazards: Hazards { dead_after_ms: ELECTION_KEEPALIVE_MS, ..Hazards::default() },
+            fidelity: Fidelity::Types,
+            settles_early: true,
+            first_vote: FirstVote::Present,
+            history_from_disk: true,
+            ..WorldSpec::default()
+        }
+    }
+
+    fn distances(&self) -> Distances {
+        let servers = self.servers.iter().map(|server| (Node::Server(server.id), Location::Server(server.id)));
+        let sites = (0..).map(Node::Clients).zip(self.sites.iter().map(|site| Location::Site(site.name.clone())));
+        let nodes: Vec<(Node, Location)> = servers.chain(sites).collect();
+
+        let pairs = nodes.iter().flat_map(|a| nodes.iter().map(move |b| (a, b)));
+        Distances {
+            one_way: pairs.map(|(a, b)| ((a.0, b.0), around(self.round_trip_us(&a.1, &b.1).div_ceil(2)))).collect(),
+            server_dial_timeout: millis(self.timeouts.connect_ms),
+            // As in Apache's client.
+            client_dial_timeout: millis(self.granted_session_ms()) / self.servers.len() as u32,
+        }
+    }
+}
+
+impl Deployed {
+    /// Sets what a [`WorldSpec`] can't express.
+    pub fn configure(&self, config: &mut Config) {
+        let timeouts = &self.description.timeouts;
+        let (min, max) = timeouts.session_limits_ms();
+        config.ensemble = self.ensemble.clone();
+        (config.min_session_ms, config.max_session_ms) = (min.cast_signed(), max.cast_signed());
+        config.min_notification = millis(timeouts.min_notification_ms);
+        config.observer_wait = millis(timeouts.observer_wait_ms);
+    }
+}
+
+impl World {
+    /// A world at time 0 with the servers, sites and load of `deployment`. The load begins when the servers serve.
+    ///
+    /// `spec` is from [`Deployment::world_spec`], perhaps without a trace or with a broken rule.
+    ///
+    /// # Errors
+    /// Like [`Deployment::validate`].
+    pub fn deployed(deployment: &Deployment, spec: WorldSpec) -> Result<World, DeploymentError> {
+        let ensemble = deployment.validate()?;
+        let ids: Vec<ServerId> = ensemble.members().map(|(id, _)| id).collect();
+        let mut world = World::with_servers(WorldSpec { reconfig: false, sweep: None, ..spec }, &ids);
+
+        // The ensemble has run before. The server that has seen the latest epoch wins the election.
+        let latest = if deployment.leader.is_some() { Epoch(2) } else { Epoch(1) };
+        for process in &mut world.processes {
+            process.disk.media.accepted = latest;
+            process.disk.media.current = if deployment.leader == Some(process.id) { latest } else { Epoch(1) };
+            process.sync_time = deployment.server(process.id).and_then(|server| server.sync_us).map(around);
+        }
+
+        world.checks.begins_with(ensemble.clone());
+        world.net.topology.distances = Some(Arc::new(deployment.distances()));
+        world.deployed = Some(Arc::new(Deployed { description: deployment.clone(), ensemble }));
+        world.plan_load(deployment.load);
+        Ok(world)
+    }
+
+    /// The deployment that this world simulates.
+    pub fn deployment(&self) -> Option<&Deployment> {
+        self.deployed.as_ref().map(|deployed| &deployed.description)
+    }
+
+    /// The members at the beginning.
+    pub(in crate::sim) fn first_ensemble(&self) -> Ensemble {
+        self.deployed.as_ref().map_or_else(|| self.spec.ensemble(), |deployed| deployed.ensemble.clone())
+    }
+
+    /// The index of a server's site. A world without a deployment has one site.
+    pub(in crate::sim) fn site_of(&self, server: ServerId) -> usize {
+        self.deployment().and_then(|deployment| deployment.site_index(&deployment.server(server)?.site)).unwrap_or(0)
+    }
+}
+
+/// Times vary by a tenth, so that seeds differ.
+fn around(us: u32) -> Span {
+    let us = u64::from(us);
+    Span { min_us: us - us / 10, max_us: us + us / 10 }
+}
+
+fn millis(ms: u32) -> Duration {
+    Duration::from_millis(ms.into())
+}

@@ -1,0 +1,124 @@
+//! What the clients of a deployment have experienced.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+use serde::Serialize;
+use zebu_protocol::time::Instant;
+
+/// What happened in one [`Sample::LENGTH`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Sample {
+    /// Writes that were confirmed.
+    pub writes: u32,
+    /// Writes that got an error, lost their connection, or found no client that could send them.
+    pub failed_writes: u32,
+    /// The sum of the confirmed writes' latencies, microseconds.
+    pub total_latency_us: u64,
+    /// The highest of them.
+    pub worst_latency_us: u64,
+    /// Reads that were answered.
+    pub reads: u32,
+    /// Sessions that were opened or resumed.
+    pub connects: u32,
+    /// Sessions that the ensemble has expired, whether their clients know it or not.
+    pub expired_sessions: u32,
+    /// Leaders that began to serve.
+    pub elections: u32,
+    /// The time without a leader that runs and reaches a quorum, microseconds.
+    pub leaderless_us: u64,
+}
+
+impl Sample {
+    /// The time that a sample covers.
+    pub const LENGTH: Duration = Duration::from_micros(LENGTH_US);
+
+    /// The mean latency of the confirmed writes.
+    pub fn mean_latency(&self) -> Option<Duration> {
+        self.total_latency_us.checked_div(self.writes.into()).map(Duration::from_micros)
+    }
+}
+
+const LENGTH_US: u64 = 500_000;
+
+/// The measurements of a run. They begin with the load.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Measurements {
+    samples: Vec<Sample>,
+    /// The usual time between two writes.
+    interval: Duration,
+    began: Instant,
+    upto: Instant,
+    last_write: Option<Instant>,
+    outages: Vec<(Instant, Instant)>,
+    has_leader: bool,
+}
+
+impl Measurements {
+    pub(super) fn new(now: Instant, interval: Duration, has_leader: bool) -> Measurements {
+        let (samples, outages) = (Vec::new(), Vec::new());
+        Measurements { samples, interval, began: now, upto: now, last_write: None, outages, has_leader }
+    }
+
+    /// When the load began.
+    pub fn began(&self) -> Instant {
+        self.began
+    }
+
+    /// The samples from time 0 on. The last one is not complete.
+    pub fn samples(&self) -> &[Sample] {
+        &self.samples
+    }
+
+    /// When the latest write was confirmed.
+    pub fn last_write(&self) -> Option<Instant> {
+        self.last_write
+    }
+
+    /// The times without writes, from when the next one was due until one was confirmed. The last one may go on.
+    ///
+    /// Only a gap of more than [`Measurements::resolution`] is listed.
+    pub fn outages(&self) -> impl Iterator<Item = (Instant, Instant)> + '_ {
+        self.outages.iter().copied().chain(self.current_outage())
+    }
+
+    /// Shorter gaps also occur in a healthy ensemble, because its clients have different latencies.
+    pub fn resolution(&self) -> Duration {
+        (self.interval * 2).max(Duration::from_millis(200))
+    }
+
+    /// The outage that has not ended.
+    pub fn current_outage(&self) -> Option<(Instant, Instant)> {
+        let due = self.last_write? + self.interval;
+        (self.upto > due + self.resolution()).then_some((due, self.upto))
+    }
+
+    /// Lets time pass, and returns the current sample.
+    pub(super) fn at(&mut self, now: Instant) -> &mut Sample {
+        let index = |at: Instant| (at.0 / LENGTH_US) as usize;
+        self.samples.resize(index(now) + 1, Sample::default());
+        while !self.has_leader && self.upto < now {
+            let end = now.min(Instant((self.upto.0 / LENGTH_US + 1) * LENGTH_US));
+            self.samples[index(self.upto)].leaderless_us += end.0 - self.upto.0;
+            self.upto = end;
+        }
+
+        self.upto = now;
+        &mut self.samples[index(now)]
+    }
+
+    pub(super) fn set_has_leader(&mut self, now: Instant, has_leader: bool) {
+        self.at(now);
+        self.has_leader = has_leader;
+    }
+
+    pub(super) fn on_write(&mut self, now: Instant, sent: Instant) {
+        let sample = self.at(now);
+        sample.writes += 1;
+        sample.total_latency_us += now.0 - sent.0;
+        sample.worst_latency_us = sample.worst_latency_us.max(now.0 - sent.0);
+
+        self.outages.extend(self.current_outage());
+        self.last_write = Some(now);
+    }
+}

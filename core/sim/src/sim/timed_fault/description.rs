@@ -1,0 +1,152 @@
+//! Timed faults as data.
+
+use crate::sim::client_id::ClientId;
+use crate::sim::deployment::Location;
+use core::fmt;
+use core::ops::RangeInclusive;
+use serde::{Deserialize, Serialize};
+
+/// A failure with its beginning and its duration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TimedFault {
+    /// What fails.
+    pub what: Failure,
+    /// It begins this long after it was injected.
+    #[serde(default)]
+    pub after_ms: u32,
+    /// How long it lasts. By default, until a command repairs it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub for_ms: Option<u32>,
+}
+
+/// What fails, and how much.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum Failure {
+    /// The servers' processes end. Their machines close and refuse connections, so the others notice at once.
+    Crash(Location),
+    /// The machines stop without notice. A site's clients reach nobody either.
+    PowerOff(Location),
+    /// The servers' processes stand still.
+    Pause(Location),
+    /// Nothing passes in or out.
+    CutOff(Location),
+    /// Nothing passes in.
+    CutIncoming(Location),
+    /// Each sync takes this much longer.
+    SlowDisk { of: Location, delay_ms: u32 },
+    /// Each message in or out takes this much longer.
+    SlowNetwork { of: Location, delay_ms: u32 },
+    /// The connections of a link break once. Both ends notice.
+    ResetLink([Location; 2]),
+    /// Nothing passes a link.
+    CutLink([Location; 2]),
+    /// Each message on a link takes this much longer, in each direction.
+    SlowLink { between: [Location; 2], delay_ms: u32 },
+    /// A link is cut and works in turn.
+    FlappingLink { between: [Location; 2], down_ms: u32, up_ms: u32 },
+    /// A client stands still.
+    PauseClient(ClientId),
+    /// This many clients of a deployment connect at once. If it has fewer, the others open new sessions and stay.
+    Reconnect { clients: u32 },
+}
+
+/// Why a timed fault was refused. The world stays as it was.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TimedFaultError {
+    /// There is no such server or site.
+    Unknown(Location),
+    /// There is no such client.
+    UnknownClient(ClientId),
+    /// It would change nothing: a site has no servers, or both ends of a link are the same.
+    NoEffect,
+    /// A field is outside of its range.
+    OutOfRange { field: &'static str, allowed: RangeInclusive<u32> },
+    /// This many faults are scheduled already.
+    TooMany(usize),
+    /// The world has no deployment.
+    NoDeployment,
+}
+
+impl From<Failure> for TimedFault {
+    /// It begins at once and stays.
+    fn from(what: Failure) -> TimedFault {
+        TimedFault { what, after_ms: 0, for_ms: None }
+    }
+}
+
+impl Failure {
+    /// The servers and sites that it names.
+    pub fn locations(&self) -> &[Location] {
+        match self {
+            Self::Crash(of)
+            | Self::PowerOff(of)
+            | Self::Pause(of)
+            | Self::CutOff(of)
+            | Self::CutIncoming(of)
+            | Self::SlowDisk { of, .. }
+            | Self::SlowNetwork { of, .. } => core::slice::from_ref(of),
+            Self::ResetLink(between)
+            | Self::CutLink(between)
+            | Self::SlowLink { between, .. }
+            | Self::FlappingLink { between, .. } => between,
+            Self::PauseClient(_) | Self::Reconnect { .. } => &[],
+        }
+    }
+
+    /// Whether it happens at one moment, and has no duration.
+    pub fn is_momentary(&self) -> bool {
+        matches!(self, Self::ResetLink(_) | Self::Reconnect { .. })
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Crash(of) => write!(f, "{of} crashes"),
+            Self::PowerOff(of) => write!(f, "{of} loses power"),
+            Self::Pause(of) => write!(f, "{of} pauses"),
+            Self::CutOff(of) => write!(f, "{of} is cut off"),
+            Self::CutIncoming(of) => write!(f, "{of} receives nothing"),
+            Self::SlowDisk { of, delay_ms } => write!(f, "syncs of {of} take {delay_ms} ms longer"),
+            Self::SlowNetwork { of, delay_ms } => write!(f, "messages of {of} take {delay_ms} ms longer"),
+            Self::ResetLink([a, b]) => write!(f, "the link between {a} and {b} is reset"),
+            Self::CutLink([a, b]) => write!(f, "the link between {a} and {b} is cut"),
+            Self::SlowLink { between: [a, b], delay_ms } => {
+                write!(f, "the link between {a} and {b} takes {delay_ms} ms longer")
+            }
+            Self::FlappingLink { between: [a, b], down_ms, up_ms } => {
+                write!(f, "the link between {a} and {b} flaps ({down_ms} ms down, {up_ms} ms up)")
+            }
+            Self::PauseClient(client) => write!(f, "client {client} pauses"),
+            Self::Reconnect { clients } => write!(f, "{clients} clients connect at once"),
+        }
+    }
+}
+
+impl fmt::Display for TimedFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.after_ms > 0 {
+            write!(f, "after {} ms, ", self.after_ms)?;
+        }
+        self.what.fmt(f)?;
+        self.for_ms.map_or(Ok(()), |ms| write!(f, " for {ms} ms"))
+    }
+}
+
+impl fmt::Display for TimedFaultError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unknown(location) => write!(f, "there is no {location}"),
+            Self::UnknownClient(client) => write!(f, "there is no client {client}"),
+            Self::NoEffect => f.write_str("this fault affects no server and no link; choose another location"),
+            Self::OutOfRange { field, allowed } => {
+                write!(f, "{field} must be from {} to {}", allowed.start(), allowed.end())
+            }
+            Self::TooMany(count) => write!(f, "{count} faults are scheduled already; repair some first"),
+            Self::NoDeployment => f.write_str("this fault needs the clients of a deployment"),
+        }
+    }
+}
+impl core::error::Error for TimedFaultError {}

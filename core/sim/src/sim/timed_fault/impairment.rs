@@ -1,0 +1,192 @@
+//! What a failure does to single servers and links.
+
+use super::description::Failure;
+use crate::sim::World;
+use crate::sim::command::{ClientId, Command};
+use crate::sim::deployment::Location;
+use crate::sim::topology::Node;
+use crate::sim::view::Place;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::id::ServerId;
+
+/// They begin in this order, and end in the opposite one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Impairment {
+    NoPower(ServerId),
+    Cut(Node, Node),
+    Delay(Node, Node),
+    DiskDelay(ServerId),
+    Paused(ServerId),
+    ClientPaused(ClientId),
+    Down(ServerId),
+}
+
+impl World {
+    /// The impairments while a failure is in effect, and the milliseconds of those that are delays.
+    pub(super) fn impairments_of(&self, failure: &Failure) -> (Vec<Impairment>, u32) {
+        let servers = |of, make: fn(ServerId) -> Impairment| self.servers_at(of).into_iter().map(make).collect();
+        let cuts = |links| both_ways(links, Impairment::Cut);
+        let delays = |links| both_ways(links, Impairment::Delay);
+
+        match failure {
+            Failure::Crash(of) => (servers(of, Impairment::Down), 0),
+            Failure::PowerOff(of) => {
+                let mut of_clients = self.links_into(of);
+                of_clients.retain(|(_, to)| matches!(to, Node::Clients(_)));
+                ([servers(of, Impairment::NoPower), servers(of, Impairment::Down), cuts(of_clients)].concat(), 0)
+            }
+            Failure::Pause(of) => (servers(of, Impairment::Paused), 0),
+            Failure::CutOff(of) => (cuts(self.links_into(of)), 0),
+            Failure::CutIncoming(of) => (self.links_into(of).iter().map(|(a, b)| Impairment::Cut(*a, *b)).collect(), 0),
+            Failure::SlowDisk { of, delay_ms } => (servers(of, Impairment::DiskDelay), *delay_ms),
+            Failure::SlowNetwork { of, delay_ms } => (delays(self.links_into(of)), *delay_ms),
+            Failure::CutLink(between) | Failure::FlappingLink { between, .. } => (cuts(self.links_between(between)), 0),
+            Failure::SlowLink { between, delay_ms } => (delays(self.links_between(between)), *delay_ms),
+            Failure::PauseClient(client) => (Vec::from([Impairment::ClientPaused(*client)]), 0),
+            Failure::ResetLink(_) | Failure::Reconnect { .. } => (Vec::new(), 0),
+        }
+    }
+
+    fn servers_at(&self, location: &Location) -> Vec<ServerId> {
+        match location {
+            Location::Server(id) => self.server_ids().filter(|other| other == id).collect(),
+            Location::Site(name) => self.deployment().into_iter().flat_map(|all| all.servers_in(name)).collect(),
+        }
+    }
+
+    /// It is empty if there is no such location.
+    pub(super) fn nodes_at(&self, location: &Location) -> Vec<Node> {
+        let site = match location {
+            Location::Server(_) => None,
+            Location::Site(name) => self.deployment().and_then(|deployment| deployment.site_index(name)),
+        };
+        self.servers_at(location).into_iter().map(Node::Server).chain(site.map(Node::Clients)).collect()
+    }
+
+    fn links_into(&self, location: &Location) -> Vec<(Node, Node)> {
+        let inside = self.nodes_at(location);
+        let sites = self.deployment().map_or(1, |deployment| deployment.sites.len());
+        let all = self.server_ids().map(Node::Server).chain((0..sites).map(Node::Clients));
+        links(&all.filter(|node| !inside.contains(node)).collect::<Vec<_>>(), &inside)
+    }
+
+    pub(super) fn links_between(&self, [a, b]: &[Location; 2]) -> Vec<(Node, Node)> {
+        links(&self.nodes_at(a), &self.nodes_at(b))
+    }
+
+    /// Whether an impairment is there. A command may have repaired it.
+    pub(super) fn has(&self, impairment: Impairment) -> bool {
+        let process = |id| self.index(id).map(|index| &self.processes[index]);
+        let link = |from, to| self.net.links.get(&(from, to)).copied().unwrap_or_default();
+        match impairment {
+            Impairment::NoPower(id) | Impairment::Down(id) => process(id).is_some_and(|p| !p.is_running()),
+            Impairment::Paused(id) => self.is_paused(Place::Server(id)),
+            Impairment::ClientPaused(id) => self.is_paused(Place::Client(id)),
+            Impairment::DiskDelay(id) => process(id).is_some_and(|p| !p.disk.extra.is_zero()),
+            Impairment::Cut(Node::Server(from), Node::Server(to)) => link(from, to).cut_since.is_some(),
+            Impairment::Delay(Node::Server(from), Node::Server(to)) => !link(from, to).extra.is_zero(),
+            Impairment::Cut(from, to) => self.net.topology.client_cuts.contains(&(from, to)),
+            Impairment::Delay(from, to) => self.net.topology.client_delays.contains_key(&(from, to)),
+        }
+    }
+
+    /// Begins an impairment, or changes its size. `both` is for a cut whose other direction begins too.
+    pub(super) fn impair(&mut self, impairment: Impairment, millis: u32, both: bool) {
+        let topology = &mut self.net.topology;
+        match impairment {
+            Impairment::NoPower(server) => {
+                topology.powered_off.insert(server);
+            }
+            Impairment::Down(server) => self.command_if_needed(&Command::Kill { server }),
+            Impairment::Paused(server) => self.command_if_needed(&Command::Pause { server }),
+            Impairment::ClientPaused(client) => self.command_if_needed(&Command::PauseClient { client }),
+            Impairment::DiskDelay(server) => self.command_if_needed(&Command::DiskDelay { server, millis }),
+            Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+                if !self.has(impairment) {
+                    self.command_if_needed(&Command::Cut { from, to, both });
+                }
+            }
+            Impairment::Delay(Node::Server(from), Node::Server(to)) => {
+                self.command_if_needed(&Command::Delay { from, to, millis });
+            }
+            Impairment::Cut(from, to) => {
+                topology.client_cuts.insert((from, to));
+            }
+            Impairment::Delay(from, to) => {
+                topology.client_delays.insert((from, to), Duration::from_millis(millis.into()));
+            }
+        }
+    }
+
+    /// Ends an impairment, unless a command has done that.
+    pub(super) fn end_impairment(&mut self, impairment: Impairment, both: bool) {
+        if !self.has(impairment) {
+            return;
+        }
+        match impairment {
+            Impairment::NoPower(server) => {
+                self.net.topology.powered_off.remove(&server);
+            }
+            Impairment::Down(server) => self.command_if_needed(&Command::Restart { server }),
+            Impairment::Paused(server) => self.command_if_needed(&Command::Resume { server }),
+            Impairment::ClientPaused(client) => self.command_if_needed(&Command::ResumeClient { client }),
+            Impairment::DiskDelay(_) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
+                self.impair(impairment, 0, false);
+            }
+            Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+                self.command_if_needed(&Command::Heal { from, to, both })
+            }
+            Impairment::Cut(from, to) => {
+                self.net.topology.client_cuts.remove(&(from, to));
+                for (_, sender, receiver) in self.conns_on(from, to) {
+                    self.net.unstall(self.now, Some(sender), receiver, &mut self.queue);
+                }
+            }
+            Impairment::Delay(from, to) => {
+                self.net.topology.client_delays.remove(&(from, to));
+            }
+        }
+    }
+
+    pub(super) fn reset_link(&mut self, between: &[Location; 2]) {
+        for link in self.links_between(between) {
+            match link {
+                (Node::Server(a), Node::Server(b)) => self.command_if_needed(&Command::Reset { a, b }),
+                (a, b) => self.conns_on(a, b).into_iter().for_each(|(conn, ..)| self.reset(conn)),
+            }
+        }
+    }
+
+    /// The open connections on a link, with their ends at `from` and at `to`.
+    fn conns_on(&self, from: Node, to: Node) -> Vec<(u64, Place, Place)> {
+        let node = |place| self.net.topology.node(place);
+        let open = self.net.conns.iter().filter(|(_, conn)| conn.up);
+        open.flat_map(|(id, conn)| [(*id, conn.ends[0], conn.ends[1]), (*id, conn.ends[1], conn.ends[0])])
+            .filter(|(_, a, b)| (node(*a), node(*b)) == (from, to))
+            .collect()
+    }
+}
+
+impl Impairment {
+    /// The same cut in the other direction.
+    pub fn reversed(self) -> Impairment {
+        if let Impairment::Cut(from, to) = self { Impairment::Cut(to, from) } else { self }
+    }
+
+    /// Whether it is on a link between clients and a server.
+    pub fn is_on_client_link(self) -> bool {
+        let (Impairment::Cut(from, to) | Impairment::Delay(from, to)) = self else { return false };
+        !matches!((from, to), (Node::Server(_), Node::Server(_)))
+    }
+}
+
+/// Clients have no links to each other.
+fn links(from: &[Node], to: &[Node]) -> Vec<(Node, Node)> {
+    let pairs = from.iter().flat_map(|a| to.iter().map(move |b| (*a, *b)));
+    pairs.filter(|(a, b)| a != b && !matches!((a, b), (Node::Clients(_), Node::Clients(_)))).collect()
+}
+
+fn both_ways(links: Vec<(Node, Node)>, make: fn(Node, Node) -> Impairment) -> Vec<Impairment> {
+    links.into_iter().flat_map(|(a, b)| [make(a, b), make(b, a)]).collect()
+}

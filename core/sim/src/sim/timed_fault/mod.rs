@@ -1,0 +1,10 @@
+//! Faults with a size and a duration, of servers, links and whole sites.
+//!
+//! [`World::inject`](crate::sim::World::inject) schedules one. The world begins and ends it with ordinary commands.
+
+mod description;
+mod impairment;
+mod schedule;
+
+pub use description::{Failure, TimedFault, TimedFaultError};
+pub use schedule::ScheduledFault;

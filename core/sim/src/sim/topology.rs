@@ -1,0 +1,71 @@
+//! The network beyond the links between servers: sites, the links of their clients, and machines without power.
+
+use crate::sim::client_id::ClientId;
+use crate::sim::spec::Span;
+use crate::sim::view::Place;
+use alloc::sync::Arc;
+use core::time::Duration;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::id::ServerId;
+
+/// One end of a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Node {
+    Server(ServerId),
+    /// All clients of the site with this index.
+    Clients(usize),
+}
+
+/// The times of a deployment's network.
+#[derive(Debug)]
+pub(crate) struct Distances {
+    pub one_way: BTreeMap<(Node, Node), Span>,
+    pub server_dial_timeout: Duration,
+    pub client_dial_timeout: Duration,
+}
+
+/// It is empty in a world without a deployment and without timed faults.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Topology {
+    pub distances: Option<Arc<Distances>>,
+    /// The sites of clients; the first site by default.
+    pub client_sites: BTreeMap<ClientId, usize>,
+    /// Links between clients and servers that are cut, in one direction each.
+    pub client_cuts: BTreeSet<(Node, Node)>,
+    pub client_delays: BTreeMap<(Node, Node), Duration>,
+    /// Machines that don't even refuse a connection.
+    pub powered_off: BTreeSet<ServerId>,
+}
+
+impl Topology {
+    pub fn node(&self, place: Place) -> Node {
+        match place {
+            Place::Server(id) => Node::Server(id),
+            Place::Client(id) => Node::Clients(self.client_sites.get(&id).copied().unwrap_or(0)),
+        }
+    }
+
+    fn link(&self, from: Place, to: Place) -> (Node, Node) {
+        (self.node(from), self.node(to))
+    }
+
+    pub fn is_cut(&self, from: Place, to: Place) -> bool {
+        let is_off = |place| matches!(place, Place::Server(id) if self.powered_off.contains(&id));
+        is_off(from) || is_off(to) || (!self.client_cuts.is_empty() && self.client_cuts.contains(&self.link(from, to)))
+    }
+
+    pub fn latency(&self, from: Place, to: Place) -> Option<Span> {
+        self.distances.as_ref()?.one_way.get(&self.link(from, to)).copied()
+    }
+
+    pub fn delay(&self, from: Place, to: Place) -> Duration {
+        self.client_delays.get(&self.link(from, to)).copied().unwrap_or_default()
+    }
+
+    pub fn dial_timeout(&self, from: Place) -> Option<Duration> {
+        self.distances.as_ref().map(|distances| match from {
+            Place::Server(_) => distances.server_dial_timeout,
+            Place::Client(_) => distances.client_dial_timeout,
+        })
+    }
+}
