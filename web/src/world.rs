@@ -2,12 +2,12 @@
 
 use zebu_core::compare::AnyWorld;
 use zebu_core::id::ServerId;
-use zebu_core::sim::WorldSpec;
 use zebu_core::sim::fault::{ActiveFaults, Upcoming};
 use zebu_core::sim::label::Labels;
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::view::data::WatchDetails;
 use zebu_core::sim::view::{Flight, WorldView};
+use zebu_core::sim::{self, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
@@ -30,6 +30,10 @@ pub trait World {
     /// The number of znodes in all servers together.
     fn znode_count(&self) -> usize;
 
+    /// The simulation, if it is one of ZooKeeper's protocol.
+    fn simulation(&self) -> Option<&sim::World> {
+        None
+    }
     fn flights(&self) -> Vec<Flight> {
         self.flights_from(Vec::new())
     }
@@ -71,6 +75,9 @@ impl Clone for Box<dyn RealWorld> {
 }
 
 impl World for AnyWorld {
+    fn simulation(&self) -> Option<&sim::World> {
+        self.zookeeper()
+    }
     fn spec(&self) -> &WorldSpec {
         self.spec()
     }

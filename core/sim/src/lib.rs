@@ -4,6 +4,7 @@
 //!
 //! * [`sim`] is the simulated world, with its faults and invariants.
 //! * [`compare`] has teaching models of other protocols, such as Paxos and Raft.
+//! * [`explore`] tries failures on a deployment.
 //! * [`scenario`] plays scripted runs, such as the lab's lessons.
 //! * [`stream`] carries the events of a real server to the same views.
 #![no_std]
@@ -13,6 +14,7 @@ extern crate alloc;
 extern crate std;
 
 pub mod compare;
+pub mod explore;
 pub mod scenario;
 pub mod sim;
 pub mod stream;

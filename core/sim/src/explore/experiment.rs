@@ -1,0 +1,52 @@
+//! One run of a deployment with planned faults.
+
+use crate::sim::deployment::{Deployment, DeploymentError};
+use crate::sim::timed_fault::{TimedFault, TimedFaultError};
+use crate::sim::{World, WorldSpec};
+use alloc::vec::Vec;
+use core::fmt;
+
+/// Everything that determines a run of a deployment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Experiment {
+    /// What runs.
+    pub deployment: Deployment,
+    /// The seed of all random numbers.
+    pub seed: u64,
+    /// They are injected at time 0, in this order.
+    pub faults: Vec<TimedFault>,
+}
+
+/// Why an experiment can't run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ExperimentError {
+    /// The deployment is invalid.
+    Deployment(DeploymentError),
+    /// A fault is invalid.
+    Fault(TimedFaultError),
+}
+
+impl Experiment {
+    /// Its world at time 0, without a trace.
+    ///
+    /// # Errors
+    /// The deployment or a fault is invalid.
+    pub fn world(&self) -> Result<World, ExperimentError> {
+        let spec = WorldSpec { trace: false, ..self.deployment.world_spec(self.seed) };
+        let mut world = World::deployed(&self.deployment, spec).map_err(ExperimentError::Deployment)?;
+        for fault in &self.faults {
+            world.inject(fault).map_err(ExperimentError::Fault)?;
+        }
+        Ok(world)
+    }
+}
+
+impl fmt::Display for ExperimentError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ExperimentError::Deployment(error) => error.fmt(f),
+            ExperimentError::Fault(error) => error.fmt(f),
+        }
+    }
+}
+impl core::error::Error for ExperimentError {}
