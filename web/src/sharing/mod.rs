@@ -1,6 +1,7 @@
 //! Runs as addresses and files. What comes back from outside is bounded and checked.
 
 pub mod address;
+pub mod deployments;
 pub mod export;
 pub mod handout;
 pub mod links;

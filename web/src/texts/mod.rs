@@ -2,6 +2,7 @@
 //! `static/texts/`, so that the language can change at any moment.
 
 pub mod captions;
+pub mod deployments;
 pub mod faults;
 pub mod glossary;
 pub mod members;
