@@ -1,10 +1,13 @@
 //! One run of a deployment with planned faults.
 
+use super::timing::Timing;
+use super::trial::{Outcome, Trial};
 use crate::sim::deployment::{Deployment, DeploymentError};
 use crate::sim::timed_fault::{TimedFault, TimedFaultError};
 use crate::sim::{World, WorldSpec};
 use alloc::vec::Vec;
 use core::fmt;
+use zebu_protocol::time::Instant;
 
 /// Everything that determines a run of a deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +41,27 @@ impl Experiment {
             world.inject(fault).map_err(ExperimentError::Fault)?;
         }
         Ok(world)
+    }
+
+    /// When all timeouts have passed that its faults can cause.
+    pub fn end(&self) -> Instant {
+        Instant(self.timing().end().saturating_mul(1000))
+    }
+
+    /// Runs it to its [end](Experiment::end).
+    ///
+    /// # Errors
+    /// The deployment or a fault is invalid.
+    pub fn outcome(&self) -> Result<Outcome, ExperimentError> {
+        self.trial().map(Trial::run_to_end)
+    }
+
+    pub(super) fn trial(&self) -> Result<Trial, ExperimentError> {
+        Ok(Trial::new(self.world()?, self.timing()))
+    }
+
+    fn timing(&self) -> Timing {
+        Timing::new(&self.deployment, &self.faults)
     }
 }
 

@@ -39,6 +39,7 @@ mod rule;
 mod running_snapshot;
 mod snapshots;
 pub mod spec;
+mod steady;
 pub mod sweep;
 mod sync_from_disk;
 pub mod timed_fault;

@@ -1,0 +1,163 @@
+//! Runs one experiment, and sums up what its clients experienced.
+
+use super::timing::Timing;
+use crate::sim::World;
+use crate::sim::check::Rule;
+use crate::sim::load::{Measurements, Obstacle, Sample};
+use core::fmt;
+use zebu_protocol::time::Instant;
+
+const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
+
+/// What the clients experienced in one run, from its first fault on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Outcome {
+    /// Why there are no writes in the end, if so.
+    pub stop: Option<Stop>,
+    /// The longest time without a confirmed write. If writes have stopped, it lasts until the end of the run.
+    pub outage_us: u64,
+    /// The sessions that the ensemble has expired.
+    pub sessions_lost: u32,
+    /// The mean latency of the writes in the last seconds, if there were any.
+    pub latency_us: Option<u64>,
+    /// The leaders that began to serve.
+    pub elections: u32,
+    /// The first violated invariant.
+    pub violation: Option<Rule>,
+}
+
+/// Why writes have stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// No server reaches a quorum.
+    NoQuorum,
+    /// A quorum is possible, but it has no lasting leader.
+    NoLeader,
+    /// Each quorum needs a disk or link that is too slow.
+    TooSlow,
+    /// The ensemble works, but no client gets through to it.
+    NoClients,
+}
+
+impl Outcome {
+    /// Whether writes are confirmed in the end, perhaps after an outage.
+    pub fn keeps_taking_writes(&self) -> bool {
+        self.stop.is_none()
+    }
+}
+
+/// An experiment in progress.
+pub(super) struct Trial {
+    world: World,
+    timing: Timing,
+    /// All events up to this time have run. It grows by whole samples, so budgets don't influence the outcome.
+    reached_ms: u64,
+}
+
+impl Trial {
+    pub fn new(world: World, timing: Timing) -> Trial {
+        Trial { world, timing, reached_ms: 0 }
+    }
+
+    pub fn run_to_end(mut self) -> Outcome {
+        self.reached_ms = self.timing.end();
+        self.world.run_until(instant(self.reached_ms));
+        self.outcome()
+    }
+
+    /// Takes events from `budget` until the outcome is known. It is known early if the run has become steady.
+    pub fn advance(&mut self, budget: &mut u64, may_end_early: bool) -> Option<Outcome> {
+        let end = self.timing.end();
+        loop {
+            *budget = budget.checked_sub(1)?;
+            let next = end.min(self.reached_ms + SAMPLE_MS);
+            if self.world.step_within(Some(instant(next))).is_none() {
+                self.reached_ms = next;
+                if next == end || (may_end_early && self.is_steady()) {
+                    return Some(self.outcome());
+                }
+            }
+        }
+    }
+
+    fn is_steady(&self) -> bool {
+        let since = self.reached_ms.saturating_sub(self.timing.steady_part());
+        let is_calm = |sample: &Sample| sample.failed_writes + sample.connects + sample.elections == 0;
+
+        since >= self.timing.last_change() + SAMPLE_MS
+            && self.timing.is_far_from_timeouts()
+            && self.samples_since(since).iter().all(is_calm)
+            && self.longest_outage_us(since) == 0
+            && self.world.is_everyone_connected()
+    }
+
+    fn outcome(&self) -> Outcome {
+        let first_change = self.timing.first_change();
+        let total = |field: fn(&Sample) -> u32| self.samples_since(first_change).iter().map(field).sum();
+        let latency_us = self.latency_us(self.timing.steady_part()).or(self.latency_us(self.timing.last_part()));
+        Outcome {
+            stop: latency_us.is_none().then(|| self.stop()),
+            outage_us: self.longest_outage_us(first_change),
+            sessions_lost: total(|sample| sample.expired_sessions),
+            latency_us,
+            elections: total(|sample| sample.elections),
+            violation: self.world.checks().first().map(|(rule, _)| rule),
+        }
+    }
+
+    fn stop(&self) -> Stop {
+        match self.world.obstacle() {
+            Some(Obstacle::NoQuorum { .. }) => Stop::NoQuorum,
+            Some(Obstacle::SlowDisks { .. } | Obstacle::SlowLinks { .. }) => Stop::TooSlow,
+            _ if self.world.working_leader().is_none() => Stop::NoLeader,
+            _ => Stop::NoClients,
+        }
+    }
+
+    fn longest_outage_us(&self, since_ms: u64) -> u64 {
+        let Some(measurements) = self.world.measurements().filter(|all| all.last_write().is_some()) else {
+            return (self.reached_ms - since_ms) * 1000;
+        };
+        let outages = measurements.outages().filter(|(_, to)| *to > instant(since_ms));
+        outages.map(|(from, to)| to.0 - from.0).max().unwrap_or(0)
+    }
+
+    fn latency_us(&self, last_ms: u64) -> Option<u64> {
+        let samples = self.samples_since(self.reached_ms.saturating_sub(last_ms));
+        let writes = samples.iter().map(|sample| u64::from(sample.writes)).sum();
+        samples.iter().map(|sample| sample.total_latency_us).sum::<u64>().checked_div(writes)
+    }
+
+    fn samples_since(&self, ms: u64) -> &[Sample] {
+        let all = self.world.measurements().map(Measurements::samples).unwrap_or_default();
+        all.get((ms / SAMPLE_MS) as usize..).unwrap_or_default()
+    }
+}
+
+fn instant(ms: u64) -> Instant {
+    Instant(ms * 1000)
+}
+
+impl Stop {
+    /// A stable name.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Stop::NoQuorum => "no-quorum",
+            Stop::NoLeader => "no-leader",
+            Stop::TooSlow => "too-slow",
+            Stop::NoClients => "no-clients",
+        }
+    }
+}
+
+impl fmt::Display for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Stop::NoQuorum => "no quorum",
+            Stop::NoLeader => "no lasting leader",
+            Stop::TooSlow => "too slow for the timeouts",
+            Stop::NoClients => "no client gets through",
+        })
+    }
+}
