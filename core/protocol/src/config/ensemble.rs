@@ -355,6 +355,16 @@ impl Ensemble {
         self.members.get(&id).is_some_and(|m| m.kind == MemberKind::Participant)
     }
 
+    /// The group of a voter, if there are groups or weights. With weights alone, all voters are in group 0.
+    pub fn group(&self, id: ServerId) -> Option<i64> {
+        self.hierarchy.as_ref()?.group.get(&id).copied()
+    }
+
+    /// The weight of a voter, if there are groups or weights.
+    pub fn weight(&self, id: ServerId) -> Option<u32> {
+        u32::try_from(*self.hierarchy.as_ref()?.weight.get(&id)?).ok()
+    }
+
     /// Whether `id` can lead: it is a voter with a weight above 0.
     pub fn may_lead(&self, id: ServerId) -> bool {
         self.is_voter(id) && self.hierarchy.as_ref().is_none_or(|h| h.weight(id) > 0)

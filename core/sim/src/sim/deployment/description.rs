@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 use serde::{Deserialize, Serialize};
+use zebu_protocol::config::{Ensemble, Member};
 use zebu_protocol::id::ServerId;
 
 /// An ensemble with its sites, timeouts and load.
@@ -176,6 +177,18 @@ impl DeployedServer {
     /// A voter without a group.
     pub fn new(id: ServerId, host: String, site: String) -> DeployedServer {
         DeployedServer { id, host, site, observer: false, group: None, weight: None, sync_us: None }
+    }
+
+    /// The members of `ensemble`, all in one site.
+    pub fn all_of(ensemble: &Ensemble, site: &str) -> Vec<DeployedServer> {
+        let has_groups = ensemble.voters().any(|id| ensemble.group(id).is_some_and(|group| group != 0));
+        let server = |(id, member): (ServerId, &Member)| DeployedServer {
+            observer: !ensemble.is_voter(id),
+            group: ensemble.group(id).filter(|_| has_groups),
+            weight: ensemble.weight(id).filter(|weight| *weight != 1),
+            ..DeployedServer::new(id, member.address.rsplitn(3, ':').last().unwrap_or_default().into(), site.into())
+        };
+        ensemble.members().map(server).collect()
     }
 }
 
