@@ -40,7 +40,8 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// The scenario `name`; `None` if it doesn't exist.
 pub fn find(name: &str) -> Option<Scenario> {
     let (_, text) = files().find(|(n, _)| *n == name)?;
-    serde_json::from_str(text).ok()
+    // Only a file with extras needs the slower reader.
+    serde_json::from_str(text).ok().or_else(|| Some(lesson(name)?.scenario))
 }
 
 /// The scenario `name` with its pictures; `None` if it doesn't exist.

@@ -4,7 +4,7 @@
 use crate::action::{Highlight, View};
 use serde_json::Value;
 use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::scenario::Scenario;
+use zebu_core::scenario::{Extras, Player, Scenario};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::ClientId;
 use zebu_core::tree::path;
@@ -16,7 +16,15 @@ const LONGEST_QUOTE: usize = 40;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lesson {
     pub scenario: Scenario,
+    pub extras: Extras,
     pub storyboard: Storyboard,
+}
+
+impl Lesson {
+    /// Its run, at the beginning.
+    pub fn player(&self) -> Player {
+        Player::with_extras(self.scenario.clone(), self.extras.clone())
+    }
 }
 
 /// The pictures of all passages.
@@ -50,7 +58,7 @@ impl Storyboard {
     ///
     /// # Errors
     /// The first wrong `"show"`.
-    pub fn read(scenario: &Scenario, json: &Value) -> Result<Storyboard, ShowError> {
+    pub fn read(scenario: &Scenario, extras: &Extras, json: &Value) -> Result<Storyboard, ShowError> {
         let mut storyboard = Storyboard::default();
         for (index, step) in scenario.steps.iter().enumerate() {
             let view =
@@ -61,7 +69,7 @@ impl Storyboard {
             let written = written.filter(|written| !written.is_null());
             if let Some(written) = written {
                 let result = if step.note.is_some() || index == 0 {
-                    show.read(written, &scenario.world)
+                    show.read(written, &scenario.world, extras)
                 } else {
                     Err(ShowError::new("storyboard.no-passage", written))
                 };
@@ -104,14 +112,14 @@ impl Storyboard {
 }
 
 impl Show {
-    fn read(&mut self, written: &Value, world: &WorldSpec) -> Result<(), ShowError> {
+    fn read(&mut self, written: &Value, world: &WorldSpec, extras: &Extras) -> Result<(), ShowError> {
         let wrong_form = |found: &Value| ShowError::new("storyboard.wrong-form", found);
         for (field, value) in written.as_object().ok_or_else(|| wrong_form(written))? {
             match field.as_str() {
                 "view" => self.view = read_view(value, world)?,
                 "highlight" => {
                     for thing in value.as_array().ok_or_else(|| wrong_form(value))? {
-                        let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, world));
+                        let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, world, extras));
                         added.ok_or_else(|| ShowError::new("storyboard.wrong-highlight", thing))?;
                     }
                 }
@@ -151,7 +159,7 @@ fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
 }
 
 /// Adds what `name` stands for; `None` if it is no name.
-fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec) -> Option<()> {
+fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec, extras: &Extras) -> Option<()> {
     if name.starts_with('/') {
         path::validate(name).ok()?;
         highlight.znodes.push(name.into());
@@ -160,6 +168,8 @@ fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec) -> Option<()> {
         highlight.zxids.push(Zxid::new(Epoch(epoch.into()), counter.parse().ok()?));
     } else if let [letter @ b'A'..=b'Z'] = name.as_bytes() {
         highlight.clients.push(ClientId(u32::from(letter - b'A')));
+    } else if let Some(deployment) = extras.deployment() {
+        highlight.servers.push(deployment.server(ServerId(name.parse().ok()?))?.id);
     } else {
         // With reconfiguration, more servers can join during the run.
         let last = if world.reconfig { u32::MAX } else { world.servers.saturating_add(world.observers) };

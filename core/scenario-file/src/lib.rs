@@ -1,6 +1,8 @@
 //! Reads scenario files as people write them, and says where a mistake is and how to correct it. The lab and
 //! `zebu scenario` share this reader. It is not a part of `zebu-core`, which knows no JSON.
 
+pub mod experiment;
+pub mod extras;
 mod names;
 mod outline;
 mod problem;
@@ -14,7 +16,7 @@ pub use names::VIEWS;
 pub use problem::{Mistake, Problem};
 
 use serde_json::Value;
-use zebu_core::scenario::Scenario;
+use zebu_core::scenario::{Extras, Scenario};
 
 /// The largest file that the lab opens, in bytes.
 pub const LARGEST: usize = 2_000_000;
@@ -24,7 +26,9 @@ pub const LARGEST: usize = 2_000_000;
 pub struct ScenarioFile {
     /// The scenario, without questions that have no right answer.
     pub scenario: Scenario,
-    /// All of the file, with each text in both languages.
+    /// Its deployment and timed faults.
+    pub extras: Extras,
+    /// The rest of the file, with each text in both languages.
     pub json: Value,
     /// The first mistakes that don't keep it from running.
     pub warnings: Vec<Problem>,
@@ -57,14 +61,16 @@ pub fn read(text: &str) -> Result<ScenarioFile, Problem> {
     }
     texts::complete(&mut json);
 
-    // Only errors from a text have a position.
-    let completed = json.to_string();
-    let mut scenario: Scenario =
-        serde_json::from_str(&completed).map_err(|error| refusal::of_content(text, &completed, &error))?;
+    let extras = extras::take(&mut json, text)?;
+    if extras.deployment().is_some() && json.get("world").is_none() {
+        json["world"] = serde_json::json!({});
+    }
+    let mut scenario: Scenario = extras::read_part(&json, "", text)?;
+    scenario.world = extras.spec(scenario.world);
 
-    let warnings = warnings::find(text, &json, &scenario);
+    let warnings = warnings::find(text, &json, &scenario, &extras);
     for step in &mut scenario.steps {
         step.predict.take_if(|question| question.answer >= question.choices.len());
     }
-    Ok(ScenarioFile { scenario, json, warnings })
+    Ok(ScenarioFile { scenario, extras, json, warnings })
 }

@@ -1,6 +1,7 @@
 //! A mistake in a file, its place, and its message.
 
 use crate::outline;
+use zebu_core::sim::deployment::DeploymentError;
 
 /// The most characters of a file that a message repeats.
 const LONGEST_QUOTE: usize = 120;
@@ -42,6 +43,10 @@ pub enum Mistake {
     Answer(usize),
     /// A question is on a step that begins no passage.
     NoPassage,
+    /// The deployment can't be simulated.
+    Deployment(DeploymentError),
+    /// The deployment decides this setting of the world.
+    Overridden,
 }
 
 /// A wrong name, and the right ones.
@@ -69,6 +74,11 @@ impl Problem {
     /// A mistake in the part of `text` with this JSON pointer.
     pub fn at(text: &str, path: &str, mistake: Mistake) -> Problem {
         Problem { mistake, line: outline::line_of(text, path), path: path.into() }
+    }
+
+    /// The JSON pointer of the wrong part.
+    pub fn path(&self) -> &str {
+        &self.path
     }
 
     pub(crate) fn in_line(line: usize, mistake: Mistake) -> Problem {
@@ -120,6 +130,8 @@ impl Mistake {
             Mistake::Range(low, high) => say("range", &format!("{low}–{high}")),
             Mistake::Answer(0) => say("no-choices", ""),
             Mistake::Answer(choices) => say("answer", &(choices - 1).to_string()),
+            Mistake::Deployment(error) => say("deployment", &quote(&error.to_string())),
+            Mistake::Overridden => say("overridden", ""),
             Mistake::NoPassage => say("no-passage", ""),
         }
     }

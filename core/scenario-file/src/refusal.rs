@@ -1,7 +1,7 @@
 //! Turns the errors of `serde_json` into mistakes that can be told in any language.
 
-use crate::outline;
 use crate::problem::{Mistake, Name, Problem};
+use crate::{names, outline};
 use serde_json::Error;
 
 /// Bytes that are quoted on each side of a syntax error.
@@ -41,8 +41,8 @@ pub(crate) fn of_syntax(text: &str, error: &Error) -> Problem {
     Problem::in_line(error.line(), Mistake::Syntax(near.trim().into()))
 }
 
-/// Why `completed`, which is `text` in one line and with both languages, is no scenario.
-pub(crate) fn of_content(text: &str, completed: &str, error: &Error) -> Problem {
+/// Why `completed`, which is the part `root` of `text` in one line and with both languages, is refused.
+pub(crate) fn of_content(text: &str, root: &str, completed: &str, error: &Error) -> Problem {
     let before = completed.as_bytes().get(..error.column()).unwrap_or_default();
     let mut last = String::new();
     let ended = outline::walk(before, &mut |part| part.path.clone_into(&mut last));
@@ -51,12 +51,15 @@ pub(crate) fn of_content(text: &str, completed: &str, error: &Error) -> Problem 
     let quoted: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
     let (path, mistake) = match quoted.as_slice() {
         [field] if message.starts_with("missing field") => (ended, Mistake::Missing((*field).into())),
-        [found, known @ ..] if message.starts_with("unknown ") => (last, Mistake::Unknown(Name::new(found, known))),
+        [found, known @ ..] if message.starts_with("unknown ") => {
+            let known = [known, names::extras_beside(known)].concat();
+            (last, Mistake::Unknown(Name::new(found, &known)))
+        }
         _ if last.ends_with("/predict/answer") => (last, Mistake::Form("answer")),
         _ => {
             let form = FORMS.iter().find(|(part, _)| message.contains(part));
             (last, Mistake::Form(form.map_or("other", |(_, form)| form)))
         }
     };
-    Problem::at(text, &path, mistake)
+    Problem::at(text, &format!("{root}{path}"), mistake)
 }

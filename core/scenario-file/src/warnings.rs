@@ -1,10 +1,11 @@
 //! Mistakes that don't keep a file from running. Released versions accept most of them, so they can't be errors.
 
+use crate::extras::OWN_SETTINGS;
 use crate::problem::{Mistake, Name, Problem};
 use crate::{names, outline};
 use serde_json::Value;
 use zebu_core::collections::BTreeSet;
-use zebu_core::scenario::{Action, Condition, FaultAction, Scenario, Step, StepAction};
+use zebu_core::scenario::{Action, Condition, Extras, FaultAction, Scenario, Step, StepAction};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
@@ -14,7 +15,7 @@ use zebu_core::sim::spec::Protocol;
 const MOST: usize = 8;
 
 /// The first mistakes in `text`, from which `json` and `scenario` were read.
-pub(crate) fn find(text: &str, json: &Value, scenario: &Scenario) -> Vec<Problem> {
+pub(crate) fn find(text: &str, json: &Value, scenario: &Scenario, extras: &Extras) -> Vec<Problem> {
     let mut check = Check { text, json, protocol: scenario.world.protocol, found: Vec::new() };
     let steps = || scenario.steps.iter().enumerate().map(|(index, step)| (format!("/steps/{index}"), step));
 
@@ -31,7 +32,11 @@ pub(crate) fn find(text: &str, json: &Value, scenario: &Scenario) -> Vec<Problem
     }
 
     check.characters_and_repeats();
-    check.ignored_fields("/world", |text| serde_json::to_string(&serde_json::from_str::<WorldSpec>(text)?));
+    if extras.deployment().is_some() {
+        check.overridden_settings();
+    } else {
+        check.ignored_fields("/world", |text| serde_json::to_string(&serde_json::from_str::<WorldSpec>(text)?));
+    }
     for (path, step) in steps() {
         check.question(&path, step);
         check.picture(&format!("{path}/show"));
@@ -97,6 +102,13 @@ impl Check<'_> {
         });
         if let Some(path) = repeated {
             self.warn(&path, Mistake::Repeated);
+        }
+    }
+
+    fn overridden_settings(&mut self) {
+        let Some(world) = self.json["world"].as_object() else { return };
+        for field in world.keys().filter(|field| !OWN_SETTINGS.contains(&field.as_str())) {
+            self.warn(&format!("/world/{field}"), Mistake::Overridden);
         }
     }
 

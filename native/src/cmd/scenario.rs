@@ -8,7 +8,7 @@ use crate::lab::link;
 use crate::output::{say, say_error};
 use rust_embed::RustEmbed;
 use zebu_core::scenario::failed_run::FailedRun;
-use zebu_core::scenario::{Player, Progress, Scenario};
+use zebu_core::scenario::{Player, Progress};
 use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
 
 /// The messages about mistakes in files, which are those of the lab.
@@ -100,7 +100,7 @@ fn list() -> Result<(), String> {
 }
 
 fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
-    let ScenarioFile { mut scenario, warnings, .. } = read(which)?;
+    let ScenarioFile { mut scenario, extras, warnings, .. } = read(which)?;
     for warning in &warnings {
         say_error!("zebu scenario: warning: {which}: {}", describe(warning));
     }
@@ -109,8 +109,9 @@ fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
         scenario.world.seed = seed;
     }
     let is_bundled = names().iter().any(|name| name == which);
-    let player = play(scenario.clone(), trace).map_err(|why| match FailedRun::of_scenario(&scenario, is_bundled) {
-        Some(run) => format!("{why}\n{}", link::instructions(&run)),
+    let start = Player::with_extras(scenario, extras);
+    let player = play(start.clone(), trace).map_err(|why| match FailedRun::of_player(&start, is_bundled) {
+        Some(run) => format!("{why}\n{}", link::instructions_with(&run, start.extras())),
         None => why,
     })?;
 
@@ -126,8 +127,7 @@ fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
     Ok(())
 }
 
-fn play(scenario: Scenario, trace: bool) -> Result<Player, String> {
-    let mut player = Player::new(scenario);
+fn play(mut player: Player, trace: bool) -> Result<Player, String> {
     loop {
         let step = player.position();
         let progress = player.advance();

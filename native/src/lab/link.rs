@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
+use zebu_core::scenario::Extras;
 use zebu_core::scenario::failed_run::{FailedRun, fragment};
 use zebu_core::sim::WorldSpec;
 use zebu_server::platform::file::with_mode;
@@ -27,11 +28,20 @@ enum LinkError {
 
 /// The lines to print, without a line end after the last.
 pub fn instructions(run: &FailedRun) -> String {
-    link_or_file(run).unwrap_or_else(|error| format!("can't save the run for the lab: {error}"))
+    instructions_with(run, &Extras::default())
 }
 
-fn link_or_file(run: &FailedRun) -> Result<String, LinkError> {
+/// Like [`instructions`], for a scenario with extras.
+pub fn instructions_with(run: &FailedRun, extras: &Extras) -> String {
+    link_or_file(run, extras).unwrap_or_else(|error| format!("can't save the run for the lab: {error}"))
+}
+
+fn link_or_file(run: &FailedRun, extras: &Extras) -> Result<String, LinkError> {
     let mut json = serde_json::to_value(run)?;
+    if let Some(file) = json.get_mut("f") {
+        zebu_scenario_file::extras::write(extras, file);
+    }
+
     let defaults = serde_json::to_value(WorldSpec::default())?;
     for place in ["/w", "/f/world"] {
         if let Some(Value::Object(spec)) = json.pointer_mut(place) {

@@ -17,6 +17,7 @@ use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::timed_fault::FaultCommand;
 
 /// Light or dark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +56,8 @@ pub enum Target {
     Message(u64),
     /// A client.
     Client(ClientId),
+    /// The site of the deployment with this index.
+    Site(usize),
 }
 
 /// What a student can ask for in a puzzle, besides moves.
@@ -97,6 +100,8 @@ pub enum Action {
     Faster(i8),
     /// A command to the simulated world.
     Command(Command),
+    /// Schedule or end a timed fault.
+    Fault(FaultCommand),
     /// Partition by groups as typed.
     Partition(String),
     /// An operation typed for a client, through a server or its own.
@@ -207,6 +212,8 @@ pub enum Action {
 pub enum TimeAction {
     /// Play on to a goal at once.
     Until(Goal),
+    /// Let so many simulated seconds pass at once.
+    Skip(u32),
     /// Stop on the way.
     Stop,
     /// Switch to another branch.

@@ -5,6 +5,7 @@ use crate::action::view_options::ViewAction;
 use crate::action::{Action, Dialog, Panel, View};
 use crate::app::render_schedule::Part;
 use crate::components::caption::{ScenarioText, Steps};
+use crate::components::faults::timed;
 use crate::components::puzzle::controls::time_buttons;
 use crate::components::timeline::controls::{Controls, play_button};
 use crate::components::timeline::{self, TimelineBar, time_travel};
@@ -63,6 +64,7 @@ impl App {
                         <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} pressed={state.tools} title={t.t("head.tools.title")}/>
                     }
                 }
+                { timed::bar(state) }
                 { self.remarks() }
             </div>
         }

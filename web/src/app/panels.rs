@@ -4,6 +4,7 @@ use super::App;
 use crate::action::{Action, Panel};
 use crate::components::faults::Faults;
 use crate::components::faults::links::Links;
+use crate::components::faults::timed;
 use crate::components::panels::checks::Checks;
 use crate::components::panels::clients::Clients;
 use crate::components::panels::display::Display;
@@ -125,6 +126,7 @@ impl App {
         let voters: Vec<ServerId> = voters.map(|server| server.id).collect();
         html! {
             <>
+                { timed::panel(state, &self.send) }
                 <Links servers={state.servers()} {voters} links={state.view.links.clone()} lasso={state.lasso}/>
                 if state.live.is_none() {
                     <Faults servers={state.servers()} selected={state.selected} active_faults={state.time.active_faults.clone()}

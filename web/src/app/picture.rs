@@ -2,6 +2,7 @@
 
 use super::App;
 use crate::action::{Action, Target, View};
+use crate::components::faults::timed;
 use crate::components::picture::Picture;
 use crate::components::puzzle;
 use crate::components::stage::lasso::Lasso;
@@ -91,6 +92,7 @@ impl App {
         html! {
             <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
                 subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}
+                site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
                 puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
     }
@@ -99,7 +101,9 @@ impl App {
         let middle = |from, to| self.stage.layout.ends(from, to).map(|(from, to)| from.towards(to, 0.5));
         match target {
             Target::Server(id) if self.state.view_options.view == View::SpaceTime => self.diagram().name_of(id),
-            Target::Server(_) | Target::Client(_) => self.shown_drawing().place_of(&Action::Menu(Some(target))),
+            Target::Server(_) | Target::Client(_) | Target::Site(_) => {
+                self.shown_drawing().place_of(&Action::Menu(Some(target)))
+            }
             Target::Link(a, b) => middle(Place::Server(a), Place::Server(b)),
             Target::Message(id) => self
                 .state

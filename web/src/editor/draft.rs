@@ -4,7 +4,7 @@ use super::recording::Recording;
 use crate::texts::Lang;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use zebu_core::scenario::{Question, Text, Textbook};
+use zebu_core::scenario::{Extras, Question, Text, Textbook};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::StartMode;
 
@@ -58,7 +58,7 @@ impl Draft {
             title: Text::default(),
             about: Text::default(),
             is_bilingual: false,
-            recording: Recording { end: world.servers.into(), world, actions: Vec::new() },
+            recording: Recording { end: world.servers.into(), world, extras: Extras::default(), actions: Vec::new() },
             start: 0,
             opening: Value::Null,
             passages: Vec::new(),

@@ -3,12 +3,14 @@
 use super::draft::{Draft, Passage};
 use super::recording::{LONGEST, Recording};
 use crate::action::View;
+use crate::history::intervention::Intervention;
 use crate::sharing::run_text::Run;
+use crate::sharing::scenario_file;
 use crate::state::State;
 use crate::storyboard::Lesson;
 use crate::texts::Lang;
 use serde_json::{Value, json};
-use zebu_core::scenario::{Player, Progress, Scenario, Step, StepAction};
+use zebu_core::scenario::{Extras, Player, Progress, Scenario, Step, StepAction};
 use zebu_core::state_hash::StateHash;
 
 /// Why a lesson can't become a draft.
@@ -21,16 +23,20 @@ pub enum ImportError {
 }
 
 /// A draft with the run, words and pictures of a lesson.
-pub fn import(Lesson { scenario, storyboard }: &Lesson) -> Result<Draft, ImportError> {
+pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
+    let Lesson { scenario, extras, storyboard } = lesson;
     if scenario.challenge.is_some() {
         return Err(ImportError::Puzzle);
     }
-    let ends = ends_of_steps(scenario)?;
-    let actions = scenario.steps.iter().map(|step| step.what.clone()).collect();
+    let ends = ends_of_steps(lesson.player())?;
+    let actions = (0..).zip(&scenario.steps).map(|(index, step)| Intervention::of_step(index, step, extras)).collect();
+    let mut extras = extras.clone();
+    extras.fault_steps.clear();
+
     let mut draft = Draft {
         title: scenario.title.clone(),
         about: scenario.about.clone(),
-        recording: Recording { world: scenario.world.clone(), actions, end: ends.last().copied().unwrap_or(0) },
+        recording: Recording { world: scenario.world.clone(), extras, actions, end: ends.last().copied().unwrap_or(0) },
         ..Draft::new(scenario.world.clone())
     };
 
@@ -60,8 +66,8 @@ pub fn restore_questions(scenario: &mut Scenario, json: &Value) {
     }
 }
 
-fn ends_of_steps(scenario: &Scenario) -> Result<Vec<u64>, ImportError> {
-    let (mut player, mut ends) = (Player::new(scenario.clone()), Vec::new());
+fn ends_of_steps(mut player: Player) -> Result<Vec<u64>, ImportError> {
+    let mut ends = Vec::new();
     for moment in 1..=LONGEST {
         match player.advance().map_err(|error| ImportError::Fails(error.step))? {
             Progress::Event(_) => {}
@@ -74,33 +80,34 @@ fn ends_of_steps(scenario: &Scenario) -> Result<Vec<u64>, ImportError> {
 
 /// The scenario file of a draft. It ends with the last passage.
 pub fn export(draft: &Draft) -> serde_json::Result<String> {
-    let (steps, pictures): (Vec<Step>, Vec<Value>) = steps(draft).into_iter().unzip();
-    let scenario =
-        Scenario { title: draft.title.clone(), about: draft.about.clone(), steps, ..draft.recording.script() };
-    let text = serde_json::to_string(&scenario)?;
-    let mut json: Value = serde_json::from_str(&text)?;
+    let mut extras = draft.recording.extras.clone();
+    let (steps, pictures) = steps(draft, &mut extras);
+    let (title, about, world) = (draft.title.clone(), draft.about.clone(), draft.recording.world.clone());
+    let scenario = Scenario { name: String::new(), title, about, world, challenge: None, steps };
+    let mut json = scenario_file::to_json(&scenario, &extras)?;
 
     // A student's answers and progress are kept by name, so each version needs its own.
+    let written_extras = if extras == Extras::default() { String::new() } else { json.to_string() };
     let mut hash = StateHash::new();
-    hash.value(&text);
+    hash.value(&(serde_json::to_string(&scenario)? + &written_extras));
     json["name"] = format!("lesson-{:08x}", hash.finish() >> 32).into();
 
-    for (index, show) in pictures.into_iter().enumerate().filter(|(_, show)| !show.is_null()) {
+    for (index, show) in pictures.into_iter().filter(|(_, show)| !show.is_null()) {
         json["steps"][index]["show"] = show;
     }
     serde_json::to_string_pretty(&json)
 }
 
-/// Each step with its `"show"`.
-fn steps(draft: &Draft) -> Vec<(Step, Value)> {
-    let plain = |what| (Step { note: None, predict: None, textbook: None, what }, Value::Null);
+/// The steps, and each `"show"` with the index of its step. Timed faults go into `extras`.
+fn steps(draft: &Draft, extras: &mut Extras) -> (Vec<Step>, Vec<(usize, Value)>) {
     let mut ends = vec![if draft.passages.is_empty() { draft.recording.end } else { draft.start }];
     ends.extend(draft.passages.iter().map(|passage| passage.end));
     let mut parts = draft.recording.divide(&ends).into_iter();
 
-    let mut steps: Vec<_> = parts.next().into_iter().flatten().map(plain).collect();
-    if let Some((_, show)) = steps.first_mut() {
-        show.clone_from(&draft.opening);
+    let (mut steps, mut pictures) = (Vec::new(), Vec::new());
+    parts.next().into_iter().flatten().for_each(|action| action.append_to(&mut steps, extras));
+    if !steps.is_empty() {
+        pictures.push((0, draft.opening.clone()));
     }
 
     for (passage, part) in draft.passages.iter().cloned().zip(parts) {
@@ -109,15 +116,16 @@ fn steps(draft: &Draft) -> Vec<(Step, Value)> {
             show["highlight"] = passage.highlight;
         }
 
+        pictures.push((steps.len(), show));
+
         let mut actions = part.into_iter();
-        let what = actions.next().unwrap_or(StepAction::Events(0));
-        steps.push((
-            Step { note: Some(passage.caption), predict: passage.question, textbook: passage.textbook, what },
-            show,
-        ));
-        steps.extend(actions.map(plain));
+        actions.next().unwrap_or(Intervention::Plain(StepAction::Events(0))).append_to(&mut steps, extras);
+        if let Some(first) = steps.last_mut() {
+            (first.note, first.predict, first.textbook) = (Some(passage.caption), passage.question, passage.textbook);
+        }
+        actions.for_each(|action| action.append_to(&mut steps, extras));
     }
-    steps
+    (steps, pictures)
 }
 
 /// The part of an address that opens a scenario file at its start; `None` if a link can't hold it.

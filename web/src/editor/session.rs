@@ -274,7 +274,7 @@ impl Editor {
         }
 
         let mut draft = old.clone();
-        let removes = draft.recording.continue_with(now, given.iter().map(|(_, command)| command.clone()).collect());
+        let removes = draft.recording.continue_with(now, given);
         draft.passages.truncate(old.ended_at(now));
         draft.start = draft.start.min(now);
 

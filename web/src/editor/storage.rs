@@ -98,7 +98,8 @@ impl Drafts {
         let draft: Draft = serde_json::from_str(&text).ok()?;
 
         // Commands at the last moment end a little after it.
-        let is_playable = check_spec(&draft.recording.world).is_ok() && draft.recording.end <= 2 * LONGEST;
+        let fits = draft.recording.extras.deployment().is_some() || check_spec(&draft.recording.world).is_ok();
+        let is_playable = fits && draft.recording.end <= 2 * LONGEST;
         is_playable.then_some((draft, text))
     }
 }

@@ -1,10 +1,11 @@
 //! A copy of a run that goes ahead of it. Runs are deterministic, so it shows what will happen.
 
 use crate::history::driver::{Driver, Moved};
+use crate::history::intervention::Intervention;
+use crate::history::load::without_routine;
 use crate::history::messages::is_heartbeat;
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
-use zebu_core::sim::command::Command;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 
 /// The copy.
@@ -12,7 +13,7 @@ pub struct Ahead {
     driver: Driver,
     moment: u64,
     /// Commands that were given later on this branch, with their moments.
-    commands: VecDeque<(u64, Command)>,
+    commands: VecDeque<(u64, Intervention)>,
     visible_messages: BTreeSet<u64>,
 }
 
@@ -20,7 +21,7 @@ impl Ahead {
     pub(super) fn new(
         driver: Driver,
         moment: u64,
-        commands: Vec<(u64, Command)>,
+        commands: Vec<(u64, Intervention)>,
         visible_messages: BTreeSet<u64>,
     ) -> Ahead {
         Ahead { driver, moment, commands: commands.into(), visible_messages }
@@ -47,14 +48,14 @@ impl Ahead {
         self.moment += 1;
         while self.commands.front().is_some_and(|(at, _)| *at <= self.moment) {
             let Some((_, command)) = self.commands.pop_front() else { break };
-            if self.driver.command(&command).is_err() {
+            if !self.driver.repeat(&command) {
                 // The run itself reports it.
                 self.commands.clear();
             }
         }
         let records = self.driver.trace();
         listen(&mut self.visible_messages, &records);
-        Some((moved, records))
+        Some((moved, without_routine(records, self.driver.world())))
     }
 }
 

@@ -57,7 +57,7 @@ impl<'a> Runner<'a> {
     fn give(&mut self) {
         while let Some((_, command)) = self.branch.commands.get(self.given).filter(|(at, _)| *at <= self.moment) {
             self.given += 1;
-            let _ = self.driver.command(command);
+            self.driver.repeat(command);
         }
     }
 

@@ -2,9 +2,9 @@
 
 use crate::history::driver::Driver;
 use crate::history::event_index::History;
+use crate::history::intervention::Intervention;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
-use zebu_core::sim::command::Command;
 
 /// Checkpoints kept of a branch that is not played.
 const RESTING_CHECKPOINTS: usize = 12;
@@ -27,7 +27,7 @@ pub(crate) struct Branch {
     /// How many of its commands it shares with that branch.
     pub shared: usize,
     /// Commands with the moment at which each was given.
-    pub commands: Vec<(u64, Command)>,
+    pub commands: Vec<(u64, Intervention)>,
     /// How far it was played.
     pub frontier: u64,
     /// How far it was played by the sender of the link that contained it.
@@ -120,7 +120,7 @@ pub struct BranchView {
     /// The length of its timeline, as far as it was played.
     pub length: f32,
     /// The command that started it; none if it was started by undoing one.
-    pub what: Option<Command>,
+    pub what: Option<Intervention>,
 }
 
 /// A branch as it is stored in links and files.
@@ -129,7 +129,7 @@ pub struct BranchLog {
     /// The index of the branch that it started from, and the moment.
     pub from: Option<(usize, u64)>,
     /// All its commands.
-    pub commands: Vec<(u64, Command)>,
+    pub commands: Vec<(u64, Intervention)>,
     /// How far it was played.
     pub end: u64,
 }

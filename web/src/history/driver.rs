@@ -1,11 +1,13 @@
 //! Drives a run: free mode, where only events and the user's commands move the world, a scenario with its own steps, or
 //! what real servers have reported.
 
+use crate::history::intervention::Intervention;
 use crate::puzzle::referee::{Referee, Verdict};
 use crate::world::{RealWorld, World};
 use zebu_core::compare::AnyWorld;
-use zebu_core::scenario::{Player, Progress, Scenario, Step};
+use zebu_core::scenario::{Extras, Player, Progress, Scenario, Step};
 use zebu_core::sim::command::Command;
+use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::{self, CommandError, WorldSpec};
 use zebu_core::stream::Mirror;
@@ -63,7 +65,12 @@ impl Driver {
 
     /// A world that only events and commands move.
     pub fn free(spec: WorldSpec) -> Driver {
-        Driver::new(Mover::Free(Box::new(AnyWorld::new(spec))))
+        Driver::free_with(spec, &Extras::default())
+    }
+
+    /// Like [`Driver::free`], perhaps with a deployment.
+    pub fn free_with(spec: WorldSpec, extras: &Extras) -> Driver {
+        Driver::new(Mover::Free(Box::new(extras.world(spec))))
     }
 
     /// Like [`Driver::free`], for a world that exists already.
@@ -83,13 +90,18 @@ impl Driver {
 
     /// A scenario.
     pub fn for_scenario(scenario: Scenario) -> Driver {
-        let begins = scenario.steps.first().is_some_and(|step| step.note.is_some());
-        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::new(scenario)))) }
+        Driver::playing(Player::new(scenario))
+    }
+
+    /// A scenario that may have extras.
+    pub fn playing(player: Player) -> Driver {
+        let begins = player.scenario().steps.first().is_some_and(|step| step.note.is_some());
+        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(player))) }
     }
 
     /// A script that plays like free mode: it has no passages and no outcome.
-    pub fn recording(script: Scenario) -> Driver {
-        Driver::new(Mover::Recording(Box::new(Player::new(script))))
+    pub fn recording(script: Player) -> Driver {
+        Driver::new(Mover::Recording(Box::new(script)))
     }
 
     /// The same run as a puzzle, if there is a referee.
@@ -220,6 +232,31 @@ impl Driver {
                 self.is_interrupted |= self.outcome.is_none();
                 Ok(())
             }
+        }
+    }
+
+    /// Schedules or ends a timed fault.
+    ///
+    /// # Errors
+    /// As [`AnyWorld::fault_command`]. Real servers and puzzles have no timed faults.
+    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
+        match &mut self.player {
+            Mover::Free(world) => world.fault_command(command),
+            Mover::Recording(player) => player.world_mut().fault_command(command),
+            Mover::Scenario(player) if self.referee.is_none() => {
+                player.world_mut().fault_command(command)?;
+                self.is_interrupted |= self.outcome.is_none();
+                Ok(())
+            }
+            Mover::Scenario(_) | Mover::Real(_) => Err(TimedFaultError::OtherProtocol),
+        }
+    }
+
+    /// Does again what was done at this moment. Returns whether it was accepted.
+    pub fn repeat(&mut self, intervention: &Intervention) -> bool {
+        match intervention {
+            Intervention::Plain(command) => self.command(command).is_ok(),
+            Intervention::Timed(command) => self.fault_command(command).is_ok(),
         }
     }
 

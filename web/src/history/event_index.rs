@@ -2,6 +2,7 @@
 //! executed for the first time; going back in time only reads it.
 
 use crate::history::importance::{Importance, importance};
+use crate::history::load::is_routine;
 use crate::history::messages::Flow;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
@@ -63,10 +64,14 @@ pub struct History {
     /// The position of each event on the timeline: quiet ones take little space.
     places: Vec<f32>,
     flow: Flow,
+    has_load: bool,
 }
 
 /// The space of a quiet event on the timeline; others take 1.
 const QUIET_ROOM: f32 = 0.06;
+
+/// Under load, the timeline is linear in time, and so many microseconds take the space 1.
+const MICROS_PER_PLACE: f32 = 10_000.0;
 
 impl History {
     /// Records an executed event.
@@ -74,6 +79,34 @@ impl History {
         let last = self.places.last().copied().unwrap_or(0.0);
         self.places.push(last + if quiet { QUIET_ROOM } else { 1.0 });
         self.record(records, event);
+    }
+
+    /// Like [`History::record_event`], in a world with a steady load.
+    pub fn record_under_load(&mut self, now: Instant, records: &[TraceRecord], event: u64) {
+        self.has_load = true;
+        self.places.push(now.0 as f32 / MICROS_PER_PLACE);
+        self.record(records, event);
+    }
+
+    /// The last moment up to an instant, in a world with a steady load.
+    pub fn moment_at(&self, at: Instant) -> u64 {
+        self.event_at(at.0 as f32 / MICROS_PER_PLACE)
+    }
+
+    /// Makes a highlight of the last entry, if it is a command of this moment.
+    pub(super) fn highlight_command(&mut self, event: u64) {
+        let last = self.entries.last_mut().filter(|last| last.event == event);
+        if let Some(last) = last.filter(|last| matches!(*last.what, TraceEvent::Command { .. })) {
+            last.importance = Importance::Highlight;
+        }
+    }
+
+    /// Of the sessions of a load that expire together, only the first is listed.
+    fn is_left_out(&self, record: &TraceRecord) -> bool {
+        let expires =
+            |event: &TraceEvent| matches!(event, TraceEvent::Note { what: ProtocolEvent::SessionExpired { .. }, .. });
+        let follows_expiry = || self.entries.last().is_some_and(|last| last.at == record.at && expires(&last.what));
+        self.has_load && (is_routine(&record.event) || (expires(&record.event) && follows_expiry()))
     }
 
     /// Records what happened at the moment after `event` events.
@@ -85,7 +118,7 @@ impl History {
                 bands.extend(next);
             }
             let importance = importance(&record.event);
-            if importance > Importance::Quiet {
+            if importance > Importance::Quiet && !self.is_left_out(record) {
                 self.entries.push(Entry { event, at: record.at, importance, what: Rc::new(record.event.clone()) });
             }
             self.flow.take(record, event);

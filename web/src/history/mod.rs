@@ -6,6 +6,8 @@ pub mod branches;
 pub mod driver;
 pub mod event_index;
 pub mod importance;
+pub mod intervention;
+pub mod load;
 pub mod messages;
 pub mod milestones;
 pub mod playback;

@@ -75,6 +75,8 @@ impl RunUntil {
     /// Starts at the current moment.
     pub fn new(goal: Goal, timeline: &Timeline) -> RunUntil {
         let left = match goal {
+            // The instant comes for certain, however high the load is.
+            Goal::Passed(_) => u64::MAX,
             Goal::Milestone | Goal::Reply | Goal::Message(_) => NEARBY,
             Goal::Caption => NEXT_CAPTION,
             _ => FARTHEST,

@@ -9,11 +9,14 @@ use crate::history::branch_diff::{self, Comparison};
 use crate::history::branches::{Branch, BranchLog, BranchView, Checkpoint};
 use crate::history::driver::{Driver, Moved};
 use crate::history::event_index::History;
+use crate::history::intervention::Intervention;
+use crate::history::load::{has_load, without_routine};
 use crate::world::World;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
+use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
 
 /// Moves between two checkpoints.
@@ -21,6 +24,9 @@ const CHECKPOINT_EVERY: u64 = 64;
 
 /// The most checkpoints. When there are more, every second of the older ones is dropped.
 const CHECKPOINTS: usize = 176;
+
+/// Under load, each checkpoint has long logs. So there are only so many, at even distances.
+const CHECKPOINTS_UNDER_LOAD: u64 = 32;
 
 /// Worlds with more znodes than this get fewer checkpoints, since each is a copy of all znodes.
 const MANY_ZNODES: usize = 5000;
@@ -175,7 +181,7 @@ impl Timeline {
     }
 
     /// The commands of this branch that were given up to now, with their moments.
-    pub fn commands(&self) -> &[(u64, Command)] {
+    pub fn commands(&self) -> &[(u64, Intervention)] {
         self.branch.commands.get(..self.applied).unwrap_or_default()
     }
 
@@ -207,7 +213,10 @@ impl Timeline {
         let fresh = self.moment > self.branch.frontier;
         if fresh {
             self.branch.frontier = self.moment;
-            self.branch.history.record_event(moved.quiet, &records, self.moment);
+            match has_load(self.world()) {
+                true => self.branch.history.record_under_load(self.driver.world().now(), &records, self.moment),
+                false => self.branch.history.record_event(moved.quiet, &records, self.moment),
+            }
             if moved.starts_step {
                 self.branch.scenario_steps.push(self.moment);
             }
@@ -215,13 +224,13 @@ impl Timeline {
         let given = self.redo();
         if fresh {
             self.branch.history.record(&given, self.moment);
+            self.highlight_timed_fault();
         }
         records.extend(given);
-        let rarity = self.size().max(if self.driver.mirror().is_some() { REAL_STEPS } else { 1 });
-        if self.moment.is_multiple_of(CHECKPOINT_EVERY * rarity as u64) {
+        if self.moment.is_multiple_of(self.checkpoint_interval()) {
             self.checkpoint();
         }
-        Some(StepResult { moved, records })
+        Some(StepResult { moved, records: without_routine(records, self.world()) })
     }
 
     /// Repeats the commands that were given at this moment before.
@@ -231,9 +240,9 @@ impl Timeline {
             if *at != self.moment {
                 break;
             }
-            let done = self.driver.command(command);
+            let is_accepted = self.driver.repeat(command);
             self.applied += 1;
-            if done.is_err() {
+            if !is_accepted {
                 self.diverged = self.diverged.or(Some(self.moment));
             }
             records.extend(self.driver.trace());
@@ -248,6 +257,20 @@ impl Timeline {
     /// As [`Driver::command`]; then nothing has changed.
     pub fn command(&mut self, command: Command) -> Result<Vec<TraceRecord>, CommandError> {
         self.driver.command(&command)?;
+        Ok(self.keep(command.into()))
+    }
+
+    /// Like [`Timeline::command`], for a timed fault.
+    ///
+    /// # Errors
+    /// As [`Driver::fault_command`]; then nothing has changed.
+    pub fn fault_command(&mut self, command: FaultCommand) -> Result<Vec<TraceRecord>, TimedFaultError> {
+        self.driver.fault_command(&command)?;
+        Ok(self.keep(Intervention::Timed(command)))
+    }
+
+    /// Adds what the driver has just accepted to the branch.
+    fn keep(&mut self, command: Intervention) -> Vec<TraceRecord> {
         if self.moment < self.end() {
             self.fork_at(self.moment, self.applied);
         }
@@ -257,7 +280,15 @@ impl Timeline {
         let records = self.driver.trace();
         self.listen(&records);
         self.branch.history.record(&records, self.moment);
-        Ok(records)
+        self.highlight_timed_fault();
+        records
+    }
+
+    fn highlight_timed_fault(&mut self) {
+        let Some(world) = self.driver.world().simulation() else { return };
+        if world.timed_faults().iter().any(|fault| fault.begins == world.now()) {
+            self.branch.history.highlight_command(self.moment);
+        }
     }
 
     /// Starts a new branch at `moment` that keeps the first `applied` commands.
@@ -285,12 +316,12 @@ impl Timeline {
     }
 
     /// Undoes the last command: a new branch continues from its moment without it. Returns the command.
-    pub fn undo(&mut self) -> Option<Command> {
+    pub fn undo(&mut self) -> Option<Intervention> {
         self.undo_from(self.applied.checked_sub(1)?)
     }
 
     /// Like [`Timeline::undo`], for the command with this index and all after it.
-    pub fn undo_from(&mut self, index: usize) -> Option<Command> {
+    pub fn undo_from(&mut self, index: usize) -> Option<Intervention> {
         let (at, command) = self.branch.commands.get(index).cloned()?;
         self.fork_at(at, index);
         // The event itself is executed again, so that nothing of the command stays in the index.
@@ -366,7 +397,7 @@ impl Timeline {
 
     /// Whether a look at another moment takes too long for a preview.
     pub fn is_large(&self) -> bool {
-        self.size() > 2
+        self.size() > 2 || (has_load(self.world()) && self.checkpoint_interval() > 16 * CHECKPOINT_EVERY)
     }
 
     /// 1 for a small world, more for one with many znodes.
@@ -374,11 +405,23 @@ impl Timeline {
         1 + self.world().znode_count() / MANY_ZNODES
     }
 
+    fn checkpoint_interval(&self) -> u64 {
+        if has_load(self.world()) {
+            return (self.frontier() / CHECKPOINTS_UNDER_LOAD).next_power_of_two().max(4 * CHECKPOINT_EVERY);
+        }
+        CHECKPOINT_EVERY * self.size().max(if self.driver.mirror().is_some() { REAL_STEPS } else { 1 }) as u64
+    }
+
     fn checkpoint(&mut self) {
         if self.branch.checkpoints.contains_key(&self.moment) {
             self.check_checkpoint();
             return;
         }
+        if has_load(self.world()) {
+            let interval = self.checkpoint_interval();
+            self.branch.checkpoints.retain(|at, _| at.is_multiple_of(interval));
+        }
+
         let checkpoint = Checkpoint { driver: self.driver.clone(), applied: self.applied };
         let most = (CHECKPOINTS / self.size().pow(2)).max(2);
         let checkpoints = &mut self.branch.checkpoints;
@@ -506,7 +549,7 @@ mod tests {
             branches.iter().map(|l| (l.id, l.current, l.parent, l.from, l.end)).collect::<Vec<_>>(),
             [(1, false, None, 0, 500), (2, true, Some(1), 200, 450)]
         );
-        assert_eq!(branches[1].what, Some(Command::Kill { server: ServerId(1) }));
+        assert_eq!(branches[1].what, Some(Command::Kill { server: ServerId(1) }.into()));
         // A third branch leaves the second; then there and back.
         t.seek(300);
         t.command(Command::Kill { server: ServerId(2) }).unwrap();
@@ -528,7 +571,7 @@ mod tests {
         t.command(Command::Kill { server: ServerId(1) }).unwrap();
         until(&mut t, 300);
         let killed = t.digest();
-        assert_eq!(t.undo(), Some(Command::Kill { server: ServerId(1) }));
+        assert_eq!(t.undo(), Some(Command::Kill { server: ServerId(1) }.into()));
         assert_eq!((t.moment(), t.frontier(), t.digest()), (200, 200, plain.0));
         assert_eq!((t.history().entries(), t.history().bands()), (&plain.1[..], &plain.2));
         assert!(t.switch(1));
@@ -536,7 +579,7 @@ mod tests {
         // At the very beginning too.
         let mut t = run(3, 0);
         t.command(Command::HealAll).unwrap();
-        assert_eq!(t.undo(), Some(Command::HealAll));
+        assert_eq!(t.undo(), Some(Command::HealAll.into()));
         assert!(t.history().entries().is_empty() && t.moment() == 0);
     }
 

@@ -152,6 +152,7 @@ mod tests {
         let run = Run {
             scenario: None,
             file: None,
+            extras: Default::default(),
             spec: WorldSpec::default(),
             branches: vec![crate::history::branches::BranchLog { from: None, commands: Vec::new(), end: 400 }],
             current: 0,

@@ -4,16 +4,26 @@ use crate::action::view_options::Places;
 use crate::scenarios;
 use crate::server_settings::Edition;
 use crate::sharing::address::{FURTHEST, OBSERVERS, SERVERS};
+use crate::sharing::experiment;
 use crate::sharing::run_text::Run;
 use crate::texts::protocols::PROTOCOLS;
+use zebu_core::scenario::Extras;
 use zebu_core::sim::WorldSpec;
 
 /// The text after `#` that leads to the same moment as the run's link, if nobody has changed the run: it is short enough
 /// to be typed, and for a QR code. `None` if only the link holds the run.
 pub fn short(run: &Run) -> Option<String> {
     let [branch] = run.branches.as_slice() else { return None };
-    let plain = branch.from.is_none() && branch.commands.is_empty() && run.bookmarks.is_empty() && run.file.is_none();
-    if !plain || run.places != Places::default() || run.moment > FURTHEST {
+    let plain = branch.from.is_none() && run.bookmarks.is_empty() && run.file.is_none();
+    if !plain || run.places != Places::default() {
+        return None;
+    }
+
+    if let Some(experiment) = experiment::of_run(run, &branch.commands) {
+        let link = experiment::link(&experiment);
+        return Some(if (1..=FURTHEST).contains(&run.moment) { format!("{link}&step={}", run.moment) } else { link });
+    }
+    if !branch.commands.is_empty() || run.extras != Extras::default() || run.moment > FURTHEST {
         return None;
     }
 

@@ -2,6 +2,7 @@
 
 pub mod address;
 pub mod deployments;
+pub mod experiment;
 pub mod export;
 pub mod handout;
 pub mod links;

@@ -3,16 +3,18 @@
 use crate::action::view_options::Geometry;
 use crate::action::view_options::Places;
 use crate::history::branches::BranchLog;
+use crate::history::intervention::Intervention;
 use crate::history::run_until::FARTHEST;
-use crate::sharing::address::SERVERS;
+use crate::sharing::address::{SERVERS, shorten};
 use crate::storyboard::{Lesson, ShowError, Storyboard};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use zebu_core::id::ServerId;
-use zebu_core::scenario::Scenario;
+use zebu_core::scenario::{Extras, Scenario};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::sweep;
+use zebu_scenario_file::extras::{self, OWN_SETTINGS};
 
 /// The format version.
 pub const FORMAT: u32 = 1;
@@ -50,6 +52,8 @@ pub struct Run {
     pub file: Option<Lesson>,
     /// The world's settings.
     pub spec: WorldSpec,
+    /// Those of free mode. A scenario has its own.
+    pub extras: Extras,
     /// All branches.
     pub branches: Vec<BranchLog>,
     /// The current branch.
@@ -140,7 +144,7 @@ struct WrittenLine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     f: Option<(usize, u64)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    c: Vec<(u64, Command)>,
+    c: Vec<(u64, Intervention)>,
     e: u64,
 }
 
@@ -180,11 +184,15 @@ impl Run {
     /// As JSON.
     pub fn to_json(&self) -> serde_json::Value {
         let line = |l: &BranchLog| WrittenLine { f: l.from, c: l.commands.clone(), e: l.end };
+        let mut settings = unusual(&self.spec);
+        if self.extras.deployment().is_some() {
+            settings.retain(|name, _| OWN_SETTINGS.contains(&name.as_str()));
+        }
         let written = Written {
             v: FORMAT,
             s: self.scenario.clone(),
             f: self.file.as_ref().map(|file| file.scenario.clone()),
-            w: unusual(&self.spec),
+            w: settings,
             l: self.branches.iter().map(line).collect(),
             b: self.current,
             m: self.moment,
@@ -197,7 +205,9 @@ impl Run {
         let mut json = to_value(&written).unwrap_or_default();
         if let Some((file, scenario)) = self.file.as_ref().zip(json.get_mut("f")) {
             file.storyboard.write(scenario);
+            extras::write(&file.extras, scenario);
         }
+        extras::write(&self.extras, &mut json);
         json
     }
 
@@ -205,7 +215,7 @@ impl Run {
     ///
     /// # Errors
     /// What is wrong with it.
-    pub fn from_json(value: serde_json::Value) -> Result<Run, RunError> {
+    pub fn from_json(mut value: serde_json::Value) -> Result<Run, RunError> {
         let version = value.get("v").and_then(serde_json::Value::as_u64);
         if version.is_some_and(|v| v != u64::from(FORMAT)) {
             let seed = value.get("w").and_then(|w| w.get("seed")).and_then(serde_json::Value::as_u64);
@@ -213,11 +223,16 @@ impl Run {
             return Err(RunError::Version { theirs: version.unwrap_or(0).to_string(), scenario, seed });
         }
         let broken = |e: serde_json::Error| RunError::Broken(e.to_string().chars().take(120).collect());
+        let extras = take_extras(&mut value)?;
+        let file_extras = value.get_mut("f").map(take_extras).transpose()?.unwrap_or_default();
+        let in_effect = if value.get("f").is_some() && value["s"].is_string() { &file_extras } else { &extras };
         let file_json = value.get("f").cloned().unwrap_or_default();
         let written: Written = from_value(value).map_err(broken)?;
-        let mut spec = sweep::draw(from_value(written.w.into()).map_err(broken)?);
+        let mut spec = in_effect.spec(sweep::draw(from_value(written.w.into()).map_err(broken)?));
         spec.trace = true;
-        check_spec(&spec)?;
+        if in_effect.deployment().is_none() {
+            check_spec(&spec)?;
+        }
         if written.f.as_ref().is_some_and(|file| check_spec(&file.world).is_err()) {
             return Err(RunError::Broken("f".into()));
         }
@@ -240,9 +255,10 @@ impl Run {
             if line.e > FARTHEST {
                 return Err(RunError::TooMuch(Excess::Moments));
             }
-            let long = |c: &Command| {
-                let (Command::Ask { line, .. } | Command::RunRecipe { line, .. } | Command::ControlRecipe { line, .. }) =
-                    c
+            let long = |c: &Intervention| {
+                let Intervention::Plain(
+                    Command::Ask { line, .. } | Command::RunRecipe { line, .. } | Command::ControlRecipe { line, .. },
+                ) = c
                 else {
                     return false;
                 };
@@ -258,14 +274,18 @@ impl Run {
         if written.k.iter().any(|(_, line, _)| *line as usize >= count) {
             return Err(RunError::Broken("k".into()));
         }
-        let places = places(written.g.as_deref(), &written.p, spec.servers.saturating_add(spec.observers))?;
+        let places = places(written.g.as_deref(), &written.p, &spec, in_effect)?;
         let line = |l: WrittenLine| BranchLog { from: l.f, commands: l.c, end: l.e };
-        let lesson =
-            |scenario| Storyboard::read(&scenario, &file_json).map(|storyboard| Lesson { scenario, storyboard });
+        let lesson = |mut scenario: Scenario| {
+            scenario.world = file_extras.spec(scenario.world);
+            let storyboard = Storyboard::read(&scenario, &file_extras, &file_json)?;
+            Ok(Lesson { scenario, extras: file_extras, storyboard })
+        };
         Ok(Run {
             scenario: written.s,
             file: written.f.map(lesson).transpose().map_err(RunError::Show)?,
             spec,
+            extras,
             branches: written.l.into_iter().map(line).collect(),
             current: written.b,
             moment: written.m,
@@ -295,12 +315,24 @@ impl Run {
     }
 }
 
+fn take_extras(json: &mut serde_json::Value) -> Result<Extras, RunError> {
+    extras::take(json, "").map_err(|problem| RunError::Broken(shorten(problem.path())))
+}
+
 /// Where the servers of a link stand: a geometry that there is, and each dragged server once, on the stage.
-fn places(geometry: Option<&str>, moved: &[(i64, u64, u64)], servers: u32) -> Result<Places, RunError> {
+fn places(
+    geometry: Option<&str>,
+    moved: &[(i64, u64, u64)],
+    spec: &WorldSpec,
+    extras: &Extras,
+) -> Result<Places, RunError> {
     let geometry = geometry.map_or(Some(Geometry::default()), Geometry::named);
     let share = |n: u64| u16::try_from(n).ok().filter(|n| *n <= 1000);
     let place = |(id, x, y): &(i64, u64, u64)| {
-        let known = (1..=i64::from(servers)).contains(id);
+        let known = match extras.deployment() {
+            Some(deployment) => deployment.server(ServerId(*id)).is_some(),
+            None => (1..=i64::from(spec.servers) + i64::from(spec.observers)).contains(id),
+        };
         Some((ServerId(*id), share(*x)?, share(*y)?)).filter(|_| known)
     };
     let places: Option<Vec<_>> = moved.iter().map(place).collect();
@@ -383,12 +415,16 @@ mod tests {
         Run {
             scenario: None,
             file: None,
+            extras: Extras::default(),
             spec: WorldSpec { seed: 77, servers: 3, ..WorldSpec::default() },
             branches: vec![
-                BranchLog { from: None, commands: vec![(5, Command::Kill { server: ServerId(1) })], end: 90 },
+                BranchLog { from: None, commands: vec![(5, Command::Kill { server: ServerId(1) }.into())], end: 90 },
                 BranchLog {
                     from: Some((0, 40)),
-                    commands: vec![(5, Command::Kill { server: ServerId(1) }), (40, Command::Fault(Fault::StopRandom))],
+                    commands: vec![
+                        (5, Command::Kill { server: ServerId(1) }.into()),
+                        (40, Command::Fault(Fault::StopRandom).into()),
+                    ],
                     end: 60,
                 },
             ],

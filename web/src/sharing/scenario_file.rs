@@ -1,11 +1,11 @@
 //! Scenario files in the lab: writes recorded runs, and adds the lab's own checks to the shared reader.
 
+use crate::history::intervention::Intervention;
 use crate::sharing::run_text::setting_out_of_range;
 use crate::storyboard::{Lesson, ShowError, Storyboard};
 use crate::texts::Texts;
-use zebu_core::scenario::{Condition, Scenario, Step, StepAction, Text};
+use zebu_core::scenario::{Condition, Extras, Scenario, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
-use zebu_core::sim::command::Command;
 use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
 
 /// The most warnings in one message.
@@ -19,10 +19,11 @@ fn events(from: u64, to: u64) -> Option<Step> {
     u32::try_from(to.saturating_sub(from)).ok().filter(|n| *n > 0).map(|n| step(StepAction::Events(n)))
 }
 
-/// A run of free mode up to `end`; the part after `from` is a separate step.
+/// A run of free mode up to `end`; the part after `from` is a separate step. Its timed faults go into `extras`.
 pub fn scenario(
     spec: &WorldSpec,
-    commands: &[(u64, Command)],
+    extras: &mut Extras,
+    commands: &[(u64, Intervention)],
     from: u64,
     end: u64,
     title: Text,
@@ -43,13 +44,23 @@ pub fn scenario(
         begin(&mut steps, &mut now, *at);
         steps.extend(events(now, *at));
         now = *at;
-        steps.push(step(StepAction::ExactCommand(command.clone())));
+        command.recorded().append_to(&mut steps, extras);
     }
     begin(&mut steps, &mut now, end.max(from));
     steps.extend(events(now, end));
     steps.push(step(StepAction::Expect(Condition::All(Vec::new()))));
     let about = Text::default();
     Scenario { name: "my-run".into(), title, about, world: spec.clone(), challenge: None, steps }
+}
+
+/// The JSON of a scenario file.
+///
+/// # Errors
+/// Those of `serde_json`.
+pub fn to_json(scenario: &Scenario, extras: &Extras) -> serde_json::Result<serde_json::Value> {
+    let mut json = serde_json::from_str(&serde_json::to_string(scenario)?)?;
+    zebu_scenario_file::extras::write(extras, &mut json);
+    Ok(json)
 }
 
 /// Why a scenario file can't be opened.
@@ -98,8 +109,8 @@ pub fn read(text: &str) -> Result<Lesson, FileError> {
 /// What is wrong with it.
 pub fn open(text: &str) -> Result<(Lesson, ScenarioFile), FileError> {
     let file = read_within_limits(text).map_err(FileError::Scenario)?;
-    let storyboard = Storyboard::read(&file.scenario, &file.json).map_err(FileError::Show)?;
-    Ok((Lesson { scenario: file.scenario.clone(), storyboard }, file))
+    let storyboard = Storyboard::read(&file.scenario, &file.extras, &file.json).map_err(FileError::Show)?;
+    Ok((Lesson { scenario: file.scenario.clone(), extras: file.extras.clone(), storyboard }, file))
 }
 
 fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
@@ -108,7 +119,8 @@ fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
     }
 
     let file = zebu_scenario_file::read(text)?;
-    match setting_out_of_range(&file.scenario.world) {
+    // A deployment has its own limits.
+    match setting_out_of_range(&file.scenario.world).filter(|_| file.extras.deployment().is_none()) {
         Some((field, low, high)) => Err(Problem::at(text, &format!("/world/{field}"), Mistake::Range(low, high))),
         None => Ok(file),
     }
@@ -120,6 +132,7 @@ mod tests {
     use crate::history::driver::{Driver, Outcome};
     use crate::history::timeline::Timeline;
     use zebu_core::id::ServerId;
+    use zebu_core::sim::command::Command;
 
     fn text(text: &str) -> Text {
         Text { en: text.into(), zh: text.into() }
@@ -144,7 +157,8 @@ mod tests {
             t.step().unwrap();
         }
         for from in [0, 120, 300, 700] {
-            let file = scenario(&spec, t.commands(), from, 700, text("mine"), text("from here on"));
+            let file =
+                scenario(&spec, &mut Extras::default(), t.commands(), from, 700, text("mine"), text("from here on"));
             let json = serde_json::to_string_pretty(&file).unwrap();
             let mut again = Driver::for_scenario(read(&json).unwrap().scenario);
             while again.outcome().is_none() {
@@ -158,7 +172,7 @@ mod tests {
 
     #[test]
     fn invalid_files_are_refused_with_a_reason() {
-        let fine = scenario(&WorldSpec::default(), &[], 0, 3, text("a"), text("b"));
+        let fine = scenario(&WorldSpec::default(), &mut Extras::default(), &[], 0, 3, text("a"), text("b"));
         assert!(read(&serde_json::to_string(&fine).unwrap()).is_ok());
         let many = Scenario { world: WorldSpec { servers: 4000, ..WorldSpec::default() }, ..fine.clone() };
         let never = Scenario { world: WorldSpec { snap_count: 0, ..WorldSpec::default() }, ..fine.clone() };

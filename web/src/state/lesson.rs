@@ -95,7 +95,11 @@ impl State {
     }
 
     pub(super) fn lesson(&self) -> Option<Lesson> {
-        Some(Lesson { scenario: self.scenario.clone()?, storyboard: self.storyboard.clone() })
+        Some(Lesson {
+            scenario: self.scenario.clone()?,
+            extras: self.extras.clone(),
+            storyboard: self.storyboard.clone(),
+        })
     }
 
     pub(super) fn open_file(&mut self, text: &str) {

@@ -2,6 +2,7 @@
 
 pub mod command_input;
 mod error_texts;
+mod experiment;
 mod filming;
 mod interruption;
 mod lesson;
@@ -21,11 +22,13 @@ mod settings_tests;
 #[cfg(test)]
 mod tests;
 mod time_travel;
+mod timed_faults;
 mod welcome;
 #[cfg(test)]
 mod wording_tests;
 
 use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
+use crate::history::importance::importance;
 use crate::server_settings::new_world;
 use lesson::Guide;
 pub use lesson::Pause;
@@ -33,6 +36,7 @@ pub use navigation::{Onward, Position, Screen};
 pub use notice::Notice;
 pub use panels::OpenPanels;
 pub use welcome::Situation;
+use zebu_core::sim::trace::TraceRecord;
 
 use crate::action::view_options::ViewOptions;
 use crate::history::branch_diff::Comparison;
@@ -50,7 +54,7 @@ use crate::storyboard::{Lesson, Storyboard};
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::Scenario;
+use zebu_core::scenario::{Extras, Scenario};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::fault::{ActiveFaults, Upcoming};
 use zebu_core::sim::label::Labels;
@@ -62,6 +66,14 @@ use zebu_core::sim::{CommandError, WorldSpec};
 struct PendingRun {
     run_until: RunUntil,
     digest: Option<u64>,
+    /// Where it goes back to from the goal, so that the charts show what lies ahead.
+    returns_to: Option<Return>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Return {
+    Moment(u64),
+    Instant(zebu_core::time::Instant),
 }
 
 /// The state of time travel.
@@ -96,6 +108,7 @@ pub struct State {
     /// Moves were made since the picture was made.
     stale: bool,
     spec: WorldSpec,
+    extras: Extras,
     scenario: Option<Scenario>,
     storyboard: Storyboard,
     /// All texts.
@@ -176,6 +189,7 @@ impl State {
             digest: None,
             stale: false,
             spec,
+            extras: Extras::default(),
             scenario: None,
             storyboard: Storyboard::default(),
             texts: Texts::load(lang),
@@ -326,6 +340,7 @@ impl State {
         // After a jump, the same number may mean another message.
         let known = if self.jumped { Vec::new() } else { std::mem::take(&mut self.in_flight) };
         self.in_flight = self.timeline.world().flights_from(known);
+        self.hide_routine_messages();
     }
 
     fn play(&mut self) {
@@ -356,6 +371,12 @@ impl State {
     }
 
     fn begin(&mut self, spec: WorldSpec, lesson: Option<Lesson>) {
+        self.begin_with(spec, Extras::default(), lesson);
+    }
+
+    /// `extras` are for free mode. A lesson has its own.
+    fn begin_with(&mut self, spec: WorldSpec, extras: Extras, lesson: Option<Lesson>) {
+        self.extras = lesson.as_ref().map_or(extras, |lesson| lesson.extras.clone());
         self.navigation.begin(lesson.as_ref());
         let (scenario, storyboard) = lesson.map(|lesson| (lesson.scenario, lesson.storyboard)).unzip();
         self.storyboard = storyboard.unwrap_or_default();
@@ -386,6 +407,7 @@ impl State {
             while self.timeline.world().next_event_time().is_some_and(|at| at.0 == 0) && self.timeline.step().is_some()
             {
             }
+            self.start_load();
             self.seek(self.timeline.moment());
         }
     }
@@ -398,6 +420,9 @@ impl State {
         if hash == crate::live::ADDRESS {
             self.reduce(Action::Live(LiveAction::Open));
             return;
+        }
+        if hash.starts_with(crate::sharing::experiment::PREFIX) {
+            return self.open_experiment(hash);
         }
         let saved = match address::saved_run(hash) {
             Some(Ok(saved)) => return self.open_link(&saved),
@@ -478,23 +503,25 @@ impl State {
         }
         match self.timeline.command(command) {
             Ok(records) => {
-                self.attempt.received_until = self.attempt.received_until.min(self.timeline.moment());
-                let held = records
-                    .iter()
-                    .map(|r| crate::history::importance::importance(&r.event).seconds())
-                    .fold(0.0, f64::max);
-                self.player.disturbed(&self.timeline, held);
-                self.commentary = None;
-                self.stale = true;
-                if !self.player.is_playing() {
-                    self.refresh();
-                }
+                self.intervened(&records);
                 true
             }
             Err(e) => {
                 self.refuse(&e);
                 false
             }
+        }
+    }
+
+    fn intervened(&mut self, records: &[TraceRecord]) {
+        self.attempt.received_until = self.attempt.received_until.min(self.timeline.moment());
+        let held = records.iter().map(|record| importance(&record.event).seconds()).fold(0.0, f64::max);
+        self.player.disturbed(&self.timeline, held);
+
+        self.commentary = None;
+        self.stale = true;
+        if !self.player.is_playing() {
+            self.refresh();
         }
     }
 

@@ -12,7 +12,10 @@ impl State {
     /// The caption of this moment.
     pub fn words(&self) -> Caption {
         let need = self.view.servers.first().map_or(1, |server| server.quorum);
-        let caption = self.caption_entry().and_then(|entry| captions::caption(&self.texts, &entry.what, need));
+        let caption = self.caption_entry().and_then(|entry| match self.timed_faults_of(entry) {
+            Some(text) => Some(Caption { text, why: String::new() }),
+            None => captions::caption(&self.texts, &entry.what, need),
+        });
 
         let text = match self.told() {
             Told::Explained(_) => return caption.unwrap_or_else(|| captions::before_all(&self.texts)),

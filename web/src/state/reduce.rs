@@ -8,6 +8,7 @@ use crate::history::run_until::Goal;
 use crate::history::search::Search;
 use crate::server_settings::{Edition, new_world};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
+use crate::sharing::experiment::planned_faults;
 use crate::texts::Texts;
 use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
@@ -66,6 +67,7 @@ impl State {
             Action::Faster(by) => self.player.set_speed(self.player.speed().saturating_add(by)),
 
             Action::Command(command) => self.command_from_user(command),
+            Action::Fault(command) => _ = self.fault_command(command),
             Action::Partition(text) => self.partition(&text),
             Action::Ask { client, via, line } => self.ask(client, via, line),
             Action::RunRecipe { client, line } => self.run_recipe(client, line),
@@ -192,7 +194,11 @@ impl State {
     }
 
     fn reset(&mut self) {
-        self.begin(self.spec.clone(), self.lesson());
+        let planned = planned_faults(self.timeline.commands());
+        self.begin_with(self.spec.clone(), self.extras.clone(), self.lesson());
+        if self.scenario.is_none() && self.deployment().is_some() {
+            self.plan(planned);
+        }
         self.lead_in();
     }
 

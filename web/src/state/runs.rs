@@ -1,11 +1,8 @@
-//! Recorded runs, and runs found by the search.
+//! Runs found by the search.
 
 use crate::history::search::Search;
-use crate::sharing::scenario_file;
 use crate::state::State;
 use crate::texts::captions::rule_key;
-use crate::texts::{Lang, Texts};
-use zebu_core::scenario::Text;
 
 impl State {
     /// Opens the run that a search has found, at its first command.
@@ -28,27 +25,5 @@ impl State {
         let rule = self.texts.t(&format!("check.{}", found.rule.name()));
         let (n, how) = (found.events.to_string(), self.texts.t(broken));
         self.notify("see.search.found", vec![("n", n), ("rule", rule), ("tried", tried), ("how", how)]);
-    }
-
-    pub(super) fn record(&mut self) {
-        if self.scenario.is_some() {
-            return self.notify("see.record.free", Vec::new());
-        }
-        let now = self.timeline.moment();
-        let Some(from) = self.view_options.recording.take() else {
-            self.view_options.recording = Some(now);
-            return;
-        };
-        let both = |key: &str| {
-            let text = |lang| Texts::load(lang).t(key);
-            Text { en: text(Lang::En), zh: text(Lang::Zh) }
-        };
-        let commands = self.timeline.commands();
-        let (title, note) = (both("see.record.title"), both("see.record.note"));
-        let scenario = scenario_file::scenario(&self.spec, commands, from, now, title, note);
-        match serde_json::to_string_pretty(&scenario) {
-            Ok(text) => self.file = Some(("my-run.json".into(), text)),
-            Err(e) => self.notify("see.file.wrong", vec![("what", e.to_string())]),
-        }
     }
 }

@@ -11,10 +11,11 @@ use crate::server_settings::new_world;
 use crate::sharing::address::{Route, SavedRun, Settings};
 use crate::sharing::export;
 use crate::sharing::run_text::{Bookmark, Run, RunError};
-use crate::state::{PendingRun, State, TimeState};
+use crate::state::{PendingRun, Return, State, TimeState};
 use crate::texts::captions;
 use std::rc::Rc;
-use zebu_core::scenario::Scenario;
+use std::time::Duration;
+use zebu_core::scenario::{self, Extras, Scenario};
 use zebu_core::sim::WorldSpec;
 
 use zebu_core::sim::trace::TraceRecord;
@@ -45,6 +46,7 @@ impl State {
     pub(super) fn time(&mut self, action: TimeAction) {
         match action {
             TimeAction::Until(goal) => self.until(goal),
+            TimeAction::Skip(seconds) => self.until(Goal::Passed(self.view.at + Duration::from_secs(seconds.into()))),
             TimeAction::Stop => self.stop_run(),
             TimeAction::Branch(id) => {
                 self.pause();
@@ -120,10 +122,10 @@ impl State {
 
     /// Starts to run to a goal; if it is near, it is reached at once.
     pub(super) fn until(&mut self, goal: Goal) {
-        self.start(PendingRun { run_until: RunUntil::new(goal, &self.timeline), digest: None });
+        self.start(PendingRun { run_until: RunUntil::new(goal, &self.timeline), digest: None, returns_to: None });
     }
 
-    fn start(&mut self, pending: PendingRun) {
+    pub(super) fn start(&mut self, pending: PendingRun) {
         self.pause();
         self.time.pending = Some(pending);
         self.travel(AT_ONCE);
@@ -161,6 +163,14 @@ impl State {
             RunResult::Reached(milestones) => self.time.stopped = Some((self.timeline.moment(), milestones)),
             RunResult::NotFound => self.notify("tt.toofar", Vec::new()),
             RunResult::Idle => self.notify("tt.rests", Vec::new()),
+        }
+        match pending.returns_to {
+            Some(Return::Moment(moment)) if moment > self.timeline.frontier() => {
+                return self.until(Goal::Moment(moment));
+            }
+            Some(Return::Moment(moment)) => self.timeline.seek(moment),
+            Some(Return::Instant(at)) => self.timeline.seek(self.timeline.history().moment_at(at)),
+            None => {}
         }
         self.arrived();
         if let Some(digest) = pending.digest
@@ -233,6 +243,7 @@ impl State {
             scenario: self.scenario.as_ref().map(|l| l.name.clone()),
             file: self.lesson().filter(|own| scenarios::lesson(&own.scenario.name).as_ref() != Some(own)),
             spec: self.spec.clone(),
+            extras: if self.scenario.is_some() { Extras::default() } else { self.extras.clone() },
             branches,
             current,
             moment: self.timeline.moment(),
@@ -249,7 +260,7 @@ impl State {
         let mut now = 0;
         loop {
             while let Some((_, command)) = commands.next_if(|(at, _)| *at == now) {
-                if driver.command(command).is_err() {
+                if !driver.repeat(command) {
                     return driver.trace();
                 }
             }
@@ -261,11 +272,9 @@ impl State {
     }
 
     pub(super) fn driver(&self) -> Driver {
-        match &self.scenario {
-            Some(scenario) => Driver::for_scenario(Scenario { world: self.spec.clone(), ..scenario.clone() })
-                .judged_by(self.new_referee()),
-            None => Driver::free(self.spec.clone()),
-        }
+        let Some(scenario) = &self.scenario else { return Driver::free_with(self.spec.clone(), &self.extras) };
+        let scenario = Scenario { world: self.spec.clone(), ..scenario.clone() };
+        Driver::playing(scenario::Player::with_extras(scenario, self.extras.clone())).judged_by(self.new_referee())
     }
 
     /// Opens the run of an address.
@@ -301,7 +310,7 @@ impl State {
             },
             None => None,
         };
-        self.begin(run.spec, scenario);
+        self.begin_with(run.spec, run.extras, scenario);
         self.view_options.take_places(&run.places);
         self.pause();
         self.timeline = Timeline::with_branches(self.driver(), run.branches, run.current);
@@ -311,8 +320,11 @@ impl State {
         self.player.set_speed(speed);
         let page = |b: Bookmark| Bookmark { line: b.line.saturating_add(1), ..b };
         self.time.bookmarks = run.bookmarks.into_iter().map(page).collect();
-        let run_until = RunUntil::new(Goal::Moment(run.moment), &self.timeline);
-        self.start(PendingRun { run_until, digest: run.digest });
+
+        let returns_to = self.deployment().map(|_| Return::Moment(run.moment));
+        let end = if returns_to.is_some() { self.timeline.end() } else { run.moment };
+        let run_until = RunUntil::new(Goal::Moment(end), &self.timeline);
+        self.start(PendingRun { run_until, digest: run.digest, returns_to });
     }
 
     /// Reports an error in a link or file. For a run of another version, it opens the closest match.

@@ -4,6 +4,7 @@ use crate::compare;
 use crate::sim::command::Command;
 use crate::sim::fault::{ActiveFaults, Upcoming};
 use crate::sim::label::Labels;
+use crate::sim::timed_fault::{FaultCommand, TimedFaultError};
 use crate::sim::trace::TraceRecord;
 use crate::sim::view::{Flight, WorldView};
 use crate::sim::{self, CommandError, Stepped, WorldSpec};
@@ -38,6 +39,18 @@ impl AnyWorld {
         match compare::World::new(spec.clone()) {
             Some(world) => AnyWorld::Compared(Box::new(world)),
             None => AnyWorld::ZooKeeper(Box::new(sim::World::new(spec))),
+        }
+    }
+
+    /// Schedules or ends a timed fault.
+    ///
+    /// # Errors
+    /// Why it was refused; the world is then as it was.
+    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
+        let AnyWorld::ZooKeeper(world) = self else { return Err(TimedFaultError::OtherProtocol) };
+        match command {
+            FaultCommand::Inject(fault) => world.inject(fault),
+            FaultCommand::EndFault(index) => world.end_timed_fault(*index),
         }
     }
 

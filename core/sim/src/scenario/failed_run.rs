@@ -77,7 +77,12 @@ impl FailedRun {
     /// The run of a scenario up to its first failed step or unexpected violation; `None` if it passes. The lab knows a
     /// bundled scenario by its name.
     pub fn of_scenario(scenario: &Scenario, is_bundled: bool) -> Option<FailedRun> {
-        let (mut player, mut step) = (Player::new(scenario.clone()), 0);
+        FailedRun::of_player(&Player::new(scenario.clone()), is_bundled)
+    }
+
+    /// Like [`FailedRun::of_scenario`], for a player at its beginning. The JSON lacks the player's extras.
+    pub fn of_player(start: &Player, is_bundled: bool) -> Option<FailedRun> {
+        let (scenario, mut player, mut step) = (start.scenario(), start.clone(), 0);
         let may_violate = scenario.breaks_a_rule();
         while may_violate || player.world().violated().is_none() {
             step += 1;
@@ -88,7 +93,7 @@ impl FailedRun {
             }
         }
         let run = FailedRun::new(scenario.world.clone(), step, |mut moment| {
-            let mut player = Player::new(scenario.clone());
+            let mut player = start.clone();
             while moment > 0 && player.advance().is_ok() {
                 player.trace();
                 moment -= 1;

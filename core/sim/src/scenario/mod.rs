@@ -2,6 +2,7 @@
 //! native test.
 
 mod condition;
+mod extras;
 pub mod failed_run;
 mod fault;
 mod player;
@@ -10,6 +11,7 @@ mod renamed;
 mod teaching;
 
 pub use condition::Condition;
+pub use extras::Extras;
 pub use fault::{FaultAction, MessageChoice};
 pub use player::{Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};

@@ -1,7 +1,7 @@
 //! Runs a scenario, one event or one step at a time.
 
 use crate::compare::AnyWorld;
-use crate::scenario::{Action, Scenario, Selector, StepAction};
+use crate::scenario::{Action, Extras, Scenario, Selector, StepAction};
 use crate::sim::Stepped;
 use crate::sim::command::Command;
 use crate::sim::trace::{TraceEvent, TraceRecord};
@@ -113,6 +113,7 @@ impl Facts {
 #[derive(Clone)]
 pub struct Player {
     scenario: Scenario,
+    extras: Extras,
     world: AnyWorld,
     position: usize,
     /// When the current step began, if it has.
@@ -127,9 +128,14 @@ pub struct Player {
 impl Player {
     /// Starts at the beginning of the scenario.
     pub fn new(scenario: Scenario) -> Player {
+        Player::with_extras(scenario, Extras::default())
+    }
+
+    /// Like [`Player::new`], for a scenario with a deployment or timed faults.
+    pub fn with_extras(scenario: Scenario, extras: Extras) -> Player {
         let mut spec = scenario.world.clone();
         spec.trace = true;
-        let mut world = AnyWorld::new(spec);
+        let mut world = extras.world(spec);
         if let AnyWorld::ZooKeeper(world) = &mut world
             && scenario.has_operator()
         {
@@ -139,6 +145,7 @@ impl Player {
         Player {
             world,
             scenario,
+            extras,
             position: 0,
             began: None,
             events: 0,
@@ -151,6 +158,11 @@ impl Player {
     /// The scenario.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
+    }
+
+    /// What the scenario has besides.
+    pub fn extras(&self) -> &Extras {
+        &self.extras
     }
 
     /// The world.
@@ -227,7 +239,10 @@ impl Player {
                 }
                 None => return Err(self.error("the simulation has no more events".into())),
             },
-            StepAction::Events(_) => None,
+            StepAction::Events(_) => {
+                self.give_fault_command()?;
+                None
+            }
             StepAction::ExactCommand(command) => {
                 self.world.command(command).map_err(|e| self.error(e.to_string()))?;
                 None
@@ -256,6 +271,12 @@ impl Player {
     pub fn run_to_end(&mut self) -> Result<(), ScenarioError> {
         while self.advance()? != Progress::Finished {}
         Ok(())
+    }
+
+    fn give_fault_command(&mut self) -> Result<(), ScenarioError> {
+        let Some(command) = self.extras.fault_step(self.position) else { return Ok(()) };
+        let result = self.world.fault_command(command);
+        result.map_err(|error| ScenarioError { what: command.to_string(), ..self.error(error.to_string()) })
     }
 
     /// Executes an event that is due up to `end`; `None` if no event is due.

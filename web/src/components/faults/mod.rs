@@ -2,6 +2,9 @@
 //! faults.
 
 pub mod links;
+mod number_field;
+pub mod timed;
+mod timed_form;
 
 use crate::action::{Action, Target};
 use crate::components::context::{Lab, use_lab};
@@ -59,12 +62,17 @@ fn button(label: String, fault: Fault) -> Html {
 #[component]
 pub fn Faults(props: &Props) -> Html {
     let Props { selected, .. } = props;
-    let t = &use_lab().texts;
+    let lab = use_lab();
+    let t = &lab.texts;
     html! {
         <section class="faults-pane" aria-labelledby="faults-title" data-testid="faults">
             <h2 id="faults-title">{ t.t("fl.title") }</h2>
             { state(t, props) }
-            <details><summary>{ t.fill("fl.server", &[("id", selected)]) }</summary>{ server(t, props) }</details>
+            <details>
+                <summary>{ t.fill("fl.server", &[("id", selected)]) }</summary>
+                { slow_disk(&lab, *selected) }
+                { server(t, props) }
+            </details>
             <details><summary>{ t.t("fl.messages") }</summary>{ messages(t, props) }</details>
             <details><summary>{ t.t("fl.next") }</summary><RuleForm servers={props.servers.clone()}/></details>
             <details><summary>{ t.t("fl.chaos") }</summary><ChaosForm running={props.active_faults.random_seed}/></details>
@@ -129,19 +137,24 @@ fn state(t: &Texts, props: &Props) -> Html {
     }
 }
 
+/// Unlike a timed fault, this works in every protocol.
+fn slow_disk(lab: &Lab, server: ServerId) -> Html {
+    let action = Callback::from(move |millis| Action::Command(Command::DiskDelay { server, millis }));
+    number_field::SYNC.form(lab, lab.texts.t("fl.disk.slow"), action)
+}
+
 fn server(t: &Texts, props: &Props) -> Html {
     let Props { servers, selected, active_faults, .. } = props;
     let server = *selected;
     let state = active_faults.servers.iter().find(|s| s.server == server);
     let (slow, full) = (state.is_some_and(|s| s.disk_ms > 0), state.is_some_and(|s| s.full));
     let label = |key: &str| t.t(key);
-    let slow_label = if slow { label("fl.disk.normal") } else { label("fl.disk.slow") };
-    let slow_action = Action::Command(Command::DiskDelay { server, millis: if slow { 0 } else { 300 } });
+    let normal_disk = Action::Command(Command::DiskDelay { server, millis: 0 });
     let full_label = if full { label("fl.disk.room") } else { label("fl.disk.full") };
     let timer = |act| Fault::Timer { server, act };
     html! {
         <div class="fault-buttons">
-            <Button class="small" label={slow_label} action={slow_action}/>
+            if slow { <Button class="small" label={label("fl.disk.normal")} action={normal_disk}/> }
             { button(label("fl.disk.tail"), Fault::LoseTail { server }) }
             { button(full_label, Fault::DiskFull { server, full: !full }) }
             <Button class="small" label={label("fl.disk.fail")} action={Action::Command(Command::DiskFail { server })}/>

@@ -1,4 +1,4 @@
-//! The menu of a server, client, link or message in a picture.
+//! The menu of a server, site, client, link or message in a picture.
 
 use crate::action::{Action, Panel, Target};
 use crate::components::context::{Lab, use_lab};
@@ -8,13 +8,14 @@ use crate::components::{Button, icons, power};
 use crate::pictures::servers::gestures::move_to;
 use crate::pictures::servers::islands;
 use crate::scene::space::Point;
-use crate::texts::Texts;
+use crate::texts::{Texts, capital, failures};
 use std::rc::Rc;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, SvgElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, DiskDamage};
+use zebu_core::sim::deployment::Location;
 use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::view::{ClientView, DisplayState, ServerView, WorldView};
 
@@ -41,6 +42,10 @@ pub struct Props {
     pub home: Option<ServerId>,
     /// The name that a new client gets.
     pub free_client: ClientId,
+    /// The target, if it is a site.
+    pub site: Option<Location>,
+    /// The part about timed faults.
+    pub timed_faults: Html,
     /// What a puzzle offers in place of the usual content.
     pub puzzle_moves: Option<Html>,
 }
@@ -60,6 +65,7 @@ pub fn Menu(props: &Props) -> Html {
             }
             None => return html! {},
         },
+        Target::Site(_) => html! {},
         Target::Client(id) => client_menu(t, *id, props),
         Target::Link(a, b) => html! {
             <>
@@ -73,12 +79,13 @@ pub fn Menu(props: &Props) -> Html {
         },
     };
     html! {
-        <div class="menu" role="group" style={position(*at, *size)} ref={node} aria-label={title(t, view, *target)}>
+        <div class="menu" role="group" style={position(*at, *size)} ref={node} aria-label={title(t, props)}>
             <p class="menu-title">
-                { title(t, view, *target) }
+                { title(t, props) }
                 <Button class="icon-only tiny ghost" label={t.t("do.close")} action={Action::Menu(None)}>{ icons::close() }</Button>
             </p>
             { props.puzzle_moves.clone().unwrap_or(inside) }
+            { props.timed_faults.clone() }
         </div>
     }
 }
@@ -101,7 +108,7 @@ fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
     let opener = menu.as_ref().and_then(|menu| menu.owner_document()?.active_element());
     // After a click, Space should still pause the run instead of opening the menu again.
     let opener = opener.filter(|opener| opener.matches(":focus-visible") == Ok(true));
-    focus(menu.and_then(|menu| menu.query_selector(":not(.menu-title) > button").ok()?));
+    focus(menu.and_then(|menu| menu.query_selector(":not(.menu-title) > button, .timed-form select").ok()?));
     move || focus(opener)
 }
 
@@ -164,8 +171,9 @@ fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Ht
     islands::of(view).into_iter().filter(|island| *island != [server]).map(button).collect()
 }
 
-fn title(t: &Texts, view: &WorldView, target: Target) -> String {
-    match target {
+fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
+    match *target {
+        Target::Site(_) => site.as_ref().map(|site| capital(&failures::location(t, site))).unwrap_or_default(),
         Target::Server(id) => t.fill("tab.inspect", &[("id", &id)]),
         Target::Client(id) => t.fill("request.client", &[("id", &id)]),
         Target::Link(a, b) => format!("{a}–{b}"),

@@ -5,12 +5,14 @@ use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch, icons};
 use crate::drawing::point;
 use crate::history::branches::BranchView;
+use crate::history::intervention::Intervention;
 use crate::history::milestones::Milestone;
 use crate::history::run_until::Goal;
 use crate::scene::epoch_class;
 use crate::sharing::run_text::Bookmark;
 use crate::texts::Texts;
 use crate::texts::captions;
+use crate::texts::failures;
 use crate::texts::next_event;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -24,7 +26,11 @@ fn branch_words(t: &Texts, line: &BranchView) -> String {
     if line.parent.is_none() {
         return t.t("tt.line.first");
     }
-    let Some(command) = &line.what else { return t.t("tt.line.undone") };
+    let command = match &line.what {
+        Some(Intervention::Plain(command)) => command,
+        Some(Intervention::Timed(command)) => return failures::command(t, command),
+        None => return t.t("tt.line.undone"),
+    };
     let event = TraceEvent::Command { command: command.clone() };
     captions::caption(t, &event, 0).map_or_else(|| command.to_string(), |c| c.text)
 }

@@ -3,6 +3,7 @@
 //! screen, and quiet time is skipped. In lessons, [`pace`](crate::history::playback::pace) knows more about it.
 
 use crate::history::importance::{Importance, importance};
+use crate::history::load::has_load;
 use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET, reading_of_event};
 use crate::history::playback::puzzle;
 use crate::history::timeline::{StepResult, Timeline};
@@ -14,6 +15,9 @@ const LOOK_AHEAD: usize = 8;
 
 /// Playback time in which the playhead catches up after a single step.
 const CATCH_UP: f64 = 0.28;
+
+/// Under load, a run plays in real time, and waits at an event for this share of the usual time.
+const HOLD_UNDER_LOAD: f64 = 0.3;
 
 /// The slowest speed, as a power of two.
 pub const SLOWEST: i8 = -6;
@@ -306,6 +310,11 @@ impl Player {
             let to = way.at.max(from);
             return Some(Gap { from, to, still: way.still, show: way.glide, gone: 0.0, idle: way.idle });
         }
+        if has_load(world) {
+            let (still, show) = (self.held * HOLD_UNDER_LOAD, (to - from) / 1e6);
+            return Some(Gap { from, to, still, show, gone: 0.0, idle: false });
+        }
+
         let flow = if timeline.is_busy() { scaled.min(LONGEST) } else { (scaled * 0.4).min(QUIET) };
         if !timeline.is_busy() && scaled > QUIET * 2.0 {
             self.skipped += (to - from) as u64;

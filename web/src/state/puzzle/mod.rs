@@ -55,7 +55,7 @@ impl State {
             Target::Server(server) => moves::of_server(&self.view, server),
             Target::Link(one, other) => vec![moves::of_link(&self.view, one, other)],
             Target::Client(client) => moves::of_client(&self.view, client, puzzle),
-            Target::Message(_) => Vec::new(),
+            Target::Message(_) | Target::Site(_) => Vec::new(),
         };
         commands.retain(|command| referee.refusal(command).is_none());
         Some(commands)

@@ -52,6 +52,16 @@ pub enum Failure {
     Reconnect { clients: u32 },
 }
 
+/// Changes the timed faults of a world.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultCommand {
+    /// Schedules a fault.
+    Inject(TimedFault),
+    /// Ends or cancels the fault with this index in [`World::timed_faults`](crate::sim::World::timed_faults).
+    EndFault(usize),
+}
+
 /// Why a timed fault was refused. The world stays as it was.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TimedFaultError {
@@ -67,6 +77,10 @@ pub enum TimedFaultError {
     TooMany(usize),
     /// The world has no deployment.
     NoDeployment,
+    /// No fault has this index.
+    NotScheduled(usize),
+    /// The world runs another protocol than ZooKeeper's.
+    OtherProtocol,
 }
 
 impl From<Failure> for TimedFault {
@@ -135,6 +149,15 @@ impl fmt::Display for TimedFault {
     }
 }
 
+impl fmt::Display for FaultCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Inject(fault) => fault.fmt(f),
+            Self::EndFault(index) => write!(f, "end fault {index}"),
+        }
+    }
+}
+
 impl fmt::Display for TimedFaultError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -145,6 +168,8 @@ impl fmt::Display for TimedFaultError {
                 write!(f, "{field} must be from {} to {}", allowed.start(), allowed.end())
             }
             Self::TooMany(count) => write!(f, "{count} faults are scheduled already; repair some first"),
+            Self::NotScheduled(index) => write!(f, "there is no fault {index}; count those that remain, from 0"),
+            Self::OtherProtocol => f.write_str("timed faults need ZooKeeper's protocol"),
             Self::NoDeployment => f.write_str("this fault needs the clients of a deployment"),
         }
     }

@@ -4,7 +4,8 @@
 
 mod description;
 mod impairment;
+mod parts;
 mod schedule;
 
-pub use description::{Failure, TimedFault, TimedFaultError};
+pub use description::{Failure, FaultCommand, TimedFault, TimedFaultError};
 pub use schedule::ScheduledFault;

@@ -71,6 +71,17 @@ impl World {
         Ok(())
     }
 
+    pub(crate) fn end_timed_fault(&mut self, index: usize) -> Result<(), TimedFaultError> {
+        if index >= self.timed_faults.len() {
+            return Err(TimedFaultError::NotScheduled(index));
+        }
+
+        let before = self.impairments();
+        self.timed_faults.remove(index);
+        self.end_impairments(&before);
+        Ok(())
+    }
+
     /// The timed faults that have not ended, in the order of injection.
     pub fn timed_faults(&self) -> &[ScheduledFault] {
         &self.timed_faults

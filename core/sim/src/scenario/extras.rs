@@ -1,0 +1,53 @@
+//! The parts of a run that [`Scenario`](super::Scenario) and [`WorldSpec`] have no field for.
+
+use crate::compare::AnyWorld;
+use crate::sim::deployment::{Deployment, DeploymentError};
+use crate::sim::timed_fault::FaultCommand;
+use crate::sim::{World, WorldSpec};
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+/// What determines a run besides its options and its steps.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Extras {
+    /// It is valid.
+    deployment: Option<Arc<Deployment>>,
+    /// The steps about timed faults, by rising index. The scenario has a step of 0 events in the place of each.
+    pub fault_steps: Vec<(usize, FaultCommand)>,
+}
+
+impl Extras {
+    /// Those of a run of a deployment.
+    ///
+    /// # Errors
+    /// Like [`Deployment::validate`].
+    pub fn deployed(deployment: Deployment) -> Result<Extras, DeploymentError> {
+        deployment.validate()?;
+        Ok(Extras { deployment: Some(Arc::new(deployment)), ..Extras::default() })
+    }
+
+    /// The deployment that runs.
+    pub fn deployment(&self) -> Option<&Deployment> {
+        self.deployment.as_deref()
+    }
+
+    /// What the step with this index does, if it is about a timed fault.
+    pub fn fault_step(&self, index: usize) -> Option<&FaultCommand> {
+        let found = self.fault_steps.binary_search_by_key(&index, |(step, _)| *step).ok()?;
+        Some(&self.fault_steps[found].1)
+    }
+
+    /// The options in effect. A deployment decides all but the seed, the broken rule and the trace.
+    pub fn spec(&self, spec: WorldSpec) -> WorldSpec {
+        let Some(deployment) = self.deployment() else { return spec };
+        WorldSpec { broken: spec.broken, trace: spec.trace, ..deployment.world_spec(spec.seed) }
+    }
+
+    /// The world at time 0.
+    pub fn world(&self, spec: WorldSpec) -> AnyWorld {
+        let Some(deployment) = self.deployment() else { return AnyWorld::new(spec) };
+        let world = World::deployed(deployment, self.spec(spec)).expect("the deployment was validated");
+        AnyWorld::ZooKeeper(Box::new(world))
+    }
+}
