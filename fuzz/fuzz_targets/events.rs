@@ -12,7 +12,8 @@ fuzz_target!(|bytes: &[u8]| {
         while let Ok(Some((record, _))) = decoder.next_record() {
             let Record::Step(step) = record else { continue };
             assert_round_trip(&step);
-            mirror.apply(&step);
+            let step = step.with(decoder.take_settings());
+            mirror.apply_extended(&step);
             for item in &step.items {
                 flights.apply(step.at, step.server, item);
             }

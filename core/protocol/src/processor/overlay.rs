@@ -4,9 +4,10 @@
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::id::{SessionId, Zxid};
 use crate::tree::node::{self, NodeKind};
-use crate::tree::{Node, Tree, digest};
+use crate::tree::{Node, Tree, digest, path};
 use crate::wire::record::Acl;
 use crate::wire::snapshot_body::StatPersisted;
+use crate::wire::txn::{Txn, TxnBody};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -312,6 +313,34 @@ impl<'a> Draft<'a> {
     /// The digest that the tree will have.
     pub fn digest(&self) -> i64 {
         self.digest
+    }
+
+    /// Applies `txn` to `future`, which has all earlier transactions, and keeps the changes that this makes.
+    pub fn adopt(mut self, txn: &Txn, future: &mut Tree) {
+        let session = txn.header.session;
+        let changed = self.paths_of(session, &txn.body);
+        future.apply(txn);
+
+        for path in changed.iter().flat_map(|znode| path::with_ancestors(znode).take(2)) {
+            self.put(path, future.get(path).map(|node| ChangeRecord::of(future, node)), 0);
+        }
+        self.set_session(session, future.sessions().contains_key(&session));
+        self.digest = future.digest();
+        self.keep();
+    }
+
+    fn paths_of(&self, session: SessionId, body: &TxnBody) -> Vec<Arc<str>> {
+        match body {
+            TxnBody::Create { path, .. }
+            | TxnBody::CreateContainer { path, .. }
+            | TxnBody::CreateTtl { path, .. }
+            | TxnBody::Delete { path, .. }
+            | TxnBody::SetData { path, .. }
+            | TxnBody::SetAcl { path, .. } => Vec::from([path.as_str().into()]),
+            TxnBody::Multi { txns } => txns.iter().flat_map(|body| self.paths_of(session, body)).collect(),
+            TxnBody::CloseSession { .. } => self.ephemerals_of(session),
+            TxnBody::Check { .. } | TxnBody::CreateSession { .. } | TxnBody::Error { .. } => Vec::new(),
+        }
     }
 
     /// Keeps the changes until the tree has them. Returns the digest.

@@ -112,6 +112,14 @@ impl Prep {
         self
     }
 
+    /// Takes over transactions in flight that were prepared elsewhere. It copies the tree, so it is for simulations.
+    pub(crate) fn adopt(&mut self, tree: &Tree, txns: impl Iterator<Item = Txn>) {
+        let mut future = tree.clone();
+        for txn in txns {
+            Draft::begin(&mut self.overlay, tree, txn.header.zxid, txn.header.time_ms).adopt(&txn, &mut future);
+        }
+    }
+
     /// Takes the latest exceeded quota, if there is one.
     pub fn take_over_quota(&mut self) -> Option<OverQuota> {
         self.exceeded.take()

@@ -39,7 +39,9 @@ use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
 use crate::tree::replay::Volume;
 use crate::tree::{Counter, Tree};
+use crate::wire::txn::Txn;
 use crate::zab::history::{Entry, History};
+use crate::zab::resume::Resumption;
 use crate::zab::{Peer, Role};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -121,19 +123,47 @@ impl<R: ReadStore> Server<R> {
         now: Now,
         fx: &mut Effects,
     ) -> Server<R> {
+        let mut server = Server::load(config, seed, recovered, store, now);
+        let Server { peer, service, store, .. } = &mut server;
+        peer.begin(lineage, now, fx, &mut ServiceStateMachine { service, store, now });
+        server.finish_step(now, fx);
+        server
+    }
+
+    /// Starts in the middle of the current epoch, without an election. This is only safe in a simulation.
+    #[doc(hidden)]
+    pub fn resume(
+        config: Config,
+        seed: u64,
+        recovered: Recovered,
+        from: &Resumption,
+        store: R,
+        now: Now,
+        fx: &mut Effects,
+    ) -> Server<R> {
+        let mut server = Server::load(config, seed, recovered, store, now);
+        let Server { peer, service, store, .. } = &mut server;
+        peer.resume(from, now, fx, &mut ServiceStateMachine { service, store, now });
+        server.finish_step(now, fx);
+
+        let history = &server.peer.state().history;
+        if let Some(lead) = server.service.lead.as_mut().filter(|_| history.next_uncommitted().is_some()) {
+            // A transaction that can't be decoded halts the server when it is committed.
+            let txns = history.after(history.committed()).map_while(|entry| Txn::decode(entry.txn.clone()).ok());
+            server.store.read(|state| lead.prep.adopt(&state.tree, txns));
+        }
+        server
+    }
+
+    fn load(config: Config, seed: u64, recovered: Recovered, mut store: R, now: Now) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
-        let mut store = store;
         let mut service = Service::new(&config, seed, now);
         service.local.is_state_unconfirmed = accepted > current || integrity.is_incomplete();
         service.count_replayed(replayed);
         let history = History::new(snapshot, entries);
-        let mut state_machine = ServiceStateMachine { service: &mut service, store: &mut store, now };
-        state_machine.replace(tree);
-        let mut peer = Peer::new(config, (accepted, current), history, integrity);
-        peer.begin(lineage, now, fx, &mut state_machine);
-        let mut server = Server { peer, service, store, last_step: now.mono, halted: false };
-        server.finish_step(now, fx);
-        server
+        ServiceStateMachine { service: &mut service, store: &mut store, now }.replace(tree);
+        let peer = Peer::new(config, (accepted, current), history, integrity);
+        Server { peer, service, store, last_step: now.mono, halted: false }
     }
 
     /// Tells the server that the driver supports [`Effect::SendHistory`], and which snapshot is the newest on disk. To

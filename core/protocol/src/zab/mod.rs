@@ -27,6 +27,8 @@ mod own_lineage;
 mod peers;
 mod reconfig;
 mod renamed;
+#[doc(hidden)]
+pub mod resume;
 mod role_change;
 mod split_election;
 mod state;

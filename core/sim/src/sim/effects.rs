@@ -23,10 +23,16 @@ use zebu_protocol::rng::Rng;
 use zebu_protocol::server::{Recovered, Server, Unshared};
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::peer::PeerMsg;
+use zebu_protocol::zab::resume::Resumption;
 
 impl World {
     /// Starts a server from its disk.
     pub(super) fn start(&mut self, index: usize) {
+        self.start_or_resume(index, None);
+    }
+
+    /// With a `resumption`, the server continues in the role that a real one had.
+    pub(super) fn start_or_resume(&mut self, index: usize, resumption: Option<&Resumption>) {
         let config = self.config_of(index);
         let recovered = match self.read_damaged_disk(index).and_then(|integrity| self.recover(index, integrity)) {
             Ok(recovered) => recovered,
@@ -49,14 +55,18 @@ impl World {
             last: recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid),
             replayed: recovered.entries.len(),
         });
-        self.record(|| TraceEvent::Started { server });
+        if resumption.is_none() {
+            self.record(|| TraceEvent::Started { server });
+        }
         self.net.topology.powered_off.remove(&server);
         self.net.refuse_old(self.now, Place::Server(server), &mut self.queue);
         let mut fx = core::mem::take(&mut self.fx);
         let snapshot = recovered.snapshot;
         let lineage = self.stored_lineage(index);
-        let mut started =
-            Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, &mut fx);
+        let mut started = match resumption {
+            Some(from) => Server::resume(config, seed, recovered, from, Unshared::default(), now, &mut fx),
+            None => Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, &mut fx),
+        };
         if self.spec.history_from_disk {
             started.offer_disk(snapshot);
             started.offer_snapshot_streams();
@@ -69,10 +79,10 @@ impl World {
     }
 
     /// Servers have a lineage in a sweep, in a deployment and in a world with an operator. Saved runs of other worlds
-    /// must repeat exactly.
+    /// must repeat exactly. The filtered trees of real servers would look like those of different ensembles.
     fn stored_lineage(&self, index: usize) -> Option<Lineage> {
         let is_sweep = self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare);
-        (is_sweep || self.has_operator || self.deployed.is_some())
+        (is_sweep || self.has_operator || (self.deployed.is_some() && self.origin.is_none()))
             .then(|| self.processes[index].disk.media.lineage.clone())
     }
 

@@ -3,7 +3,8 @@
 use super::codec::{Codec, convert, enums, structs};
 use super::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
 use crate::sim::command::ClientId;
-use crate::sim::origin::{Origin, OriginServer};
+use crate::sim::deployment::Timeouts;
+use crate::sim::origin::{Origin, OriginServer, Settings};
 use crate::sim::view::{ClientView, TranscriptEntry};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -44,6 +45,11 @@ structs! {
     TranscriptEntry { line, answer, failed, event }
     Origin { servers, tick_ms, init_limit, sync_limit }
     OriginServer { id, kind, accepted, current, snapshot, body, entries, is_down }
+    Settings { members, timeouts, copied }
+    Timeouts {
+        tick_ms, init_limit, sync_limit, min_session_ms, max_session_ms, connect_ms, min_notification_ms,
+        max_notification_ms, observer_wait_ms
+    }
 }
 
 enums! {

@@ -1,8 +1,10 @@
 //! The framing of a stream: a signature, a version, and records with their lengths.
+//!
+//! A record may end with [`Settings`]. Older readers ignore what follows the fields that they know.
 
 use super::codec::Codec;
-use super::record::{Header, Record, Step};
-use crate::sim::origin::Origin;
+use super::record::{ExtendedStep, Header, Record, Step};
+use crate::sim::origin::{Origin, Settings};
 use alloc::vec::Vec;
 use bytes::{Buf as _, Bytes, BytesMut};
 use core::fmt;
@@ -19,10 +21,13 @@ pub fn begin() -> Vec<u8> {
     out
 }
 
-fn put_record(tag: u8, value: &impl Codec, out: &mut Vec<u8>) {
+fn put_record(tag: u8, value: &impl Codec, settings: Option<&Settings>, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&[0, 0, 0, 0, tag]);
     value.put(out);
+    if let Some(settings) = settings {
+        settings.put(out);
+    }
     let length = u32::try_from(out.len() - start - 4).unwrap_or(u32::MAX);
     out[start..start + 4].copy_from_slice(&length.to_be_bytes());
 }
@@ -30,21 +35,33 @@ fn put_record(tag: u8, value: &impl Codec, out: &mut Vec<u8>) {
 impl Header {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(0, self, out);
+        put_record(0, self, None, out);
     }
 }
 
 impl Step {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(1, self, out);
+        put_record(1, self, None, out);
+    }
+}
+
+impl ExtendedStep {
+    /// Appends it to a stream.
+    pub fn encode(&self, out: &mut Vec<u8>) {
+        put_record(1, &self.step, self.settings.as_deref(), out);
     }
 }
 
 impl Origin {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(2, self, out);
+        put_record(2, self, None, out);
+    }
+
+    /// Appends it to a stream, with the settings of its ensemble.
+    pub fn encode_with(&self, settings: &Settings, out: &mut Vec<u8>) {
+        put_record(2, self, Some(settings), out);
     }
 }
 
@@ -77,6 +94,7 @@ pub struct Decoder {
     buffer: BytesMut,
     version: Option<u8>,
     skipped: usize,
+    settings: Option<Settings>,
 }
 
 impl Decoder {
@@ -108,7 +126,9 @@ impl Decoder {
             }
             let Some(bytes) = rest.get(..length) else { break };
 
-            let record = <Record as Codec>::take(&mut Bytes::copy_from_slice(bytes));
+            let mut fields = Bytes::copy_from_slice(bytes);
+            let record = <Record as Codec>::take(&mut fields);
+            self.settings = <Settings as Codec>::take(&mut fields);
             self.buffer.advance(4 + length);
             match record {
                 Some(record) => return Ok(Some((record, length))),
@@ -116,6 +136,11 @@ impl Decoder {
             }
         }
         Ok(None)
+    }
+
+    /// The settings at the end of the record that [`Decoder::next_record`] has just returned.
+    pub fn take_settings(&mut self) -> Option<Settings> {
+        self.settings.take()
     }
 
     /// The stream's version, if it differs from [`VERSION`].
@@ -154,6 +179,23 @@ mod tests {
         let mut out = begin();
         step().encode(&mut out);
         assert_eq!(out, SAVED);
+    }
+
+    #[test]
+    fn settings_follow_the_fields_that_older_readers_know() {
+        let settings = Settings { members: Some("server.2=a:1:2".into()), ..Settings::default() };
+        let mut bytes = begin();
+        step().with(Some(settings.clone())).encode(&mut bytes);
+        step().encode(&mut bytes);
+        let fields = begin().len() + 4;
+        assert!(bytes[fields..].starts_with(&SAVED[fields..]));
+
+        let mut decoder = Decoder::default();
+        decoder.push(&bytes);
+        for expected in [Some(settings), None] {
+            assert!(matches!(decoder.next_record(), Ok(Some((Record::Step(read), _))) if read == step()));
+            assert_eq!(decoder.take_settings(), expected);
+        }
     }
 
     #[test]

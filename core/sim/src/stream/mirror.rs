@@ -1,8 +1,9 @@
 //! The state of a real ensemble, as far as its streams have reported it. The znodes follow from the reported
 //! transactions, by the same code that applies them in a server.
 
-use super::record::{Item, ServerState, Step, Summary, Traffic};
-use crate::sim::origin::{Origin, OriginServer};
+use super::links::Links;
+use super::record::{ExtendedStep, Item, Message, ServerState, Step, Summary, Traffic};
+use crate::sim::origin::{Origin, OriginServer, Settings};
 use crate::sim::view::ClientView;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -11,7 +12,7 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use zebu_protocol::config::MemberKind;
+use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
@@ -45,7 +46,9 @@ pub struct MirroredServer {
     pub traffic: Traffic,
     /// Its znodes. Copies of the mirror share them until they change.
     pub tree: Arc<Tree>,
-    applied: Zxid,
+    pub(super) applied: Zxid,
+    /// The latest time of a sync. Unlike `traffic`, it stays when the server stops.
+    pub(super) sync_us: Option<u64>,
     pub(super) base: Zxid,
     pub(super) log: Arc<VecDeque<(Zxid, Bytes)>>,
 }
@@ -62,6 +65,9 @@ pub struct Mirror {
     pub(super) clients: Vec<ClientView>,
     /// The settings of the latest state, without znodes and log.
     pub(super) settings: ServerState,
+    /// Those that came with it.
+    pub(super) extended_settings: Settings,
+    pub(super) links: Links,
 }
 
 impl Mirror {
@@ -79,6 +85,22 @@ impl Mirror {
             self.servers.insert(index, MirroredServer::new(id));
         }
         self.servers.get_mut(index)
+    }
+
+    /// The members with their hosts, groups and weights, if the servers report them.
+    pub fn ensemble(&self) -> Option<Ensemble> {
+        Ensemble::parse(self.extended_settings.members.as_ref()?).ok()
+    }
+
+    /// Takes note of a step and its settings.
+    pub fn apply_extended(&mut self, step: &ExtendedStep) {
+        let is_latest = |item: &Item| matches!(item, Item::State(state) if state.applied >= self.settings.applied);
+        if let Some(settings) = &step.settings
+            && (self.extended_settings.members.is_none() || step.items.iter().any(is_latest))
+        {
+            self.extended_settings.clone_from(settings);
+        }
+        self.apply(step);
     }
 
     /// Takes note of a step.
@@ -104,8 +126,12 @@ impl Mirror {
                     None if self.clients.len() < MOST => self.clients.push((**client).clone()),
                     None => {}
                 },
+                Item::Sent(message) if self.server(message.peer).is_some_and(|peer| peer.would_report(message)) => {
+                    self.links.expect(step.at, step.server, message.peer);
+                }
                 _ => {}
             }
+            self.links.apply(step.at, step.server, item);
             if let Some(server) = self.server_or_new(step.server) {
                 server.apply(step.at, item);
             }
@@ -146,11 +172,21 @@ impl Mirror {
         steps
     }
 
+    /// Like [`Mirror::as_steps`], with the settings.
+    pub fn as_extended_steps(&self) -> impl Iterator<Item = ExtendedStep> {
+        let mut settings = Some(self.extended_settings.clone());
+        self.as_steps().into_iter().map(move |step| step.with(settings.take()))
+    }
+
     /// The state from which a simulation can start. A member that never reported gets a copy of another one's data.
     /// It is down, and so is a silent one.
     /// `None` if no server has reported.
     pub fn origin(&self) -> Option<Origin> {
-        let reported = self.servers.iter().find(|server| server.summary.is_some())?;
+        self.origin_with(self.servers.iter().find(|server| server.summary.is_some())?)
+    }
+
+    /// The members that never reported get the data of `reported`.
+    pub(super) fn origin_with(&self, reported: &MirroredServer) -> Option<Origin> {
         let mut servers = Vec::new();
         for (id, kind) in &self.settings.members {
             let server = self.server(*id).filter(|server| server.summary.is_some()).unwrap_or(reported);
@@ -177,6 +213,11 @@ impl MirroredServer {
         !self.is_summarising && self.summary.as_ref().is_none_or(|(_, summary)| summary.znodes == self.tree.len())
     }
 
+    /// Whether the arrival of this message would be in its stream.
+    fn would_report(&self, message: &Message) -> bool {
+        self.is_running && !self.is_paused && (!self.is_summarising || message.kind == "VOTE")
+    }
+
     fn new(id: ServerId) -> MirroredServer {
         MirroredServer {
             id,
@@ -188,6 +229,7 @@ impl MirroredServer {
             traffic: Traffic::default(),
             tree: Arc::default(),
             applied: Zxid::ZERO,
+            sync_us: None,
             base: Zxid::ZERO,
             log: Arc::default(),
         }
@@ -227,7 +269,10 @@ impl MirroredServer {
             }
             Item::Summarising(is_on) => self.is_summarising = *is_on,
             Item::Gap => self.is_summarising = false,
-            Item::Traffic(traffic) => self.traffic = traffic.clone(),
+            Item::Traffic(traffic) => {
+                self.traffic = traffic.clone();
+                self.sync_us = traffic.sync_us.or(self.sync_us);
+            }
             Item::Started
             | Item::Event(_)
             | Item::Serving(_)

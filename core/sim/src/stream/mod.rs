@@ -12,11 +12,13 @@ mod codec;
 mod fields;
 mod flights;
 mod format;
+mod links;
 mod mirror;
+mod moment;
 mod record;
 mod view;
 
 pub use flights::{Flights, InFlight};
 pub use format::{Decoder, FormatError, VERSION, begin};
 pub use mirror::{LOG_ENTRIES, Mirror, MirroredServer};
-pub use record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
+pub use record::{ExtendedStep, Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};

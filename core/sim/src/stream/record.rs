@@ -2,7 +2,7 @@
 
 use crate::sim::command::ClientId;
 use crate::sim::label::{self, Described};
-use crate::sim::origin::Origin;
+use crate::sim::origin::{Origin, Settings};
 use crate::sim::view::ClientView;
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -65,6 +65,39 @@ pub struct Step {
     pub server: ServerId,
     /// What happened, in order.
     pub items: Vec<Item>,
+}
+
+/// A step with the optional end of its record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ExtendedStep {
+    /// The step.
+    pub step: Step,
+    /// The server's settings. They come with each [`Item::State`], except from older versions.
+    pub settings: Option<Box<Settings>>,
+}
+
+impl Step {
+    /// The step with the settings of its server.
+    pub fn with(self, settings: Option<Settings>) -> ExtendedStep {
+        ExtendedStep { step: self, settings: settings.map(Box::new) }
+    }
+}
+
+impl ExtendedStep {
+    /// The same at another time.
+    pub fn moved_to(mut self, at: Instant) -> ExtendedStep {
+        self.step.at = at;
+        self
+    }
+}
+
+impl core::ops::Deref for ExtendedStep {
+    type Target = Step;
+
+    fn deref(&self) -> &Step {
+        &self.step
+    }
 }
 
 /// A part of a step.

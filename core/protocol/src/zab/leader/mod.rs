@@ -92,6 +92,24 @@ impl Leader {
         }
     }
 
+    /// A leader that is established in the current epoch. Only for simulations.
+    pub(super) fn resumed(state: &PeerState, learners: &[(ConnId, ServerId, Instant)], now: Instant) -> Leader {
+        let (epoch, history) = (state.current, &state.history);
+        let mut leader = Leader::new(state, now);
+        leader.stage = Stage::Broadcast { epoch };
+        leader.last_proposed = history.last().max(epoch.start());
+        leader.outstanding.extend(history.after(history.committed()).map(|entry| (entry.zxid, BTreeSet::new())));
+
+        for &(conn, server, heard) in learners {
+            let (votes, step) = (state.members.is_voter(server), LearnerStep::Serving);
+            let learner = LearnerConn { server, votes, step, heard, oldest_unacked: None, is_applying_history: false };
+            leader.learners.insert(conn, learner);
+            leader.pings.join(conn, server, votes, now);
+            leader.pings.joined(conn);
+        }
+        leader
+    }
+
     /// The epoch, once the leader is established.
     pub fn established(&self) -> Option<Epoch> {
         match self.stage {

@@ -94,6 +94,19 @@ impl Learner {
     /// `vote_epoch`: the epoch in the vote for the leader.
     pub(super) fn new(state: &PeerState, leader: ServerId, vote_epoch: Epoch, cx: &mut StepContext<'_>) -> Learner {
         cx.fx.push(Effect::Dial { to: leader });
+        Learner::dialling(state, leader, vote_epoch, cx.now.mono)
+    }
+
+    /// A learner that serves in the current epoch. Only for simulations.
+    pub(super) fn resumed(state: &PeerState, (conn, leader, heard): (ConnId, ServerId, Instant)) -> Learner {
+        Learner {
+            step: Step::Serving { conn, epoch: state.current, acked: state.history.committed() },
+            deadline: heard + state.config.sync_time(),
+            ..Learner::dialling(state, leader, state.current, heard)
+        }
+    }
+
+    fn dialling(state: &PeerState, leader: ServerId, vote_epoch: Epoch, now: Instant) -> Learner {
         let more = if state.config.skip_finalize_wait { state.config.finalize_wait } else { Duration::ZERO };
         let more = u32::try_from(more.as_millis() / RETRY.as_millis()).unwrap_or(0);
         Learner {
@@ -101,9 +114,9 @@ impl Learner {
             votes: state.joins_as() == MemberKind::Participant,
             step: Step::Dialling,
             tries: 1,
-            dialled_at: cx.now.mono,
+            dialled_at: now,
             max_tries: TRIES.saturating_add(more),
-            deadline: cx.now.mono + state.config.init_time(),
+            deadline: now + state.config.init_time(),
             needs_snapshot: false,
             required_epoch: state.integrity.is_lost().then_some(vote_epoch),
             announced_config: None,

@@ -332,6 +332,10 @@ impl History {
             Ok(decoded) => {
                 if self.inherited.as_ref().is_none_or(|inherited| zxid > inherited.upto) {
                     self.follow_sessions(&decoded)?;
+                } else if self.inherited.as_ref().and_then(|inherited| inherited.adopted).is_some_and(|at| zxid > at) {
+                    // A real proposal is committed in one step with later ones. Only its effects matter: a filter may
+                    // have changed it.
+                    drop(self.follow_sessions(&decoded));
                 }
                 (decoded.header.session, decoded.header.cxid)
             }

@@ -1,6 +1,6 @@
 //! Makes consistent disks from the states of real servers, which may be filtered and taken at different times.
 //!
-//! The servers share one snapshot: the newest tree, under a zxid some transactions earlier. Those transactions are in
+//! The servers share one snapshot: a recent tree, under a zxid some transactions earlier. Those transactions are in
 //! the logs, so a server that lacks a few of them gets a DIFF. Applying them again gives the same tree, as it does with
 //! the snapshots that Apache's server writes while its tree changes.
 
@@ -8,7 +8,8 @@ use super::state::{OriginError, OriginServer, decode};
 use crate::sim::disk::Media;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use zebu_protocol::collections::{BTreeMap, order};
+use zebu_protocol::collections::{BTreeMap, BTreeSet, order};
+use zebu_protocol::config::MemberKind;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::TxnBody;
@@ -36,33 +37,44 @@ pub(super) struct Disks {
 }
 
 impl Disks {
-    /// The disks of `servers`, of which the first `voters` vote.
-    pub fn of(servers: &[&OriginServer], voters: usize) -> Result<Disks, OriginError> {
+    /// The disks of `servers`. Those in `serving` will show their trees before they have caught up.
+    pub fn of(
+        servers: &[&OriginServer],
+        is_quorum: &dyn Fn(&BTreeSet<ServerId>) -> bool,
+        serving: &[ServerId],
+    ) -> Result<Disks, OriginError> {
         let newest = servers.iter().max_by_key(|s| (s.snapshot, s.body.len())).ok_or(OriginError::NoVoter)?;
         let upto = newest.snapshot;
         let longest = servers.iter().max_by_key(|s| log_upto(s, upto).1.len()).unwrap_or(newest);
         let (base, committed) = log_upto(longest, upto);
-        let tree = read_tree(newest, base)?;
+        let lagging = servers.iter().filter(|s| serving.contains(&s.id) && (base..upto).contains(&s.snapshot));
+        let shared = lagging.min_by_key(|s| s.snapshot).unwrap_or(newest);
+        let tree = read_tree(shared, base)?;
         let latest_ms = tree.walk().map(|(_, node)| node.stored_stat().mtime).max().unwrap_or(0);
         let mut txns = Transactions { known: BTreeMap::new(), latest_ms };
         let committed = txns.unify(longest.id, base, committed)?;
 
         // What is committed was on a quorum, and a quorum has accepted every epoch that a server is in. If the states
         // say otherwise, some of them were taken too early.
-        let mut quorum = servers[..voters].to_vec();
-        order::sort_by_key(&mut quorum, |s| core::cmp::Reverse((last(s).min(upto), !s.is_down, s.accepted)));
-        quorum.truncate(voters / 2 + 1);
+        let mut voters: Vec<_> = servers.iter().copied().filter(|s| s.kind == MemberKind::Participant).collect();
+        order::sort_by_key(&mut voters, |s| core::cmp::Reverse((last(s).min(upto), !s.is_down, s.accepted)));
+        let mut quorum = BTreeSet::new();
+        for voter in voters {
+            if !is_quorum(&quorum) {
+                quorum.insert(voter.id);
+            }
+        }
         let epoch = servers.iter().map(|s| s.current.max(last(s).epoch())).max().unwrap_or_default();
 
         let mut all = Vec::new();
         for server in servers {
-            let is_in_quorum = quorum.iter().any(|member| member.id == server.id);
+            let is_in_quorum = quorum.contains(&server.id);
             let is_complete = is_in_quorum || server.current > upto.epoch();
             let end = if is_complete { upto } else { last(server) };
             let mut media = Media::default();
             if end >= upto || (end >= base && end > Zxid::ZERO) {
                 // A log has every committed transaction up to its end.
-                media.snapshot = Some((base, newest.body.clone()));
+                media.snapshot = Some((base, shared.body.clone()));
                 media.entries.extend(committed.iter().take_while(|(zxid, _)| *zxid <= end).cloned());
             } else {
                 // It will get a snapshot from the leader, so its own tree needn't match.
@@ -77,7 +89,7 @@ impl Disks {
             media.accepted = server.accepted.max(if is_in_quorum { epoch } else { media.current });
             all.push(media);
         }
-        Ok(Disks { body: newest.body.clone(), tree, committed, media: all, latest_ms: txns.latest_ms })
+        Ok(Disks { body: shared.body.clone(), tree, committed, media: all, latest_ms: txns.latest_ms })
     }
 }
 

@@ -1,22 +1,34 @@
 //! Starts a world from the state of a real ensemble, to ask "what if".
 //!
-//! The servers start from disks with that state and elect a leader. The sessions of the real ensemble stay alive, as if
+//! An [`Origin`] has the disks, from which the servers elect a leader. A [`Moment`] also has the deployment, the roles and
+//! the links, so the servers continue where the real ones were. The sessions of the real ensemble stay alive, as if
 //! their clients were connected and idle.
 
 mod contents;
 mod disks;
+mod moment;
+mod resume;
+mod settings;
 mod state;
+#[cfg(test)]
+mod tests;
 
+pub(crate) use moment::Role;
+pub use moment::{Assumption, Moment, MomentError};
+pub use settings::Settings;
 pub use state::{Origin, OriginError, OriginServer};
 
 use crate::sim::World;
-use crate::sim::queue::Due;
+use crate::sim::disk::Media;
+use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Fidelity, FirstVote, StartMode, WorldSpec};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use disks::Disks;
+use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::{MemberKind, OwnerKinds};
-use zebu_protocol::id::Zxid;
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::{SnapshotError, Tree};
@@ -34,7 +46,7 @@ impl World {
         origin.validate()?;
         let servers = origin.in_order();
         let voters = servers.iter().filter(|server| server.kind == MemberKind::Participant).count();
-        let disks = Disks::of(&servers, voters)?;
+        let disks = Disks::of(&servers, &|ids| ids.len() > voters / 2, &[])?;
         let mut spec = WorldSpec {
             servers: voters as u32,
             observers: (servers.len() - voters) as u32,
@@ -54,16 +66,51 @@ impl World {
         spec.service.owner_kinds = OwnerKinds::Extended;
         let mut world = World::new(spec);
         world.checks.inherit(disks.tree.applied(), &disks.committed, &disks.media);
-        for ((process, server), media) in world.processes.iter_mut().zip(servers).zip(disks.media) {
+        world.install(&servers, disks);
+        for (process, _) in world.processes.iter().zip(servers).filter(|(_, server)| !server.is_down) {
+            world.queue.push(Instant::ZERO, Due::Start { server: process.id });
+        }
+        Ok(world)
+    }
+
+    /// A deployed world that continues `moment`, with its ids, leader, epoch and zxids.
+    ///
+    /// Its time begins at the longest silence of a server or link, which counts towards the timeouts.
+    ///
+    /// # Errors
+    /// The ensemble can't be simulated, or its data can't be read.
+    pub fn from_moment(moment: &Moment, seed: u64) -> Result<World, MomentError> {
+        let deployment = moment.deployment();
+        let mut spec = WorldSpec { start: StartMode::None, snap_count: SNAP_COUNT, ..deployment.world_spec(seed) };
+        spec.service.owner_kinds = OwnerKinds::Extended;
+        let mut world = World::deployed(deployment, spec).map_err(MomentError::Deployment)?;
+        (world.now, world.queue) = (Instant::ZERO + moment.longest_silence(), Queue::default());
+        world.plan_load(deployment.load);
+
+        let ensemble = world.first_ensemble();
+        let servers: Vec<&OriginServer> = world.server_ids().filter_map(|id| moment.server(id)).collect();
+        let serving: Vec<ServerId> = moment.roles.iter().map(|role| role.server).collect();
+        let disks = Disks::of(&servers, &|ids| ensemble.has_quorum(ids), &serving).map_err(MomentError::Data)?;
+
+        // A server that is far behind serves from a snapshot of its own, which the checks have to know as committed.
+        let bases: BTreeSet<Zxid> = disks.media.iter().map(Media::base).filter(|base| *base > Zxid::ZERO).collect();
+        let snapshots = bases.into_iter().map(|base| (base, Bytes::new()));
+        let committed: Vec<_> = snapshots.chain(disks.committed.iter().cloned()).collect();
+        world.checks.inherit(Zxid::ZERO, &committed, &disks.media);
+
+        world.install(&servers, disks);
+        world.resume_roles(moment);
+        Ok(world)
+    }
+
+    /// Gives the servers their disks.
+    fn install(&mut self, servers: &[&OriginServer], disks: Disks) {
+        for ((process, server), media) in self.processes.iter_mut().zip(servers).zip(disks.media) {
             process.disk.media = media;
             process.committed = server.snapshot;
             process.clock.begin_after(disks.latest_ms);
-            if !server.is_down {
-                world.queue.push(Instant::ZERO, Due::Start { server: process.id });
-            }
         }
-        world.origin = Some(Arc::new((disks.body, disks.tree)));
-        Ok(world)
+        self.origin = Some(Arc::new((disks.body, disks.tree)));
     }
 
     /// The number of znodes, summed over the servers. A server that is down counts with the znodes of the origin, which

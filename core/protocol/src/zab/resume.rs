@@ -1,0 +1,46 @@
+//! Starts a server in the middle of an epoch, so that a simulation can continue a moment of a real ensemble.
+//!
+//! A real server must never do this: after a crash it can't know which zxids it has used.
+
+use super::leader::Leader;
+use super::learner::Learner;
+use super::{Peer, PeerEvent, Role, StateMachine};
+use crate::effect::Effects;
+use crate::id::{ConnId, ServerId, Zxid};
+use crate::time::{Instant, Now};
+use crate::wire::notification::Vote;
+use alloc::vec::Vec;
+
+/// What a server that serves in its current epoch has in memory.
+#[derive(Clone, Debug)]
+pub struct Resumption {
+    /// The last transaction that it has applied.
+    pub committed: Zxid,
+    /// Its leader. Without one, it leads.
+    pub leader: Option<Contact>,
+    /// Its learners, if it leads.
+    pub learners: Vec<Contact>,
+}
+
+/// An open connection, the server at its other end, and when that was last heard.
+pub type Contact = (ConnId, ServerId, Instant);
+
+impl Peer {
+    /// Takes the place of [`Peer::begin`].
+    pub(crate) fn resume(&mut self, from: &Resumption, now: Now, fx: &mut Effects, machine: &mut dyn StateMachine) {
+        // These commits are in the past, so they aren't reported.
+        self.with(now, &mut Effects::quiet(), machine, |peer, cx| peer.state.commit_upto(from.committed, cx));
+
+        let state = &self.state;
+        let (role, event) = match from.leader {
+            Some(leader) => (Role::Learning(Learner::resumed(state, leader)), PeerEvent::Joined),
+            None => (Role::Leading(Leader::resumed(state, &from.learners, now.mono)), PeerEvent::Established),
+        };
+        (self.role, self.round) = (role, 1);
+        self.events.push(event);
+
+        let leader = self.leader().unwrap_or(state.config.id);
+        self.final_vote = Vote { leader, zxid: state.history.base(), epoch: state.current };
+        self.report_phase(fx);
+    }
+}

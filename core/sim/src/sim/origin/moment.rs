@@ -1,0 +1,182 @@
+//! One moment of a real ensemble, with what has to be assumed to simulate it.
+
+use super::settings::Settings;
+use super::state::{Origin, OriginError, OriginServer};
+use crate::sim::deployment::{DeployedServer, Deployment, DeploymentError, Site, Timeouts};
+use alloc::format;
+use alloc::vec::Vec;
+use core::fmt;
+use core::time::Duration;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::config::{Ensemble, MemberKind};
+use zebu_protocol::id::{Epoch, ServerId};
+
+/// Servers don't know their sites.
+const SITE: &str = "A";
+
+const CLIENTS_PER_SERVER: u32 = 2;
+
+/// A real ensemble at one moment: its data, deployment, roles and links.
+#[derive(Clone, Debug)]
+pub struct Moment {
+    pub(crate) origin: Origin,
+    pub(crate) deployment: Deployment,
+    pub(crate) assumptions: Vec<Assumption>,
+    /// The servers that serve clients.
+    pub(crate) roles: Vec<Role>,
+    pub(crate) paused: Vec<ServerId>,
+    /// Cut links, by direction.
+    pub(crate) cut: Vec<(ServerId, ServerId)>,
+    /// How long nothing has arrived between a leader and a learner, by direction, where a fault is the reason.
+    pub(crate) silences: BTreeMap<(ServerId, ServerId), Duration>,
+}
+
+/// What a server that serves clients believes. The others may know better.
+#[derive(Clone, Debug)]
+pub(crate) struct Role {
+    pub server: ServerId,
+    pub leader: ServerId,
+    pub epoch: Epoch,
+    pub learners: Vec<ServerId>,
+}
+
+/// Something that a simulation needs, and that isn't known about the real ensemble.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Assumption {
+    /// Hosts, groups and weights are unknown. Any majority of the voters is a quorum.
+    Majority,
+    /// The same, although the real quorum has another size. So the real ensemble has groups or weights.
+    WrongQuorum,
+    /// Only `tickTime`, `initLimit` and `syncLimit` are known. The other timeouts are the defaults.
+    OtherTimeouts,
+    /// No timeout is known.
+    AllTimeouts,
+    /// `cnxTimeout` is the default.
+    ConnectTimeout,
+    /// Disks don't say who leads. All servers start and elect a leader.
+    Election,
+    /// These servers don't serve. They begin their election again.
+    Looking(Vec<ServerId>),
+    /// These servers run with a copy of another one's data.
+    Copied(Vec<ServerId>),
+    /// These servers never reported. They are down, with a copy of another one's data.
+    Missing(Vec<ServerId>),
+    /// These servers no longer report. They are down, and their machines run.
+    Down(Vec<ServerId>),
+    /// These servers are silent. They are paused.
+    Paused(Vec<ServerId>),
+    /// These links are cut, by direction, because messages don't arrive.
+    Cut(Vec<(ServerId, ServerId)>),
+    /// No round trip was measured. All are [`Deployment::local_round_trip_us`].
+    AllRoundTrips,
+    /// The round trip of these pairs wasn't measured. It is the longer of the two servers' measured ones.
+    RoundTrips(Vec<(ServerId, ServerId)>),
+    /// No sync of these servers was measured. It takes [`Deployment::sync_us`].
+    SyncTimes(Vec<ServerId>),
+    /// Only the znodes and data that passed the stream's filter exist.
+    Filter,
+    /// Single writes weren't reported, so the logs end up to a few seconds earlier.
+    OlderLogs,
+    /// The real clients are idle and keep their sessions. [`Deployment::load`] is added.
+    Load,
+    /// All servers are in one site, and links that aren't known to be cut work.
+    OneSite,
+    /// Other settings are the defaults, all that is logged is on disk, and CPU time is zero.
+    Machines,
+}
+
+/// Why a moment can't be simulated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MomentError {
+    /// Its data is invalid.
+    Data(OriginError),
+    /// Its deployment exceeds a limit.
+    Deployment(DeploymentError),
+}
+
+impl Moment {
+    /// The moment at which the servers start from these disks.
+    ///
+    /// # Errors
+    /// The members or epochs are invalid.
+    pub fn of_disks(origin: Origin, settings: &Settings) -> Result<Moment, MomentError> {
+        let ids = origin.servers.iter().map(|server| server.id).collect();
+        let mut moment = Moment::new(origin, settings)?;
+        moment.assumptions.push(Assumption::Election);
+        moment.assume(Assumption::Copied, settings.copied.clone());
+        moment.assumptions.extend(settings.timeouts.is_none().then_some(Assumption::AllTimeouts));
+        moment.assumptions.extend([Assumption::AllRoundTrips, Assumption::SyncTimes(ids)]);
+        Ok(moment)
+    }
+
+    pub(crate) fn new(origin: Origin, settings: &Settings) -> Result<Moment, MomentError> {
+        origin.validate().map_err(MomentError::Data)?;
+        let configured = configured_servers(&origin, settings);
+        let assumptions = configured.is_none().then_some(Assumption::Majority).into_iter().collect();
+
+        let Origin { tick_ms, init_limit, sync_limit, .. } = origin;
+        let clients = origin.servers.iter().map(|_| CLIENTS_PER_SERVER).sum();
+        let deployment = Deployment {
+            servers: configured.unwrap_or_else(|| origin.servers.iter().map(unnamed_server).collect()),
+            sites: Vec::from([Site { name: SITE.into(), clients }]),
+            timeouts: Timeouts { tick_ms, init_limit, sync_limit, ..settings.timeouts.unwrap_or_default() },
+            ..Deployment::default()
+        };
+
+        let (roles, paused, cut, silences) = Default::default();
+        Ok(Moment { origin, deployment, assumptions, roles, paused, cut, silences })
+    }
+
+    /// Its members, timeouts, leader and latencies. It has no data and no faults.
+    pub fn deployment(&self) -> &Deployment {
+        &self.deployment
+    }
+
+    /// All that is assumed, what is special about this moment first.
+    pub fn assumptions(&self) -> Vec<Assumption> {
+        [&self.assumptions[..], &[Assumption::Load, Assumption::OneSite, Assumption::Machines]].concat()
+    }
+
+    /// Adds an assumption, unless it is about nothing.
+    pub(crate) fn assume<T>(&mut self, assumption: fn(Vec<T>) -> Assumption, about: Vec<T>) {
+        if !about.is_empty() {
+            self.assumptions.push(assumption(about));
+        }
+    }
+
+    pub(crate) fn server(&self, id: ServerId) -> Option<&OriginServer> {
+        self.origin.servers.iter().find(|server| server.id == id)
+    }
+
+    /// Whether a fault keeps messages between the two from being handled.
+    pub(crate) fn is_blocked(&self, from: ServerId, to: ServerId) -> bool {
+        [(from, to), (to, from)].iter().any(|link| self.cut.contains(link) || self.paused.contains(&link.0))
+    }
+
+    pub(super) fn longest_silence(&self) -> Duration {
+        self.silences.values().copied().max().unwrap_or_default()
+    }
+}
+
+/// `None` unless the settings list exactly the members of `origin`.
+fn configured_servers(origin: &Origin, settings: &Settings) -> Option<Vec<DeployedServer>> {
+    let ensemble = Ensemble::parse(settings.members.as_ref()?).ok()?;
+    let is_listed = |server: &OriginServer| ensemble.member(server.id).is_some_and(|member| member.kind == server.kind);
+    let is_same = ensemble.members().count() == origin.servers.len() && origin.servers.iter().all(is_listed);
+    is_same.then(|| DeployedServer::all_of(&ensemble, SITE))
+}
+
+fn unnamed_server(server: &OriginServer) -> DeployedServer {
+    let voter = DeployedServer::new(server.id, format!("server{}", server.id), SITE.into());
+    DeployedServer { observer: server.kind == MemberKind::Observer, ..voter }
+}
+
+impl fmt::Display for MomentError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            MomentError::Data(error) => error.fmt(f),
+            MomentError::Deployment(error) => error.fmt(f),
+        }
+    }
+}
+impl core::error::Error for MomentError {}
