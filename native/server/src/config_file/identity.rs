@@ -2,11 +2,11 @@
 
 use super::error::ConfigError;
 use super::keys::Keys;
-use super::members::{self, IdSource, ServerLine};
+use super::members::{IdSource, ServerLine};
 use super::membership::{self, InitialMembers};
-use super::properties;
 use std::collections::BTreeMap;
 use std::path::Path;
+use zebu_config_file::members::{server_lines, stands_alone};
 use zebu_core::config::{Ensemble, Member, MemberKind, Reconfig};
 use zebu_core::id::ServerId;
 
@@ -60,45 +60,6 @@ fn only_member(members: &mut InitialMembers) -> ServerId {
     members.servers.insert(id, line);
     members.ensemble = Ensemble::new([(id, Member::new(kind, "127.0.0.1:2888:3888".into()))].into_iter().collect());
     id
-}
-
-fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, ConfigError> {
-    let mut servers = BTreeMap::new();
-    for entry in keys.with_prefix("server.") {
-        let number = entry.key.rsplit_once("server.").map_or("", |(_, number)| number);
-        let id = number.parse::<i64>().ok().filter(|id| (0..=members::LARGEST_ID).contains(id)).ok_or_else(|| {
-            keys.wrong(entry, format_args!("named server.N with a number N from 0 to {}", members::LARGEST_ID))
-        })?;
-        let line = ServerLine::parse(entry.line, &entry.value).ok_or_else(|| keys.wrong(entry, members::SPEC))?;
-        servers.insert(ServerId(id), line);
-    }
-    let mut taken: BTreeMap<(String, u16), ServerId> = BTreeMap::new();
-    for (id, server) in &servers {
-        for port in [server.quorum_port, server.election_port] {
-            if let Some(other) = taken.insert((server.host.clone(), port), *id) {
-                let value = server.to_string();
-                let entry = properties::Entry { line: server.line, key: format!("server.{id}"), value };
-                return Err(
-                    keys.wrong(&entry, format_args!("given its own ports; server.{other} also uses port {port}"))
-                );
-            }
-        }
-    }
-    Ok(servers)
-}
-
-fn stands_alone(keys: &mut Keys<'_>, servers: &BTreeMap<ServerId, ServerLine>) -> Result<bool, ConfigError> {
-    let allowed = keys.flag("standaloneEnabled", true)?;
-    let voters = servers.values().filter(|s| s.kind == MemberKind::Participant).count();
-    match (voters, servers.len()) {
-        (0, 0) if allowed => Ok(true),
-        (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server.N lines")),
-        (0, _) => Err(keys.missing("a voting server", "all servers are observers, so there can't be a leader")),
-        (1, 1) => Ok(allowed),
-        (1, _) if allowed => Err(keys
-            .missing("standaloneEnabled=false", "add this line, since the ensemble has observers but only one voter")),
-        _ => Ok(false),
-    }
 }
 
 /// Warns if `peerType` contradicts the server list, which takes precedence as in Apache's server.

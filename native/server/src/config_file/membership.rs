@@ -12,7 +12,9 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use tracing::info;
-use zebu_core::config::{Ensemble, Member, Membership};
+use zebu_config_file::dynamic::{self, with_sum};
+use zebu_config_file::text::normalize;
+use zebu_core::config::{Ensemble, Membership};
 use zebu_core::id::ServerId;
 
 /// Separates the name of `zoo.cfg` and the version in the name of a dynamic configuration file.
@@ -31,83 +33,22 @@ pub(super) struct InitialMembers {
 
 /// Reads the dynamic configuration file if `zoo.cfg` has the name of one. Members in both files are an error.
 pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<InitialMembers>, ConfigError> {
-    let Some(entry) = keys.find("dynamicConfigFile").cloned() else { return Ok(None) };
-    for prefix in ["server.", "group.", "weight."] {
-        if let Some(both) = keys.with_prefix(prefix).first() {
-            return Err(keys.wrong(
-                both,
-                "set only in the dynamic configuration file, since you use dynamicConfigFile; remove this line \
-                 from zoo.cfg",
-            ));
-        }
-    }
+    let Some(entry) = dynamic::entry(keys)? else { return Ok(None) };
     // A path relative to zoo.cfg is found from every working directory. Apache's server starts at the working directory.
     let beside = file.parent().unwrap_or(Path::new("")).join(&entry.value);
     let path = Some(PathBuf::from(&entry.value)).filter(|path| !beside.exists() && path.exists()).unwrap_or(beside);
     let text = text::read(&path).map_err(|error| ConfigError::Unreadable { file: path.clone(), error })?;
-    check_sum(&path, &text)?;
-    if let Some(index) = text.lines().position(|line| line.trim_start().starts_with("version")) {
-        let what =
-            "the file can't contain a version line, since the version belongs in the file name; remove this line"
-                .into();
-        return Err(ConfigError::Syntax { file: path, line: index + 1, what });
-    }
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let version = name.rsplit_once('.').and_then(|(_, hex)| i64::from_str_radix(hex, 16).ok()).unwrap_or(0);
-    let ensemble = parse(&path, &text)?.with_version(version);
-    let servers = ensemble.members().filter_map(|(id, m)| Some((id, ServerLine::of(m)?))).collect();
+    let ensemble = dynamic::committed(&path, &text)?.with_version(version);
+    let servers = zebu_config_file::members::lines_of(&ensemble);
     Ok(Some(InitialMembers { servers, ensemble, proposed: proposed(file)? }))
-}
-
-/// The beginning of the first line of files that Zebu writes. It is a comment for Apache's server.
-const SUM: &str = "# crc32 ";
-
-/// Puts a checksum before the lines. Without it, a single wrong byte could change the weight of a server.
-fn with_sum(lines: &str) -> String {
-    let mut crc = flate2::Crc::new();
-    crc.update(lines.as_bytes());
-    format!("{SUM}{:08x} of what follows; delete this line if you change that\n{lines}", crc.sum())
-}
-
-/// Verifies the checksum of a file. Files of Apache's server have none.
-fn check_sum(path: &Path, text: &str) -> Result<(), ConfigError> {
-    let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
-    if text.starts_with(SUM) && text != with_sum(lines) {
-        let what = "the checksum is wrong, so the file is damaged or was edited. Copy the file from another server, or delete \
-                    this line if you have edited the file";
-        return Err(ConfigError::Syntax { file: path.into(), line: 1, what: what.into() });
-    }
-    Ok(())
-}
-
-fn parse(path: &Path, text: &str) -> Result<Ensemble, ConfigError> {
-    let entries = properties::parse(path, text.as_bytes())?;
-    let syntax = |line, what| ConfigError::Syntax { file: path.into(), line, what };
-    let mut lines = String::new();
-    // The core's errors have no line.
-    for entry in &entries {
-        match entry.key.split('.').next() {
-            Some("server") if Member::parse(&entry.value).is_err() => {
-                return Err(Keys::new(path, &entries).wrong(entry, members::SPEC));
-            }
-            Some("server" | "group" | "weight" | "version") => {
-                lines.push_str(&format!("{}={}\n", entry.key, entry.value))
-            }
-            _ => {
-                return Err(syntax(
-                    entry.line,
-                    format!("expected server.N, group.N or weight.N, found {:?}", entry.key),
-                ));
-            }
-        }
-    }
-    Ensemble::parse(&lines).map_err(|e| syntax(1, e.to_string()))
 }
 
 fn proposed(zoo_cfg: &Path) -> Result<Option<Ensemble>, ConfigError> {
     let path = beside(zoo_cfg, &format!("{DYNAMIC}.next"));
     match text::read(&path) {
-        Ok(text) => check_sum(&path, &text).and_then(|()| parse(&path, &text).map(Some)),
+        Ok(text) => dynamic::proposed(&path, &text).map(Some),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(ConfigError::Unreadable { file: path, error }),
     }
@@ -120,18 +61,7 @@ pub(super) fn of_lines(
     servers: BTreeMap<ServerId, ServerLine>,
     changes: bool,
 ) -> Result<InitialMembers, ConfigError> {
-    let member = |line: &ServerLine| Member { client: line.clients_text(), ..Member::new(line.kind, line.to_string()) };
-    let mut ensemble = Ensemble::new(servers.iter().map(|(id, line)| (*id, member(line))).collect());
-    let weighted: Vec<_> = ["group.", "weight."].iter().flat_map(|prefix| keys.with_prefix(prefix)).collect();
-    if let Some(first) = weighted.first() {
-        let lines: String = weighted.iter().map(|entry| format!("{}={}\n", entry.key, entry.value)).collect();
-        let text = format!("{}{lines}", ensemble.lines());
-        ensemble = Ensemble::parse(&text).map_err(|e| ConfigError::Syntax {
-            file: file.into(),
-            line: first.line,
-            what: e.to_string(),
-        })?;
-    }
+    let ensemble = zebu_config_file::members::ensemble(file, keys, &servers)?;
     Ok(InitialMembers { servers, ensemble, proposed: if changes { proposed(file)? } else { None } })
 }
 
@@ -192,7 +122,7 @@ impl MembershipFiles {
     fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble) -> Result<bool, FileError> {
         // Bytes, so that comments in a legacy encoding stay as they are.
         let original = fs::read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
-        let text = text::normalize(&original);
+        let text = normalize(&original);
         let own = members.member(self.id).and_then(members::ServerLine::of);
         let has_secure = own.as_ref().is_some_and(|line| line.secure.is_some());
         let own = own.and_then(|line| line.client);

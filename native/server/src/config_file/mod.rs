@@ -2,9 +2,10 @@
 //!
 //! A wrong value is an error that names the file, the line, the key, the value and what is allowed. Java properties
 //! from Apache's start scripts become entries like those of the file. Unknown keys become warnings for the log.
+//!
+//! The syntax, the members and the timeouts are in [`zebu_config_file`], which the lab uses too.
 
 mod apache_keys;
-mod error;
 mod finding;
 mod https;
 mod identity;
@@ -16,12 +17,9 @@ mod limits;
 mod literals;
 mod members;
 mod membership;
-mod mistakes;
 mod observation;
 mod operation;
-mod origin;
 mod parse;
-pub mod properties;
 mod quorum_security;
 mod recording;
 mod review;
@@ -37,9 +35,7 @@ mod system_properties;
 #[cfg(test)]
 mod tests;
 mod text;
-mod timeouts;
 mod tls;
-mod usage;
 pub mod words;
 mod zoo_cfg;
 
@@ -60,10 +56,12 @@ pub use review::{Review, warnings};
 pub use session_secret::{SecretFileError, SessionSecrets};
 pub use text::read as read_text;
 pub use tls::{ClientAuth, SecureCfg, Store, TlsCfg};
+pub use zebu_config_file::properties;
 pub use zoo_cfg::ZooCfg;
 
 use std::fs;
 use std::path::Path;
+use zebu_config_file::{error, mistakes, origin, timeouts, usage};
 
 impl ZooCfg {
     /// Reads and checks `path`, which is `zoo.cfg` or its directory, the Java settings, and the file `myid`.

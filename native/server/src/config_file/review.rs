@@ -15,6 +15,7 @@ use super::properties::Entry;
 use super::settings::{self, Setting, State};
 use super::usage::Usage;
 use std::path::Path;
+use zebu_config_file::spelling;
 
 /// Values with which the parser can continue after a required key was missing.
 const PLACEHOLDERS: [(&str, &str); 4] =
@@ -208,7 +209,7 @@ impl Run<'_> {
                     (Verdict::Ignored, format!("keys are case-sensitive; write {known}"))
                 }
                 // Apache's server ignores the line. Applying it could move the data or change who has access.
-                None => (Verdict::Refused, format!("keys are case-sensitive; write {known}, or remove the setting")),
+                None => (Verdict::Refused, spelling::wrong_case(known)),
             },
             (State::Active | State::Uncertain(_), None) if is_complete => unread(setting, usage),
             (State::Active | State::Uncertain(_), None) => {
@@ -225,15 +226,8 @@ fn unread(setting: &Setting, usage: &Usage) -> (Verdict, String) {
     if let Some((verdict, reason)) = apache_keys::unread(key, value) {
         return (verdict, reason.into());
     }
-    // Finds the key in "key"=1, key＝1 and export key=1.
-    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
-    let inner = if key == "export" { value } else { key }.split(is_separator).find(|part| !part.is_empty());
-    let is_comment = key.starts_with([';', '/']);
-    if let Some(known) = inner.and_then(|inner| usage.spelling(bare(inner))).filter(|_| !is_comment) {
-        return (
-            Verdict::Refused,
-            format!("there are extra characters before or after the key; type the line again as {known}=…"),
-        );
+    if let Some(known) = spelling::inner_key(&setting.entry).and_then(|inner| usage.spelling(inner)) {
+        return (Verdict::Refused, spelling::extra_characters(&known));
     }
     let hint = usage.similar(key).map_or(String::new(), |similar| format!("; did you mean {similar}?"));
     (Verdict::Ignored, format!("unknown key{hint}"))

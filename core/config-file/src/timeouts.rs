@@ -1,8 +1,8 @@
 //! The tick, and the timeouts of sessions, connections and elections.
 
-use super::error::ConfigError;
-use super::keys::{Keys, MILLIS, millis};
-use super::properties;
+use crate::error::ConfigError;
+use crate::keys::{Keys, MILLIS, millis};
+use crate::properties;
 use std::time::Duration;
 
 /// The settings about time.
@@ -32,6 +32,7 @@ pub struct Timeouts {
     pub observer_wait: Duration,
 }
 
+/// Reads them. Only a standalone server has defaults for `initLimit` and `syncLimit`.
 pub fn read(keys: &mut Keys<'_>, standalone: bool) -> Result<Timeouts, ConfigError> {
     let tick_ms = keys.number("tickTime", MILLIS)?.unwrap_or(3000);
     let ticks = |keys: &mut Keys<'_>, key: &str| match keys.number(key, 1..=i64::from(i32::MAX))? {

@@ -1,7 +1,7 @@
 //! Parses Java's properties syntax, which `zoo.cfg` uses: comments, continuation lines, escapes, and three separators.
 
-use super::error::ConfigError;
-use super::text;
+use crate::error::ConfigError;
+use crate::text;
 use std::path::Path;
 
 /// One `key=value` entry of the file.

@@ -1,6 +1,6 @@
 //! The errors of configuration files.
 
-use super::origin::Origin;
+use crate::origin::Origin;
 use std::path::PathBuf;
 
 /// Why the configuration can't be used. Each error names the file, and the line if there is one.

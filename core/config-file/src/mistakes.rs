@@ -26,5 +26,6 @@ fn is_invisible(c: char) -> bool {
 
 /// Whether `written` looks like a misspelling of `key`.
 pub fn resembles(written: &str, key: &str) -> bool {
-    strsim::osa_distance(&written.to_ascii_lowercase(), &key.to_ascii_lowercase()) <= 2
+    written.chars().count().abs_diff(key.chars().count()) <= 2
+        && strsim::osa_distance(&written.to_ascii_lowercase(), &key.to_ascii_lowercase()) <= 2
 }

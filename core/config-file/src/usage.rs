@@ -1,10 +1,10 @@
 //! Records which keys the parser asks for. So there is no separate list of supported keys that could be out of date.
 
-use super::mistakes;
-use super::properties::Entry;
+use crate::mistakes;
+use crate::properties::Entry;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use zebu_core::collections::{BTreeMap, BTreeSet};
 
 /// What the parser has asked for and noted. Clones share the record, so it outlives a parser that fails.
 #[derive(Clone, Debug, Default)]

@@ -1,0 +1,96 @@
+//! Finds `zoo.cfg` and its dynamic file by their content, since pasted text has no name.
+
+use super::error::ImportError;
+use crate::keys::bare;
+use crate::members::PREFIXES;
+use crate::properties::{self, Entry};
+use crate::text;
+use std::path::Path;
+use zebu_core::collections::BTreeSet;
+
+/// The largest file, in bytes.
+pub const LARGEST: usize = 1_000_000;
+
+const MOST_ENTRIES: usize = 5000;
+
+/// A `zoo.cfg` without members has at least one of these.
+const USUAL_KEYS: [&str; 5] = ["tickTime", "dataDir", "clientPort", "secureClientPort", "dynamicConfigFile"];
+
+pub(super) struct File<'a> {
+    pub name: &'a str,
+    pub text: String,
+    /// Only the last entry of each key, as in the server.
+    pub entries: Vec<Entry>,
+}
+
+impl<'a> File<'a> {
+    fn parse(name: &'a str, bytes: &[u8]) -> Result<File<'a>, ImportError> {
+        if bytes.len() > LARGEST {
+            return Err(ImportError::TooLarge);
+        }
+        let mut entries = properties::parse(Path::new(name), bytes)?;
+        if entries.len() > MOST_ENTRIES {
+            return Err(ImportError::TooLarge);
+        }
+
+        let mut seen = BTreeSet::new();
+        entries.reverse();
+        entries.retain(|entry| seen.insert(bare(&entry.key).to_string()));
+        entries.reverse();
+        Ok(File { name, text: text::decode(bytes), entries })
+    }
+
+    pub fn path(&self) -> &Path {
+        Path::new(self.name)
+    }
+
+    pub fn has(&self, key: &str) -> bool {
+        self.entries.iter().any(|entry| bare(&entry.key) == key)
+    }
+
+    /// Whether it is a dynamic file, or the output of the shell's command `config`.
+    pub fn has_only_members(&self) -> bool {
+        self.entries.iter().all(|entry| is_about_members(entry) || entry.key == "version")
+    }
+
+    fn has_settings(&self) -> bool {
+        USUAL_KEYS.iter().any(|key| self.has(key))
+    }
+
+    fn has_servers(&self) -> bool {
+        self.entries.iter().any(|entry| bare(&entry.key).starts_with("server."))
+    }
+}
+
+fn is_about_members(entry: &Entry) -> bool {
+    PREFIXES.iter().any(|prefix| bare(&entry.key).starts_with(prefix))
+}
+
+/// `zoo.cfg`, and the files that may be its dynamic file. Others, such as `myid`, are left out.
+pub(super) fn sort_out<'a>(files: &[(&'a str, &[u8])]) -> Result<(File<'a>, Vec<File<'a>>), ImportError> {
+    let mut found = Vec::new();
+    for (name, bytes) in files {
+        let file = File::parse(name, bytes)?;
+        if file.has_settings() || file.has_servers() {
+            found.push(file);
+        }
+    }
+
+    match (found.iter().position(|file| file.has("dynamicConfigFile")), found.len()) {
+        (Some(index), _) => Ok((found.remove(index), found)),
+        (None, 0) => Err(ImportError::NotAConfiguration),
+        (None, 1) => Ok((found.remove(0), found)),
+        (None, _) => Err(ImportError::SeveralConfigurations),
+    }
+}
+
+/// The file with the name at the end of `path`, or else the only one.
+pub(super) fn dynamic<'a>(path: &str, files: &'a [File<'a>]) -> Result<&'a File<'a>, ImportError> {
+    let is_named = |file: &&File<'_>| file.name.rsplit(['/', '\\']).next() == path.rsplit(['/', '\\']).next();
+    match (files.iter().find(is_named), files) {
+        (Some(file), _) => Ok(file),
+        (None, []) => Err(ImportError::NeedsDynamicFile),
+        (None, [only]) if !only.has_settings() => Ok(only),
+        (None, _) => Err(ImportError::SeveralConfigurations),
+    }
+}

@@ -1,0 +1,80 @@
+//! The members, groups and weights in `zoo.cfg`.
+
+use crate::error::ConfigError;
+use crate::keys::Keys;
+use crate::properties::Entry;
+use crate::server_line::{SPEC, ServerLine};
+use std::path::Path;
+use zebu_core::collections::BTreeMap;
+use zebu_core::config::{Ensemble, LARGEST_ID, Member, MemberKind};
+use zebu_core::id::ServerId;
+
+/// The beginnings of the keys that describe members.
+pub(crate) const PREFIXES: [&str; 3] = ["server.", "group.", "weight."];
+
+/// The `server.N` lines.
+pub fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, ConfigError> {
+    let mut servers = BTreeMap::new();
+    for entry in keys.with_prefix("server.") {
+        let number = entry.key.rsplit_once("server.").map_or("", |(_, number)| number);
+        let id = number.parse::<i64>().ok().filter(|id| (0..=LARGEST_ID).contains(id)).ok_or_else(|| {
+            keys.wrong(entry, format_args!("named server.N with a number N from 0 to {}", LARGEST_ID))
+        })?;
+        let line = ServerLine::parse(entry.line, &entry.value).ok_or_else(|| keys.wrong(entry, SPEC))?;
+        servers.insert(ServerId(id), line);
+    }
+    let mut taken: BTreeMap<(String, u16), ServerId> = BTreeMap::new();
+    for (id, server) in &servers {
+        for port in [server.quorum_port, server.election_port] {
+            if let Some(other) = taken.insert((server.host.clone(), port), *id) {
+                let value = server.to_string();
+                let entry = Entry { line: server.line, key: format!("server.{id}"), value };
+                return Err(
+                    keys.wrong(&entry, format_args!("given its own ports; server.{other} also uses port {port}"))
+                );
+            }
+        }
+    }
+    Ok(servers)
+}
+
+/// Whether a server with these members is standalone.
+pub fn stands_alone(keys: &mut Keys<'_>, servers: &BTreeMap<ServerId, ServerLine>) -> Result<bool, ConfigError> {
+    let allowed = keys.flag("standaloneEnabled", true)?;
+    let voters = servers.values().filter(|s| s.kind == MemberKind::Participant).count();
+    match (voters, servers.len()) {
+        (0, 0) if allowed => Ok(true),
+        (0, 0) => Err(keys.missing("server.1", "standaloneEnabled=false requires server.N lines")),
+        (0, _) => Err(keys.missing("a voting server", "all servers are observers, so there can't be a leader")),
+        (1, 1) => Ok(allowed),
+        (1, _) if allowed => Err(keys
+            .missing("standaloneEnabled=false", "add this line, since the ensemble has observers but only one voter")),
+        _ => Ok(false),
+    }
+}
+
+/// The ensemble of `servers`, with the groups and weights in `keys`.
+pub fn ensemble(
+    file: &Path,
+    keys: &mut Keys<'_>,
+    servers: &BTreeMap<ServerId, ServerLine>,
+) -> Result<Ensemble, ConfigError> {
+    let member = |line: &ServerLine| Member { client: line.clients_text(), ..Member::new(line.kind, line.to_string()) };
+    let mut ensemble = Ensemble::new(servers.iter().map(|(id, line)| (*id, member(line))).collect());
+    let weighted: Vec<_> = ["group.", "weight."].iter().flat_map(|prefix| keys.with_prefix(prefix)).collect();
+    if let Some(first) = weighted.first() {
+        let lines: String = weighted.iter().map(|entry| format!("{}={}\n", entry.key, entry.value)).collect();
+        let text = format!("{}{lines}", ensemble.lines());
+        ensemble = Ensemble::parse(&text).map_err(|e| ConfigError::Syntax {
+            file: file.into(),
+            line: first.line,
+            what: e.to_string(),
+        })?;
+    }
+    Ok(ensemble)
+}
+
+/// The lines of an ensemble's members.
+pub fn lines_of(ensemble: &Ensemble) -> BTreeMap<ServerId, ServerLine> {
+    ensemble.members().filter_map(|(id, member)| Some((id, ServerLine::of(member)?))).collect()
+}
