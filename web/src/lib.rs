@@ -9,6 +9,7 @@ pub mod components;
 pub mod course;
 pub mod drawing;
 pub mod editor;
+pub mod explore;
 pub mod handout;
 pub mod history;
 pub mod live;

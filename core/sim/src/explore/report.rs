@@ -37,6 +37,8 @@ pub struct Row {
 pub struct Figure {
     /// The median; of two middle values, the higher one.
     pub median: u64,
+    /// A run with the median value.
+    pub median_run: usize,
     /// The highest value.
     pub worst: u64,
     /// A run with the highest value, for [`Report::experiment`]. If possible, it is [`Row::worst_run`].
@@ -99,20 +101,24 @@ impl Row {
 
     /// The run that violates an invariant, or else stops, has the longest outage, loses most sessions or is slowest.
     pub fn worst_run(&self) -> usize {
-        self.worst_run_by(|_| 0)
+        self.worst_run_of(&|_| true)
     }
 
-    fn worst_run_by(&self, value: fn(&Outcome) -> u64) -> usize {
+    fn worst_run_of(&self, is_wanted: &dyn Fn(&Outcome) -> bool) -> usize {
         let harm = |run: &Outcome| {
-            (value(run), run.violation.is_some(), run.stop.is_some(), run.outage_us, run.sessions_lost, run.latency_us)
+            (run.violation.is_some(), run.stop.is_some(), run.outage_us, run.sessions_lost, run.latency_us)
         };
-        (0..self.outcomes.len()).max_by_key(|run| harm(&self.outcomes[*run])).unwrap_or(0)
+        let wanted = self.outcomes.iter().enumerate().filter(|(_, run)| is_wanted(run));
+        wanted.max_by_key(|(_, run)| harm(run)).map_or(0, |(index, _)| index)
     }
 
     fn figure(&self, value: fn(&Outcome) -> u64) -> Figure {
         let mut values: Vec<u64> = self.outcomes.iter().map(value).collect();
         order::sort(&mut values);
         let Some(&worst) = values.last() else { return Figure::default() };
-        Figure { median: values[values.len() / 2], worst, worst_run: self.worst_run_by(value) }
+        let median = values[values.len() / 2];
+
+        let run_with = |wanted| self.worst_run_of(&|run| value(run) == wanted);
+        Figure { median, median_run: run_with(median), worst, worst_run: run_with(worst) }
     }
 }

@@ -1,0 +1,3 @@
+//! The page that tells what happens to a deployment if something fails.
+
+pub mod report;

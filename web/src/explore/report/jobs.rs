@@ -1,0 +1,98 @@
+//! The reports in progress, and the latest finished ones.
+
+use zebu_core::explore::{Exploration, ExploreError, Options, Progress, Report};
+use zebu_core::sim::deployment::Deployment;
+
+/// Enough to undo an edit of a comparison without computing again.
+const MOST_JOBS: usize = 4;
+
+/// A report is only handed out for exactly the deployment and options that it was made for.
+#[derive(Default)]
+pub struct Jobs {
+    pub options: Options,
+    /// The latest is the last.
+    jobs: Vec<Job>,
+}
+
+struct Job {
+    deployment: Deployment,
+    options: Options,
+    exploration: Result<Exploration, ExploreError>,
+}
+
+/// How far the reports of some deployments are.
+#[derive(Debug, PartialEq)]
+pub enum Status<'a> {
+    NotStarted,
+    Running(Progress),
+    Refused(&'a Deployment, &'a ExploreError),
+    Done(Vec<&'a Report>),
+}
+
+impl Jobs {
+    /// Begins the reports that are missing.
+    pub fn start(&mut self, deployments: &[Deployment]) {
+        let options = self.options;
+        for deployment in deployments {
+            let job = match self.position(deployment) {
+                Some(index) => self.jobs.remove(index),
+                None => {
+                    Job { deployment: deployment.clone(), options, exploration: Exploration::new(deployment, options) }
+                }
+            };
+            self.jobs.push(job);
+        }
+        while self.jobs.len() > MOST_JOBS {
+            self.jobs.remove(0);
+        }
+    }
+
+    pub fn cancel(&mut self) {
+        self.jobs.retain(|job| !job.is_running());
+    }
+
+    /// Executes at most this many events. Returns false if nothing was left to do.
+    pub fn advance(&mut self, deployments: &[Deployment], events: u64) -> bool {
+        let mut wanted = deployments.iter().filter_map(|deployment| self.position(deployment));
+        let Some(index) = wanted.find(|index| self.jobs[*index].is_running()) else { return false };
+
+        let job = &mut self.jobs[index];
+        if let Ok(exploration) = &mut job.exploration
+            && let Err(error) = exploration.advance(events)
+        {
+            job.exploration = Err(error);
+        }
+        true
+    }
+
+    pub fn status(&self, deployments: &[Deployment]) -> Status<'_> {
+        let mut reports = Vec::new();
+        let mut sum = Progress { done: 0, total: 0 };
+        for deployment in deployments {
+            let Some(job) = self.position(deployment).map(|index| &self.jobs[index]) else { return Status::NotStarted };
+            let exploration = match &job.exploration {
+                Ok(exploration) => exploration,
+                Err(error) => return Status::Refused(&job.deployment, error),
+            };
+            reports.extend(exploration.report());
+            sum.done += exploration.progress().done;
+            sum.total += exploration.progress().total;
+        }
+
+        match deployments.len() {
+            0 => Status::NotStarted,
+            count if count == reports.len() => Status::Done(reports),
+            _ => Status::Running(sum),
+        }
+    }
+
+    fn position(&self, deployment: &Deployment) -> Option<usize> {
+        self.jobs.iter().position(|job| job.options == self.options && job.deployment == *deployment)
+    }
+}
+
+impl Job {
+    fn is_running(&self) -> bool {
+        self.exploration.as_ref().is_ok_and(|exploration| exploration.report().is_none())
+    }
+}
