@@ -272,6 +272,9 @@ impl World {
                 let (own, other) = (ends[usize::from(end)], ends[usize::from(1 - end)]);
                 (own, format!("{own}'s connection to {other} times out"), false)
             }
+            Due::InquiryEnds { server, .. } => {
+                (Place::Server(server), format!("an election connection of server {server} times out"), true)
+            }
             Due::Ready { server, .. } => (Place::Server(server), format!("server {server} is no longer busy"), false),
             Due::StallEnds { server, .. } => {
                 (Place::Server(server), format!("a client connection of server {server} continues"), false)

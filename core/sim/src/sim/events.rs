@@ -58,6 +58,7 @@ impl World {
             Due::GiveUp { conn, end } => self.on_give_up(conn, end),
             Due::StallEnds { server, link } => self.on_stall_ends(server, link),
             Due::TimedFault { at } => self.is_timed_fault_due(at).then(|| self.on_timed_fault()),
+            Due::InquiryEnds { server, conn, asked } => self.on_inquiry_ends(server, conn, asked),
             Due::Load => self.on_load(),
             Due::Ready { server, run } => self.on_ready(server, run),
             Due::SendHistory { server, run, conn, request } => {
@@ -78,6 +79,7 @@ impl World {
         match due {
             Due::Arrive { conn, towards } => self.net.can_arrive(conn, towards, |place| self.is_paused(place)),
             Due::TimedFault { at } => self.is_timed_fault_due(at),
+            Due::InquiryEnds { server, conn, asked } => self.silent_peer(server, conn, asked).is_some(),
             Due::Load => true,
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
             Due::Break { conn, message } => self.can_break(conn, message),
@@ -149,6 +151,7 @@ impl World {
                 if let Some(Place::Server(from)) = peer
                     && self.accepts_notification(index, from, conn)
                 {
+                    self.election_conn(index, from).heard = self.now;
                     self.drive(index, Input::Notification { from, notification });
                 }
             }
@@ -183,6 +186,10 @@ impl World {
 
     fn on_dialled(&mut self, conn: u64) -> Option<(Place, bool)> {
         let (kind, [from, to]) = self.net.conns.get(&conn).map(|c| (c.kind, c.ends))?;
+        if self.net.repeat_dial(self.now, conn, &mut self.queue) {
+            return Some((from, true));
+        }
+
         let listening = match to {
             Place::Server(id) => self.index(id).is_some_and(|i| self.processes[i].is_running()),
             Place::Client(_) => false,
@@ -191,7 +198,7 @@ impl World {
             (Place::Server(from), Place::Server(to)) => listening && self.knows_ports(from, to),
             _ => listening,
         };
-        let is_refused = !listening && self.net.passes_refusal(from, to);
+        let is_refused = !listening && !self.net.is_unanswered(conn) && self.net.passes_refusal(from, to);
         let up = self.net.decide_dial(self.now, conn, listening, &mut self.queue);
         match (from, to) {
             (Place::Server(from), Place::Server(to)) => {

@@ -93,6 +93,14 @@ pub(crate) struct ElectionConn {
     pub waiting: Option<Notification>,
     /// The last notification, to be repeated on a new connection if none waits.
     pub last: Option<Notification>,
+    /// Whether another attempt was asked for during the current one.
+    #[serde(skip)]
+    pub dials_again: bool,
+    #[serde(skip)]
+    pub opened: Instant,
+    /// When the connection was opened, or last delivered a notification.
+    #[serde(skip)]
+    pub heard: Instant,
 }
 
 impl Process {

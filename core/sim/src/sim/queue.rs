@@ -40,6 +40,8 @@ pub(crate) enum Due {
     TimedFault { at: Instant },
     /// The next write of the load is due.
     Load,
+    /// The time for the response to an inquiry on an election connection is over.
+    InquiryEnds { server: ServerId, conn: u64, asked: Instant },
 }
 
 /// The queue.

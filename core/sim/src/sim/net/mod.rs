@@ -4,6 +4,10 @@
 //! queue, so no message overtakes another. A cut link holds messages back, as if the sender's kernel kept them. The
 //! ends notice by their own timeouts. If the link heals only after a long time, the connection is reset.
 
+mod tcp;
+#[cfg(test)]
+mod tcp_tests;
+
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Span, WorldSpec};
 use crate::sim::topology::Topology;
@@ -72,6 +76,9 @@ pub(crate) struct Channel {
     greeted: bool,
     /// The receiving end is open.
     pub open: bool,
+    /// When the first message was sent that a cut has kept from being acknowledged. Only set in a deployment.
+    #[serde(skip)]
+    unacknowledged_since: Option<Instant>,
 }
 
 /// A connection. `ends[0]` has connected to `ends[1]`; `channels[i]` leads to `ends[i]`.
@@ -88,6 +95,8 @@ pub(crate) struct Conn {
     /// This end waits for an acknowledgement that can't come, and will close the connection.
     #[serde(skip_serializing_if = "is_neither")]
     gives_up: [bool; 2],
+    #[serde(skip)]
+    unanswered: Option<tcp::UnansweredDial>,
 }
 
 fn is_neither(ends: &[bool; 2]) -> bool {
@@ -224,14 +233,18 @@ impl Net {
     pub fn dial(&mut self, now: Instant, kind: ConnKind, from: Place, to: Place, queue: &mut Queue) -> u64 {
         let id = self.next_conn;
         self.next_conn += 1;
+        let (channels, lossy, gives_up) = Default::default();
+        self.conns.insert(id, Conn { kind, ends: [from, to], up: false, channels, lossy, gives_up, unanswered: None });
+
+        if let Some(timeout) = self.topology.dial_timeout(from) {
+            self.begin_dial(now, id, timeout, queue);
+            return id;
+        }
         let wait = if self.is_cut(from, to) || self.is_cut(to, from) {
-            self.topology.dial_timeout(from).unwrap_or(DIAL_TIMEOUT)
+            DIAL_TIMEOUT
         } else {
             self.latency(from, to) + self.latency(to, from)
         };
-        let (lossy, gives_up) = ([false; 2], [false; 2]);
-        self.conns
-            .insert(id, Conn { kind, ends: [from, to], up: false, channels: Default::default(), lossy, gives_up });
         queue.push(now + wait, Due::Dialled { conn: id });
         id
     }
@@ -240,7 +253,7 @@ impl Net {
     pub fn decide_dial(&mut self, now: Instant, id: u64, listening: bool, queue: &mut Queue) -> bool {
         let Some(conn) = self.conns.get(&id) else { return false };
         let [from, to] = conn.ends;
-        if !listening || self.is_cut(from, to) || self.is_cut(to, from) {
+        if !listening || conn.unanswered.is_some() || self.is_cut(from, to) || self.is_cut(to, from) {
             self.conns.remove(&id);
             return false;
         }
@@ -271,9 +284,13 @@ impl Net {
 
     /// Sends a message to `ends[towards]`. Returns its number, or `None` if the connection is closed.
     pub fn send(&mut self, now: Instant, id: u64, towards: u8, payload: Payload, queue: &mut Queue) -> Option<u64> {
+        if self.simulates_tcp() {
+            self.on_transmission(now, id, towards, queue);
+        }
+
         let unacknowledged = self.ack_timeout.is_some() && !self.is_acknowledged(id);
         let conn = self.conns.get_mut(&id)?;
-        // A real server sets this timeout only for its election connections.
+        // On a real server's other connections, the protocol's timeouts come first.
         let has_timeout = self.topology.distances.is_none() || conn.kind == ConnKind::Election;
         if unacknowledged && has_timeout && conn.listens(1 - towards) {
             let end = 1 - towards;
@@ -376,18 +393,28 @@ impl Net {
         let Some(conn) = self.conns.get(&id) else { return false };
         let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
         let channel = &conn.channels[usize::from(towards)];
-        channel.open && channel.queue.front().is_some_and(|p| !p.held) && !paused(to) && !self.is_cut(from, to)
+        channel.open
+            && channel.queue.front().is_some_and(|p| !p.held)
+            && !paused(to)
+            && !self.is_cut(from, to)
+            && !self.awaits_acknowledgement(id, towards)
     }
 
     /// A message is due; `paused` says whether the receiver is paused.
     pub fn arrive(&mut self, id: u64, towards: u8, paused: impl Fn(Place) -> bool) -> Arrival {
         let Some(conn) = self.conns.get(&id) else { return Arrival::Nothing };
         let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
-        let held = paused(to) || self.is_cut(from, to);
+        let is_overdue = conn.channels[usize::from(towards)].unacknowledged_since.is_some();
+        let held = paused(to) || self.is_cut(from, to) || (is_overdue && self.awaits_acknowledgement(id, towards));
+        let has_recovered = is_overdue && self.is_acknowledged(id);
+
         let Some(conn) = self.conns.get_mut(&id) else { return Arrival::Nothing };
         let channel = &mut conn.channels[usize::from(towards)];
         if !channel.open {
             return Arrival::Nothing;
+        }
+        if has_recovered {
+            channel.unacknowledged_since = None;
         }
         if held || channel.queue.front().is_some_and(|p| p.held) {
             channel.stalled += 1;
@@ -459,12 +486,19 @@ impl Net {
                 .is_some_and(|c| c.channels[usize::from(1 - end)].queue.iter().any(|p| p.payload == Payload::Fin));
             if !queued {
                 self.push(now, id, 1 - end, Payload::Fin, queue);
+                if self.simulates_tcp() {
+                    self.delay_reset(now, id, end, queue);
+                }
             }
         }
     }
 
     /// Messages to `place` that could not arrive continue: all of them, or those from `from`.
     pub fn unstall(&mut self, now: Instant, from: Option<Place>, place: Place, queue: &mut Queue) {
+        if let Some(from) = from.filter(|_| self.simulates_tcp()) {
+            return self.retransmit(now, from, place, queue);
+        }
+
         let channels: Vec<(u64, u8)> = self
             .conns
             .iter()

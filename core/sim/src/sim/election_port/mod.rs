@@ -1,7 +1,10 @@
 //! The election port of simulated servers: one connection to each other server, over which notifications go.
 
+mod upkeep;
+
 use crate::sim::World;
 use crate::sim::net::{ConnKind, Payload};
+use crate::sim::process::ElectionConn;
 use crate::sim::rule::Rule;
 use crate::sim::spec::{Fidelity, FirstVote};
 use crate::sim::view::Place;
@@ -24,13 +27,31 @@ impl World {
                 );
             }
         }
-        let election_conn = self.processes[index].election_conns.entry(to).or_default();
+        if self.has_election_upkeep() {
+            self.apply_keepalive(index, to);
+        }
+
+        let election_conn = self.election_conn(index, to);
         election_conn.last = Some(note.clone());
         if let Some(conn) = election_conn.conn {
-            self.send(conn, Place::Server(server), Payload::Notification(note));
+            self.send(conn, Place::Server(server), Payload::Notification(note.clone()));
+            if self.has_election_upkeep() {
+                self.inquire(index, to, conn, &note);
+            }
             return;
         }
         election_conn.waiting = Some(note);
+        self.dial_election_port(index, to);
+    }
+
+    pub(super) fn election_conn(&mut self, index: usize, peer: ServerId) -> &mut ElectionConn {
+        self.processes[index].election_conns.entry(peer).or_default()
+    }
+
+    fn dial_election_port(&mut self, index: usize, to: ServerId) {
+        let server = self.processes[index].id;
+        let election_conn = self.election_conn(index, to);
+        election_conn.dials_again = election_conn.dialling;
         if !election_conn.dialling {
             election_conn.dialling = true;
             let (from, to) = (Place::Server(server), Place::Server(to));
@@ -38,15 +59,25 @@ impl World {
         }
     }
 
+    /// An attempt has ended without a lasting connection.
+    fn end_election_dial(&mut self, index: usize, to: ServerId) {
+        let Some(election_conn) = self.processes[index].election_conns.get_mut(&to) else { return };
+        election_conn.dialling = false;
+        if election_conn.dials_again && election_conn.conn.is_none() && self.has_election_upkeep() {
+            self.dial_election_port(index, to);
+        }
+    }
+
     /// This end of an election connection is open. See [`FirstVote`] for the first notification on it.
     pub(super) fn on_election_connected(&mut self, index: usize, peer: Option<Place>, conn: u64) {
         let Some(Place::Server(to)) = peer else { return };
         let server = self.processes[index].id;
-        let process = &mut self.processes[index];
-        if !process.is_running() {
+        if !self.processes[index].is_running() || (self.has_election_upkeep() && self.handle_call(index, to, conn)) {
             return;
         }
-        let election_conn = process.election_conns.entry(to).or_default();
+
+        let election_conn = self.processes[index].election_conns.entry(to).or_default();
+        (election_conn.opened, election_conn.heard) = (self.now, self.now);
         election_conn.dialling = false;
         let first = self.spec.first_vote;
         let current = election_conn.conn.filter(|other| first.is_old() || *other > conn).unwrap_or(conn);
@@ -76,9 +107,7 @@ impl World {
 
     /// An election connection could not be made. `refused`: the other machine is up, but its server isn't running.
     pub(super) fn on_election_dial_failed(&mut self, index: usize, to: ServerId, refused: bool) {
-        if let Some(election_conn) = self.processes[index].election_conns.get_mut(&to) {
-            election_conn.dialling = false;
-        }
+        self.end_election_dial(index, to);
         if refused && self.spec.settles_early {
             self.drive(index, Input::Refused { by: to });
         }
@@ -90,6 +119,9 @@ impl World {
             && election_conn.conn == Some(conn)
         {
             election_conn.conn = None;
+            if self.has_election_upkeep() {
+                self.check_lost_peer(index, from);
+            }
         }
     }
 }

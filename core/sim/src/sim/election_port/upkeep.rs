@@ -1,0 +1,100 @@
+//! How a real server opens, checks and replaces its election connections; see `native/server/src/peers/election`.
+//!
+//! These rules decide how long an election takes on a bad network.
+
+use crate::sim::World;
+use crate::sim::net::Payload;
+use crate::sim::queue::Due;
+use crate::sim::view::Place;
+use core::time::Duration;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::notification::{Notification, ServerState};
+
+/// When a connection of this age ends, the server checks whether its peer still runs.
+const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(1);
+
+/// After this much silence, a server that looks for a leader adds an inquiry to its notification.
+const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
+
+/// Without a response in this time, it replaces the connection.
+const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl World {
+    /// The rules apply in a deployment, after the first election, which only installs the deployment's leader. Saved
+    /// runs of other worlds must repeat exactly.
+    pub(super) fn has_election_upkeep(&self) -> bool {
+        self.measurements().is_some()
+    }
+
+    /// A connection from the server with the smaller id only asks the other one to connect back. Returns whether this
+    /// was one.
+    pub(super) fn handle_call(&mut self, index: usize, peer: ServerId, conn: u64) -> bool {
+        let server = self.processes[index].id;
+        if self.net.conns.get(&conn).is_none_or(|conn| conn.ends[0] != Place::Server(server.min(peer))) {
+            return false;
+        }
+        self.close(conn, Place::Server(server), false);
+
+        if server < peer {
+            self.end_election_dial(index, peer);
+            return true;
+        }
+        if let Some(current) = self.election_conn(index, peer).conn.take() {
+            self.close(current, Place::Server(server), false);
+        }
+        self.dial_election_port(index, peer);
+        true
+    }
+
+    /// Probes are no events. Instead, a connection that they would have ended is closed before its next use.
+    pub(super) fn apply_keepalive(&mut self, index: usize, peer: ServerId) {
+        let place = Place::Server(self.processes[index].id);
+        if let Some(conn) = self.election_conn(index, peer).conn
+            && self.net.has_failed_keepalive(self.now, conn, place, self.spec.seed)
+        {
+            self.close(conn, place, false);
+            self.election_conn(index, peer).conn = None;
+        }
+    }
+
+    /// Checks a connection on which `note` was just sent.
+    pub(super) fn inquire(&mut self, index: usize, peer: ServerId, conn: u64, note: &Notification) {
+        let (server, asked) = (self.processes[index].id, self.now);
+        let is_quiet = asked.since(self.election_conn(index, peer).heard) >= IDLE_BEFORE_INQUIRY;
+
+        if !note.is_inquiry() {
+            if note.state != ServerState::Looking || !is_quiet {
+                return;
+            }
+            self.send(conn, Place::Server(server), Payload::Notification(note.inquiry()));
+        }
+        self.queue.push(asked + INQUIRY_TIMEOUT, Due::InquiryEnds { server, conn, asked });
+    }
+
+    /// The peer that has not responded to an inquiry, if the server still waits for it.
+    pub(in crate::sim) fn silent_peer(&self, server: ServerId, conn: u64, asked: Instant) -> Option<ServerId> {
+        let process = &self.processes[self.index(server)?];
+        let (peer, current) = process.election_conns.iter().find(|(_, current)| current.conn == Some(conn))?;
+        (current.heard < asked && !process.paused).then_some(*peer)
+    }
+
+    pub(in crate::sim) fn on_inquiry_ends(
+        &mut self,
+        server: ServerId,
+        conn: u64,
+        asked: Instant,
+    ) -> Option<(Place, bool)> {
+        let peer = self.silent_peer(server, conn, asked)?;
+        self.close(conn, Place::Server(server), false);
+        self.on_election_closed(self.index(server)?, Some(Place::Server(peer)), conn);
+        Some((Place::Server(server), true))
+    }
+
+    pub(super) fn check_lost_peer(&mut self, index: usize, peer: ServerId) {
+        let opened = self.election_conn(index, peer).opened;
+        if self.now.since(opened) >= STABLE_CONNECTION_AGE && !self.processes[index].paused {
+            self.dial_election_port(index, peer);
+        }
+    }
+}

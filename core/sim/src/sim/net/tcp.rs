@@ -1,0 +1,154 @@
+//! When Linux sends again what a cut link has dropped.
+//!
+//! TCP doesn't learn that a link has healed. So a cut can stop a connection for twice as long as it lasts. This is only
+//! simulated in a deployment, because saved runs of other worlds must repeat exactly.
+
+use super::{Net, SEND_AGAIN};
+use crate::sim::queue::{Due, Queue};
+use crate::sim::view::Place;
+use core::time::Duration;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+
+/// The longest time between two retransmissions.
+const LONGEST_BACKOFF: Duration = Duration::from_secs(120);
+
+/// When a connection attempt is repeated, in seconds after its beginning (since Linux 6.5).
+const DIAL_REPEATS: [u64; 10] = [1, 2, 3, 4, 5, 7, 11, 19, 35, 67];
+
+/// A server probes an idle connection this often.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// An election connection ends when this many intervals have passed since the last answered probe.
+const KEEPALIVE_INTERVALS: u32 = 3;
+
+/// A connection attempt that has had no response.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct UnansweredDial {
+    began: Instant,
+    deadline: Instant,
+}
+
+impl Net {
+    pub(super) fn simulates_tcp(&self) -> bool {
+        self.topology.distances.is_some()
+    }
+
+    pub(super) fn begin_dial(&mut self, now: Instant, id: u64, timeout: Duration, queue: &mut Queue) {
+        if let Some(conn) = self.conns.get_mut(&id) {
+            conn.unanswered = Some(UnansweredDial { began: now, deadline: now + timeout });
+        }
+        if !self.repeat_dial(now, id, queue) {
+            queue.push(now, Due::Dialled { conn: id });
+        }
+    }
+
+    /// Sends the first packet of a connection again. Returns false if the attempt was answered or has timed out.
+    pub fn repeat_dial(&mut self, now: Instant, id: u64, queue: &mut Queue) -> bool {
+        let dial = self.conns.get(&id).and_then(|conn| conn.unanswered);
+        let Some(dial) = dial.filter(|dial| now < dial.deadline) else { return false };
+
+        let response = now + self.round_trip(id);
+        let is_answered = self.is_acknowledged(id) && response < dial.deadline;
+        if is_answered && let Some(conn) = self.conns.get_mut(&id) {
+            conn.unanswered = None;
+        }
+
+        let mut repeats = DIAL_REPEATS.iter().map(|seconds| dial.began + Duration::from_secs(*seconds));
+        let repeat = repeats.find(|at| now < *at && *at < dial.deadline).unwrap_or(dial.deadline);
+        queue.push(if is_answered { response } else { repeat }, Due::Dialled { conn: id });
+        true
+    }
+
+    /// Whether a connection attempt has neither been accepted nor refused.
+    pub fn is_unanswered(&self, id: u64) -> bool {
+        self.conns.get(&id).is_some_and(|conn| conn.unanswered.is_some())
+    }
+
+    /// Notes since when the sender waits for an acknowledgement. An end that is closed answers with a reset.
+    pub(super) fn on_transmission(&mut self, now: Instant, id: u64, towards: u8, queue: &mut Queue) {
+        let is_acknowledged = self.is_acknowledged(id);
+        let Some(conn) = self.conns.get_mut(&id) else { return };
+        let channel = &mut conn.channels[usize::from(towards)];
+
+        if !is_acknowledged {
+            channel.unacknowledged_since.get_or_insert(now);
+        } else if !channel.open && channel.unacknowledged_since.is_none() {
+            let reset = now + self.round_trip(id);
+            self.move_arrivals(now, (id, 1 - towards), &|due| due.min(reset), queue);
+        }
+    }
+
+    /// Whether the next message stays with its sender because only the opposite direction is cut. After its first
+    /// timeout, TCP sends nothing new until it gets an acknowledgement.
+    pub(super) fn awaits_acknowledgement(&self, id: u64, towards: u8) -> bool {
+        let Some(channel) = self.conns.get(&id).map(|conn| &conn.channels[usize::from(towards)]) else { return false };
+        let (Some(since), Some(next)) = (channel.unacknowledged_since, channel.queue.front()) else { return false };
+        next.sent > since + SEND_AGAIN * 2 && !self.is_acknowledged(id)
+    }
+
+    /// Whether keepalive has ended an idle election connection at `place`. The seed decides when probes are sent.
+    pub fn has_failed_keepalive(&self, now: Instant, id: u64, place: Place, seed: u64) -> bool {
+        let Some(conn) = self.conns.get(&id) else { return false };
+        let [a, b] = conn.ends;
+        let Some(cut) = self.link(a, b).cut_since.or(self.link(b, a).cut_since) else { return false };
+
+        let is_idle = conn.channels[usize::from(place == a)].unacknowledged_since.is_none();
+        let before_cut = Duration::from_micros(Rng::new(seed).below(KEEPALIVE_INTERVAL.as_micros() as u64));
+        is_idle && before_cut + now.since(cut) >= KEEPALIVE_INTERVAL * KEEPALIVE_INTERVALS
+    }
+
+    /// A link has healed in at least one direction. Its connections continue with their next retransmissions.
+    pub(super) fn retransmit(&mut self, now: Instant, a: Place, b: Place, queue: &mut Queue) {
+        for (id, towards) in self.between(a, b).into_iter().flat_map(|id| [(id, 0), (id, 1)]) {
+            let round_trip = self.round_trip(id);
+            let Some(conn) = self.conns.get_mut(&id) else { continue };
+            let channel = &mut conn.channels[usize::from(towards)];
+
+            match channel.queue.front() {
+                None => channel.unacknowledged_since = None,
+                Some(first) if channel.stalled > 0 => {
+                    let since = channel.unacknowledged_since.map_or(first.sent, |since| since.min(first.sent));
+                    let arrives = next_retransmission(since, round_trip, now, &mut self.rng) + round_trip / 2;
+                    self.move_arrivals(now, (id, towards), &|due| due.max(arrives), queue);
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    /// The machine of `ends[end]` has started again. It resets the connection only when it gets a packet of it.
+    pub(super) fn delay_reset(&mut self, now: Instant, id: u64, end: u8, queue: &mut Queue) {
+        let round_trip = self.round_trip(id);
+        let since = self.conns.get(&id).and_then(|conn| conn.channels[usize::from(end)].unacknowledged_since);
+        let sent =
+            since.map_or(now + KEEPALIVE_INTERVAL, |since| next_retransmission(since, round_trip, now, &mut self.rng));
+        self.move_arrivals(now, (id, 1 - end), &|_| sent + round_trip, queue);
+    }
+
+    fn move_arrivals(&mut self, now: Instant, channel: (u64, u8), to: &dyn Fn(Instant) -> Instant, queue: &mut Queue) {
+        let (id, towards) = channel;
+        let Some(conn) = self.conns.get_mut(&id) else { return };
+        for packet in &mut conn.channels[usize::from(towards)].queue {
+            packet.due = to(packet.due);
+        }
+        self.reschedule(now, id, towards, queue);
+    }
+
+    fn round_trip(&mut self, id: u64) -> Duration {
+        let Some([a, b]) = self.conns.get(&id).map(|conn| conn.ends) else { return Duration::ZERO };
+        self.latency(a, b) + self.latency(b, a)
+    }
+}
+
+/// A probe follows a lost packet after one timeout, and retransmissions after 2, 4, 8… timeouts. The kernel's timers are
+/// late by up to an eighth.
+fn next_retransmission(sent: Instant, round_trip: Duration, now: Instant, rng: &mut Rng) -> Instant {
+    let mut timeout = SEND_AGAIN + round_trip;
+    let mut at = sent + timeout;
+    while at < now {
+        at = at + timeout + Duration::from_micros(rng.below(timeout.as_micros() as u64 / 8));
+        timeout = (timeout * 2).min(LONGEST_BACKOFF);
+    }
+    at
+}
