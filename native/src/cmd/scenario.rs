@@ -131,8 +131,9 @@ fn play(mut player: Player, trace: bool) -> Result<Player, String> {
     loop {
         let step = player.position();
         let progress = player.advance();
+        let records = player.trace();
         if trace {
-            player.trace().iter().for_each(|record| say!("{record}"));
+            records.iter().for_each(|record| say!("{record}"));
         }
         match progress.map_err(|e| e.to_string())? {
             Progress::Event(_) => {}

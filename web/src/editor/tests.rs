@@ -17,6 +17,7 @@ use zebu_core::id::ServerId;
 use zebu_core::scenario::{Player, Scenario};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::timed_fault::FaultCommand;
 
 #[derive(Default)]
 struct Memory {
@@ -220,4 +221,26 @@ fn skipping_ahead_stops_after_the_last_important_event() {
     }
     assert!(tab.editor.has_message() && tab.state.timeline().world().leader().is_some());
     assert!(tab.state.timeline().frontier() < 300);
+}
+
+#[test]
+fn a_draft_keeps_its_deployment_and_timed_faults() {
+    let file = r#"{"name": "a", "title": "A", "deployment": "one-site", "steps": [
+        {"do": {"run": {"ms": 500}}},
+        {"note": "Paused", "do": {"inject": {"what": {"pause": {"server": 1}}}}}]}"#;
+    let memory = Rc::default();
+    let mut tab = Tab::open(&memory);
+    tab.edit(Edit::OpenFile(file.into()));
+    tab.edit(Edit::Select(Some(0)));
+    tab.act(Action::Fault(FaultCommand::EndFault(0)));
+    tab.passage(30);
+    assert_eq!(Tab::open(&memory).draft(), tab.draft());
+
+    let seen = tab.state.view.digest();
+    tab.edit(Edit::Preview);
+    for is_paused in [true, false] {
+        assert!(tab.state.finish_passage());
+        assert_eq!(tab.state.view.servers[0].paused, is_paused);
+    }
+    assert_eq!(tab.state.view.digest(), seen);
 }

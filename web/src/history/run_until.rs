@@ -84,6 +84,11 @@ impl RunUntil {
         RunUntil { goal, start: timeline.moment(), left, verdict: timeline.driver().verdict() }
     }
 
+    /// Gives up after so many moves.
+    pub fn at_most(self, moves: u64) -> RunUntil {
+        RunUntil { left: moves, ..self }
+    }
+
     /// Whether the goal holds where the run stands, without a move.
     fn holds_now(&self, timeline: &Timeline) -> bool {
         match self.goal {

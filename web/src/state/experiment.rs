@@ -6,7 +6,7 @@ use crate::server_settings::new_world;
 use crate::sharing::address::{FURTHEST, shorten, take_option};
 use crate::sharing::experiment;
 use crate::state::{PendingRun, Return, State};
-use std::time::Duration;
+use crate::texts::deployments;
 use zebu_core::explore::Experiment;
 use zebu_core::scenario::Extras;
 use zebu_core::sim::deployment::Deployment;
@@ -16,8 +16,8 @@ use zebu_core::time::Instant;
 /// An experiment opens so long before its first fault.
 const LEAD_MS: u32 = 1000;
 
-/// It is computed for so long after the last timeout.
-const TAIL_MS: u64 = 5000;
+/// The most moves that are computed ahead. That leaves room to go on before the run is too long for a link.
+const COMPUTED_MOVES: u64 = FURTHEST * 3 / 4;
 
 /// The most moves that are made at once to get to the beginning of the load.
 const START_MOVES: u64 = 2000;
@@ -50,14 +50,14 @@ impl State {
     }
 
     fn begin_experiment(&mut self, experiment: Experiment, step: Option<u64>) {
-        let end = end_of(&experiment);
-        let Experiment { deployment, seed, faults } = experiment;
+        let Experiment { deployment, seed, faults } = experiment.clone();
         let spec = deployment.world_spec(seed);
         match Extras::deployed(deployment) {
             Ok(extras) => self.begin_with(spec, extras, None),
             Err(error) => {
                 self.begin(new_world(), None);
-                return self.notify("file.deployment", vec![("value", error.to_string())]);
+                return self
+                    .notify("timed.refused.deployment", vec![("why", deployments::refusal(&self.texts, &error))]);
             }
         }
 
@@ -68,7 +68,7 @@ impl State {
         match (opens_ms, step) {
             (Some(ms), _) => {
                 let returns_to = step.map_or(Return::Instant(Instant(u64::from(ms) * 1000)), Return::Moment);
-                let run_until = RunUntil::new(Goal::Passed(end), &self.timeline);
+                let run_until = RunUntil::new(Goal::Passed(experiment.end()), &self.timeline).at_most(COMPUTED_MOVES);
                 self.start(PendingRun { run_until, digest: None, returns_to: Some(returns_to) });
             }
             (None, Some(step)) => self.until(Goal::Moment(step)),
@@ -96,12 +96,4 @@ impl State {
             self.in_flight.retain(|flight| !flight.heartbeat && !is_routine_message(&flight.kind));
         }
     }
-}
-
-/// When the servers have noticed the last change, and the sessions that it costs have expired.
-fn end_of(Experiment { deployment, faults, .. }: &Experiment) -> Instant {
-    let last_change = faults.iter().map(|fault| u64::from(fault.after_ms) + u64::from(fault.for_ms.unwrap_or(0))).max();
-    let noticed = u64::from(deployment.timeouts.tick_ms.saturating_mul(deployment.timeouts.sync_limit));
-    let expired = u64::from(deployment.granted_session_ms());
-    Instant::ZERO + Duration::from_millis(last_change.unwrap_or(0) + noticed + expired + TAIL_MS)
 }

@@ -3,6 +3,8 @@
 pub mod command_input;
 mod error_texts;
 mod experiment;
+#[cfg(test)]
+mod experiment_tests;
 mod filming;
 mod interruption;
 mod lesson;

@@ -46,7 +46,7 @@ impl State {
     pub(super) fn time(&mut self, action: TimeAction) {
         match action {
             TimeAction::Until(goal) => self.until(goal),
-            TimeAction::Skip(seconds) => self.until(Goal::Passed(self.view.at + Duration::from_secs(seconds.into()))),
+            TimeAction::Skip(seconds) => self.skip(seconds),
             TimeAction::Stop => self.stop_run(),
             TimeAction::Branch(id) => {
                 self.pause();
@@ -108,6 +108,12 @@ impl State {
         }
     }
 
+    /// Only events move the clock, so it goes at least to the next one.
+    fn skip(&mut self, seconds: u32) {
+        let wanted = self.view.at + Duration::from_secs(seconds.into());
+        self.until(Goal::Passed(self.timeline.world().next_event_time().map_or(wanted, |next| next.max(wanted))));
+    }
+
     fn go_to(&mut self, line: u32, moment: u64) {
         self.pause();
         if line != self.timeline.branch() && !self.timeline.switch(line) {
@@ -161,6 +167,9 @@ impl State {
                 return;
             }
             RunResult::Reached(milestones) => self.time.stopped = Some((self.timeline.moment(), milestones)),
+            RunResult::NotFound if pending.returns_to.is_some() => {
+                self.notify("timed.partly-computed", vec![("time", self.texts.duration(self.timeline.world().now().0))])
+            }
             RunResult::NotFound => self.notify("tt.toofar", Vec::new()),
             RunResult::Idle => self.notify("tt.rests", Vec::new()),
         }
