@@ -105,12 +105,12 @@ pub static CHAPTERS: [Chapter; 8] = [
     Chapter {
         main: section("uses", "config-push unique-ids membership exclusive-lock lock-herd lock-queue master-election"),
         cover: "lock-queue",
-        optional: "shared-lock queue barriers collectors",
+        optional: "shared-lock queue barriers collectors paused-lock-holder",
     },
     Chapter {
         main: section("operation", "observers reads-scale snapshot-and-replay rolling-restart members-change"),
         cover: "snapshot-and-replay",
-        optional: "preallocated-log",
+        optional: "preallocated-log stop-with-damaged-logs",
     },
     Chapter {
         main: section(
