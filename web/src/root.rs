@@ -1,12 +1,13 @@
-//! Chooses the page for the address: the lab, the comparison of six protocols, or a lesson's handout.
+//! Chooses the page for the address: the lab, Explore, the comparison of six protocols, or a lesson's handout.
 
 use crate::app::App;
 use crate::browser;
 use crate::editor;
+use crate::explore::designer::ExplorePage;
 use crate::handout::page::Handout;
 use crate::protocol_comparison::page::ComparePage;
 use crate::scenarios;
-use crate::sharing::handout;
+use crate::sharing::{deployments, handout};
 use gloo_events::EventListener;
 use yew::prelude::*;
 
@@ -39,7 +40,9 @@ pub fn Root() -> Html {
             move || drop(listeners)
         });
     }
-    if !*is_complete && needs_scenarios(&hash, &browser::search()) {
+    if deployments::is_asked(&hash) {
+        html! { <ExplorePage hash={(*hash).clone()}/> }
+    } else if !*is_complete && needs_scenarios(&hash, &browser::search()) {
         html! {}
     } else if is_comparison(&hash) {
         html! { <ComparePage/> }

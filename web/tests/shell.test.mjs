@@ -10,16 +10,16 @@ const on = suite();
 const LAPTOP = { width: 1366, height: 768 };
 const picture = (lab) => lab.page.locator('.stage-box').boundingBox();
 
-test('on the first screen one click stops the leader, writes resume, and Explore keeps the run', async () => {
+test('on the first screen one click stops the leader, writes resume, and free mode keeps the run', async () => {
   const lab = await fresh(on, { hash: '', viewport: LAPTOP });
   const first = await lab.leader();
   const before = await picture(lab);
   await lab.button('Stop the leader').click();
   await lab.until('a write in epoch 2', (servers) => servers.some((server) => committedOf(server) > zxid('2:0')));
-  assert.deepEqual(await lab.page.locator('.way-on b').allTextContents(), ['Learn', 'Explore', 'Real servers']);
+  assert.deepEqual(await lab.page.locator('.way-on b').allTextContents(), ['Learn', 'Explore', 'Free mode', 'Real servers']);
   assert.deepEqual(await picture(lab), before);
 
-  await lab.page.getByRole('button', { name: /^Explore / }).click();
+  await lab.page.getByRole('button', { name: /^Free mode / }).click();
   await lab.button('Break something').waitFor();
   assert.equal((await lab.servers())[first.id - 1].state, 'down');
 });

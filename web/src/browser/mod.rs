@@ -1,8 +1,10 @@
 //! Access to the browser. The browser may refuse any of these; then the page continues without it.
 
 pub mod address_bar;
+pub mod appearance;
 pub mod digest_check;
 pub mod embed;
+pub mod files;
 pub mod film;
 pub mod frame_loop;
 pub mod handover;
@@ -36,6 +38,13 @@ pub fn go(hash: &str) {
     if let Some(window) = window() {
         // An address of our own is never refused.
         let _ = window.location().set_hash(hash);
+    }
+}
+
+/// Like [`go`], without a new entry in the history.
+pub fn redirect(hash: &str) {
+    if let Some(Err(why)) = window().map(|window| window.location().replace(hash)) {
+        log_error(&why);
     }
 }
 
@@ -221,10 +230,20 @@ pub fn clock() -> f64 {
 
 /// Brings an element into sight.
 pub fn scroll_to(selector: &str) {
-    let found = window().and_then(|w| w.document()).and_then(|d| d.query_selector(selector).ok().flatten());
-    if let Some(element) = found {
+    if let Some(element) = find(selector) {
         element.scroll_into_view();
     }
+}
+
+/// Gives the focus to an element.
+pub fn give_focus(selector: &str) {
+    if let Some(Err(why)) = find(selector).and_then(|element| element.dyn_ref().map(HtmlElement::focus)) {
+        log_error(&why);
+    }
+}
+
+fn find(selector: &str) -> Option<Element> {
+    window()?.document()?.query_selector(selector).ok()?
 }
 
 /// Watches the size of an element until it is dropped.

@@ -8,6 +8,7 @@ use crate::components::dialogs::setup::Setup;
 use crate::components::{Button, icons};
 use crate::course::page::Page;
 use crate::server_settings::new_world;
+use crate::sharing::deployments;
 use yew::prelude::*;
 
 /// The part of the lab that a page belongs to.
@@ -16,6 +17,7 @@ pub enum Section {
     Welcome,
     Lessons,
     Comparison,
+    Explore,
     Free,
     Live,
     WhatIf,
@@ -39,6 +41,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
     // The entry of the current section must not throw its run away.
     let enter = |own: Section, action| if own == *section { Action::Open(None) } else { action };
     let has_real_data = matches!(section, Section::Live | Section::WhatIf);
+    let explore = (*section != Section::Explore).then(|| Callback::from(|_| browser::go(deployments::ADDRESS)));
     let language = t.lang.other();
 
     html! {
@@ -50,6 +53,8 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
             <nav class="head-entries">
                 <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t("course.title")}
                     action={open(Dialog::Course(Page::Overview))}/>
+                <button type="button" class={classes!("btn", class(&[Section::Explore]))} title={t.t("designer.title")}
+                    onclick={explore}>{ t.t("welcome.explore") }</button>
                 <Button class={class(&[Section::Free])} label={t.t("app.free")} title={t.t("app.free.title")}
                     action={enter(Section::Free, Action::Leave)}/>
                 <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t("live.title")} title={t.t("live.title.about")}
@@ -80,6 +85,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
     let show = dialog.setter();
     let send = use_callback((), move |action, ()| match action {
         Action::Open(Some(Dialog::Course(page))) => browser::handover::open_course(page),
+        Action::Open(Some(Dialog::Share)) => page.emit(action),
         Action::Open(dialog) => show.set(dialog),
         Action::Language(_) | Action::ToggleTheme(_) | Action::StageMode => page.emit(action),
         Action::Route(hash) => browser::go(&hash),

@@ -52,6 +52,11 @@ pub fn course() -> Html {
     icon("M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", true)
 }
 
+/// The leader.
+pub fn crown() -> Html {
+    icon("M2 14 .8 6 5 9l3-5 3 5 4.2-3L14 14z", true)
+}
+
 /// Search.
 pub fn search() -> Html {
     icon("M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0M10.5 10.5 14 14", false)

@@ -80,6 +80,16 @@ pub fn Button(props: &ButtonProps) -> Html {
     }
 }
 
+/// The entries of a list to choose from, each with its value.
+pub fn options(entries: Vec<(String, String)>, chosen: &str) -> Html {
+    let option = |(value, name): (String, String)| {
+        let selected = value == chosen;
+        // Once somebody has chosen from a list, browsers heed `selected` only on a new entry.
+        html! { <option key={format!("{value} {selected}")} value={value.clone()} {selected}>{ name }</option> }
+    };
+    entries.into_iter().map(option).collect()
+}
+
 /// Kill or restart, pause or resume: the two buttons of a server, with words or with signs only.
 pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, paused: bool, words: bool) -> Html {
     let down = state == DisplayState::Down;

@@ -4,6 +4,7 @@ use crate::action::{Action, LiveAction};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, icons};
 use crate::scenarios::FIRST;
+use crate::sharing::deployments;
 use crate::state::Situation;
 use crate::texts::Texts;
 use yew::prelude::*;
@@ -31,7 +32,7 @@ pub struct Props {
     pub offers_ways: bool,
 }
 
-/// The invitation to stop the leader or to begin the course, and after that two more ways on.
+/// The invitation to stop the leader, to begin the course or to explore, and after that two more ways on.
 #[component]
 pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
@@ -56,8 +57,11 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
         <div class="invitation">
             <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
             { way("welcome.learn", Action::Scenario(FIRST.into())) }
+            <a class="btn way-on" href={deployments::ADDRESS}>
+                <b>{ texts.t("welcome.explore") }</b>{ " " }<span>{ texts.t("welcome.explore.about") }</span>
+            </a>
             if *offers_ways {
-                { way("welcome.explore", Action::Leave) }
+                { way("welcome.free", Action::Leave) }
                 { way("welcome.real", Action::Live(LiveAction::Open)) }
             }
         </div>

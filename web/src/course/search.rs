@@ -40,6 +40,11 @@ impl Index {
         Index(names.filter_map(|name| Some((name, fields(&scenarios::find(name)?)))).collect())
     }
 
+    /// An index of other things than lessons, each with its name and one text.
+    pub fn of_titles(titles: impl Iterator<Item = (&'static str, String)>) -> Index {
+        Index(titles.map(|(name, title)| (name, [&title, "", "", ""].map(|text| with_synonyms(words(text))))).collect())
+    }
+
     /// The lessons that have all words of the query, the best first. Equal ones keep the order of the course.
     pub fn find(&self, query: &str) -> Vec<&'static str> {
         let terms = terms(query);
@@ -94,7 +99,7 @@ fn words(text: &str) -> String {
 }
 
 /// Chinese keyboards can type Latin letters in full width.
-fn narrow(letter: char) -> char {
+pub(crate) fn narrow(letter: char) -> char {
     match letter {
         '！'..='～' => char::from_u32(u32::from(letter) - u32::from('！') + u32::from('!')).unwrap_or(letter),
         _ => letter,

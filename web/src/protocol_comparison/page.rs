@@ -4,7 +4,7 @@ use crate::action::view_options::{ViewAction, ViewOptions};
 use crate::action::{Action, Dialog, Highlight};
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
-use crate::browser::{self, SizeWatch};
+use crate::browser::{self, SizeWatch, appearance};
 use crate::components::context::Lab;
 use crate::components::dialogs::Help;
 use crate::components::header::{HeaderWithDialogs, Section};
@@ -108,12 +108,7 @@ impl Component for ComparePage {
             _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
         };
         page.picture(true);
-        browser::remove_loading();
-        browser::set_root("lang", Some(page.texts.lang.tag()));
-        browser::set_title(&page.texts.t("side.title"));
-        if let Some(theme) = browser::stored("zebu-theme").filter(|t| t == "light" || t == "dark") {
-            browser::set_root("data-theme", Some(&theme));
-        }
+        appearance::begin(lang, &page.texts.t("side.title"));
         page
     }
 
@@ -137,25 +132,13 @@ impl Component for ComparePage {
                 self.texts = Texts::load(lang);
                 self.pane_texts = pane_texts(&self.side, lang);
                 self.picture(true);
-                browser::set_root("lang", Some(lang.tag()));
-                browser::set_title(&self.texts.t("side.title"));
-                browser::store("zebu-language", lang.tag());
+                appearance::choose_language(lang, &self.texts.t("side.title"));
             }
             Msg::Do(Action::StageMode) => {
                 self.stage_mode = !self.stage_mode;
                 self.picture(true);
             }
-            Msg::Do(Action::ToggleTheme(_)) => {
-                let dark = browser::media("(prefers-color-scheme: dark)");
-                let theme = match browser::stored("zebu-theme").as_deref() {
-                    Some("dark") => "light",
-                    Some("light") => "dark",
-                    _ if dark => "light",
-                    _ => "dark",
-                };
-                browser::set_root("data-theme", Some(theme));
-                browser::store("zebu-theme", theme);
-            }
+            Msg::Do(Action::ToggleTheme(_)) => appearance::toggle_theme(),
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
             Msg::Do(Action::Toggle) => {
                 self.side.toggle();

@@ -11,6 +11,7 @@ use crate::course::outline::Path;
 use crate::course::page::Page;
 use crate::course::progress::Progress;
 use crate::course::search::Index;
+use crate::explore::questions;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
@@ -50,19 +51,20 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
         Action::ForgetAnswers
     });
 
-    let found = (!query.trim().is_empty()).then(|| INDEX.with(|index| index.find(query)));
+    let found = (!query.trim().is_empty()).then(|| (INDEX.with(|index| index.find(query)), questions::find(query)));
+    let count = found.as_ref().map(|(lessons, questions)| lessons.len() + questions.len());
     let is_part = matches!(page, Page::Chapter(_) | Page::Path(_)) && found.is_none();
     CATALOG.with(|catalog| {
         let cards = &Cards { texts, send, catalog, progress: &progress, current };
         let content = match (&found, page) {
-            (Some(found), _) => pages::results(cards, found),
+            (Some((lessons, questions)), _) => pages::results(cards, lessons, questions),
             (None, Page::Overview | Page::Search) => pages::overview(cards, *path),
             (None, Page::Chapter(chapter)) => pages::chapter(cards, chapter, *shows_optional, toggle),
             (None, Page::Path(path)) => pages::path(cards, path),
         };
         html! {
             <Frame class="course" title={if is_part { cards.title(page.name()) } else { texts.t("course.title") }}
-                tools={search_bar(cards, *page, query, found.as_ref().map(Vec::len))}>
+                tools={search_bar(cards, *page, query, count)}>
                 <div class="course-page">{ content }</div>
                 { teacher_tools(cards, forget) }
             </Frame>

@@ -3,6 +3,8 @@
 use crate::components::course::cards::Cards;
 use crate::course::catalog::Entry;
 use crate::course::outline::{self, CHAPTERS, Chapter, PATHS, Path};
+use crate::explore::question_list::question_list;
+use crate::explore::questions::Question;
 use yew::prelude::*;
 
 pub(super) fn overview(cards: &Cards<'_>, chosen: Option<&'static Path>) -> Html {
@@ -77,9 +79,14 @@ fn introduction(cards: &Cards<'_>, part: &str, entries: &[&Entry], path: Option<
     }
 }
 
-pub(super) fn results(cards: &Cards<'_>, found: &[&'static str]) -> Html {
-    if found.is_empty() {
+pub(super) fn results(cards: &Cards<'_>, lessons: &[&'static str], questions: &[&Question]) -> Html {
+    if lessons.is_empty() && questions.is_empty() {
         return html! { <p>{ cards.texts.t("course.nothing-found") }</p> };
     }
-    cards.lessons(&cards.catalog.entries(found.iter().copied()), None)
+    html! {
+        <>
+            if !questions.is_empty() { { question_list(cards.texts, questions) } }
+            { cards.lessons(&cards.catalog.entries(lessons.iter().copied()), None) }
+        </>
+    }
 }

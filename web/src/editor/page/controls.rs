@@ -67,13 +67,3 @@ impl Controls {
             .collect()
     }
 }
-
-/// The entries of a list to choose from, each with its value.
-pub fn options(entries: Vec<(String, String)>, chosen: &str) -> Html {
-    let option = |(value, name): (String, String)| {
-        let selected = value == chosen;
-        // Once somebody has chosen from a list, browsers heed `selected` only on a new entry.
-        html! { <option key={format!("{value} {selected}")} value={value.clone()} {selected}>{ name }</option> }
-    };
-    entries.into_iter().map(option).collect()
-}

@@ -1,8 +1,9 @@
 //! The list of passages, in which the selected one is a form.
 
-use super::controls::{Controls, options};
+use super::controls::Controls;
 use crate::action::View;
 use crate::components::icons;
+use crate::components::options;
 use crate::editor::draft::{Draft, Field, Passage};
 use crate::editor::edit::{Change, Edit};
 use crate::storyboard::view_named;

@@ -1,6 +1,7 @@
 //! The editor's first screen: three ways to begin, and the drafts.
 
-use super::controls::{Controls, options};
+use super::controls::Controls;
+use crate::components::options;
 use crate::course::outline::{CHAPTERS, Chapter};
 use crate::editor::draft::{Draft, words};
 use crate::editor::edit::Edit;
