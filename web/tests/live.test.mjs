@@ -102,7 +102,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await demo.cli('create /a real');
   const watcher = await zebuLab(context, '-s', [1, 2, 3].map(demo.admin).join(','));
   const lab = await fresh(on, { address: watcher.address });
-  const { epoch } = await lab.leader();
+  const { id, epoch } = await lab.leader();
   const servers = await allAt(lab, `${epoch}:3`);
   await control(lab, 'Stop', 1);
   assert.match(await lab.text('notice'), /can only be watched/);
@@ -112,6 +112,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   await lab.press('What if');
   await lab.hurry();
   const simulated = await lab.leader();
+  assert.deepEqual([simulated.id, simulated.epoch], [id, epoch]);
   await tree(lab, 'real');
   await control(lab, 'Stop', simulated.id);
   await lab.leader({ after: simulated.epoch });
@@ -169,6 +170,36 @@ test('recordings and data directories open in the lab', async (context) => {
   await copy.view('tree');
   assert.doesNotMatch((await copy.page.locator('.stage-box, [data-panel="logs"]').allTextContents()).join(), /recorded|later/);
   await leave(lab, copy);
+});
+
+test('"what if" and Explore get the real leader and weights, also from one watched server', async (context) => {
+  const demo = await zebuDemo(context);
+  await demo.stop('SIGTERM');
+  for (const id of [1, 2, 3]) {
+    appendFileSync(join(demo.dir(id), 'zoo.cfg'), 'group.1=1:2:3\nweight.1=3\n');
+    run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
+    await eventually(`server ${id} serves`, async () => (await demo.mntr(id)).zk_server_state);
+  }
+  const lab = await fresh(on, { address: (await zebuLab(context, '-s', demo.admin(1))).address });
+  const [real] = await lab.until('the leader', ([first]) => first?.state === 'leading');
+
+  await lab.press('What if');
+  await shows(lab, '.live-assumptions', 'no data from servers 2 and 3. Assumed: running');
+  await shows(lab, '.live-assumptions', '6 added clients');
+  const copy = await lab.leader();
+  assert.deepEqual([copy.id, copy.epoch], [1, real.epoch]);
+  await lab.hurry();
+  await control(lab, 'Stop', 2);
+  await control(lab, 'Stop', 3);
+  const [alone] = await lab.until('two are down', (servers) => servers[2].state === 'down');
+  await lab.until('server 1 commits alone', ([first]) => zxid(first.committed) > zxid(alone.logged) + 3);
+
+  await lab.press('Back to the real servers');
+  await lab.press('Explore this ensemble');
+  await lab.page.waitForURL(/#\/explore\//);
+  const deployment = JSON.parse(Buffer.from(lab.page.url().split('/').at(-1), 'base64url'));
+  assert.deepEqual([deployment.leader, deployment.servers[0].weight], [1, 3]);
+  await leave(lab);
 });
 
 test('other web pages can neither watch nor control the demo', async (context) => {

@@ -16,4 +16,4 @@ pub mod text;
 pub mod timeouts;
 pub mod usage;
 
-pub use import::{Import, ImportError, LARGEST, Remark, deployment};
+pub use import::{Import, ImportError, LARGEST, Remark, deployment, simulated_timeouts};

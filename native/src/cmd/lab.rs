@@ -182,13 +182,13 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
     if args.filter != Filter::default() {
         return Err("--data loads all znodes; the only filter that works with it is --no-contents".into());
     }
-    let mut origin = data_folder::origin(&args.data)?;
+    let (mut origin, settings) = data_folder::ensemble(&args.data)?;
     origin.replace_acls(Filter::without_hashes)?;
     if args.no_contents {
         origin.remove_contents()?;
     }
     let mut bytes = stream::begin();
-    origin.encode(&mut bytes);
+    origin.encode_with(&settings, &mut bytes);
     if bytes.len() > Decoder::MAX_RECORD {
         let (size, limit) = (bytes.len() >> 20, Decoder::MAX_RECORD >> 20);
         return Err(format!(

@@ -1,7 +1,7 @@
 //! The latest steps of an ensemble in their common order. Older steps are replaced by the state that they led to.
 
 use std::collections::{BTreeMap, VecDeque};
-use zebu_core::stream::{self, Decoder, Header, Mirror, Record, Source, Step};
+use zebu_core::stream::{self, Decoder, ExtendedStep, Header, Mirror, Record, Source};
 use zebu_core::time::Instant;
 
 /// The limits of a capture. The lab can hold twice as much.
@@ -51,7 +51,7 @@ impl Capture {
     }
 
     /// Adds the next step. Returns the share of the capture that it takes.
-    pub fn push(&mut self, step: &Step) -> f64 {
+    pub fn push(&mut self, step: &ExtendedStep) -> f64 {
         let mut bytes = Vec::new();
         step.encode(&mut bytes);
         self.bytes += bytes.len();
@@ -63,7 +63,7 @@ impl Capture {
             self.bytes -= oldest.len();
             self.first += 1;
             for step in steps_in(&oldest) {
-                self.before.get_or_insert_default().apply(&step);
+                self.before.get_or_insert_default().apply_extended(&step);
             }
         }
         share
@@ -77,7 +77,7 @@ impl Capture {
         Header { source, is_continued, next: self.end(), began_ms: self.began_ms, open_at: self.open_at, warnings }
             .encode(&mut out);
         if let Some(before) = self.before.as_ref().filter(|_| !is_continued) {
-            before.as_steps().iter().for_each(|step| step.encode(&mut out));
+            before.as_extended_steps().for_each(|step| step.encode(&mut out));
         }
         let known = if is_continued { (from - self.first) as usize } else { 0 };
         self.steps.range(known..).for_each(|step| out.extend_from_slice(step));
@@ -86,13 +86,13 @@ impl Capture {
 }
 
 /// Decodes steps that this program has encoded.
-pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = Step> {
+pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = ExtendedStep> {
     let (mut decoder, mut pieces) = (Decoder::default(), bytes.chunks(64 << 10));
     decoder.push(&stream::begin());
     std::iter::from_fn(move || {
         loop {
             match decoder.next_record().ok()? {
-                Some((Record::Step(step), _)) => return Some(step),
+                Some((Record::Step(step), _)) => return Some(step.with(decoder.take_settings())),
                 Some(_) => {}
                 None => decoder.push(pieces.next()?),
             }
@@ -104,20 +104,28 @@ pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = Step> {
 mod tests {
     use super::*;
     use zebu_core::id::ServerId;
-    use zebu_core::stream::Item;
+    use zebu_core::sim::WorldSpec;
+    use zebu_core::sim::origin::Settings;
+    use zebu_core::stream::{Item, Step};
 
     #[test]
     fn a_late_reader_gets_the_state_instead_of_the_dropped_steps() {
         let mut capture = Capture::new(5);
         let (start, cut) = (capture.end(), vec![(ServerId(1), ServerId(2))]);
         let mut items = vec![Item::Links { cut: cut.clone(), command: String::new() }];
+        let config = WorldSpec::default().config(ServerId(1));
+        let mut settings = Some(Settings::of(&config, &config.ensemble));
         for at in 0..2 * MAX_STEPS as u64 {
-            capture.push(&Step { at: Instant(at), server: ServerId::NONE, items: std::mem::take(&mut items) });
+            capture.push(
+                &Step { at: Instant(at), server: ServerId::NONE, items: std::mem::take(&mut items) }
+                    .with(settings.take()),
+            );
         }
         let read = |from| steps_in(&capture.read(from, Source::Demo)[stream::begin().len()..]).collect::<Vec<_>>();
         assert_eq!(read(capture.end() - 3).len(), 3);
         let (all, mut mirror) = (read(start), Mirror::default());
-        all.iter().for_each(|step| mirror.apply(step));
+        all.iter().for_each(|step| mirror.apply_extended(step));
+        assert_eq!(mirror.ensemble(), Some(config.ensemble));
         assert_eq!((all.len(), mirror.cut), (MAX_STEPS + 1, cut));
     }
 
@@ -125,9 +133,10 @@ mod tests {
     fn a_million_events_stay_within_the_limits() {
         let mut capture = Capture::new(5);
         let start = capture.end();
-        let mut step = Step { at: Instant::ZERO, server: ServerId(1), items: vec![Item::Summarising(false); 20] };
+        let mut step =
+            Step { at: Instant::ZERO, server: ServerId(1), items: vec![Item::Summarising(false); 20] }.with(None);
         for at in 0..50_000 {
-            step.at = Instant(at);
+            step = step.moved_to(Instant(at));
             capture.push(&step);
             assert!(capture.steps.len() <= MAX_STEPS && capture.bytes <= MAX_BYTES);
         }

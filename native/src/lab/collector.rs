@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use zebu_core::client::HostPort;
 use zebu_core::id::ServerId;
-use zebu_core::stream::{Item, Step};
+use zebu_core::stream::{ExtendedStep, Item, Step};
 use zebu_core::time::Instant;
 use zebu_server::support::clock::Clock;
 
@@ -63,8 +63,9 @@ impl Collector {
     }
 
     /// Adds a step whose time is by this machine's clock.
-    pub(super) fn add(&self, step: Step) {
-        self.merger.lock().push(Step { at: self.in_capture(step.at), ..step });
+    pub(super) fn add(&self, step: ExtendedStep) {
+        let at = self.in_capture(step.at);
+        self.merger.lock().push(step.moved_to(at));
     }
 
     /// The first address that has reported steps of this server.
@@ -74,7 +75,7 @@ impl Collector {
 
     /// Adds something that happens now.
     pub fn report(&self, server: ServerId, items: Vec<Item>) {
-        self.add(Step { at: self.now(), server, items });
+        self.add(Step { at: self.now(), server, items }.with(None));
     }
 
     /// Sets or clears the problem that the lab shows about a subject. Returns whether that is a change.

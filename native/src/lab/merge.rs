@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use zebu_core::id::ServerId;
-use zebu_core::stream::{Flights, Item, Message, Step};
+use zebu_core::stream::{ExtendedStep, Flights, Item, Message};
 use zebu_core::time::Instant;
 
 /// How far aligned clocks may still differ, and how long an arrival waits for the report of its sender.
@@ -14,7 +14,7 @@ pub const LOOK_AHEAD: usize = 256;
 
 #[derive(Debug, Default)]
 struct Lane {
-    steps: VecDeque<Step>,
+    steps: VecDeque<ExtendedStep>,
     /// The time of its newest step; `None` if it won't report the messages that it sends.
     reported_upto: Option<Instant>,
     is_summarising: bool,
@@ -30,7 +30,7 @@ pub struct Merger {
 
 impl Merger {
     /// Adds a step whose time is by the common clock.
-    pub fn push(&mut self, step: Step) {
+    pub fn push(&mut self, step: ExtendedStep) {
         let lane = self.lanes.entry(step.server).or_default();
         let mut goes_on = true;
         for item in &step.items {
@@ -50,7 +50,7 @@ impl Merger {
     }
 
     /// The next step, if it happened before `horizon`. Its time is later than that of the previous one.
-    pub fn pop(&mut self, horizon: Instant) -> Option<Step> {
+    pub fn pop(&mut self, horizon: Instant) -> Option<ExtendedStep> {
         let heads = self.lanes.iter().filter_map(|(id, lane)| Some((lane.steps.front()?.at, *id)));
         let (at, mut server) = heads.min().filter(|(at, _)| *at <= horizon)?;
         for _ in 0..self.lanes.len() {
@@ -66,9 +66,9 @@ impl Merger {
                 break;
             }
         }
-        let mut step = self.lanes.get_mut(&server)?.steps.pop_front()?;
+        let step = self.lanes.get_mut(&server)?.steps.pop_front()?;
         self.last = at.max(self.last + Duration::from_micros(1));
-        step.at = self.last;
+        let step = step.moved_to(self.last);
         for item in &step.items {
             self.flights.apply(step.at, server, item);
         }
@@ -88,11 +88,12 @@ impl Merger {
 mod tests {
     use super::*;
     use zebu_core::id::Zxid;
+    use zebu_core::stream::Step;
     use zebu_core::wire::peer::PeerMsg;
 
-    fn step(at: u64, server: i64, item: fn(Message) -> Item, peer: i64, zxid: i64) -> Step {
+    fn step(at: u64, server: i64, item: fn(Message) -> Item, peer: i64, zxid: i64) -> ExtendedStep {
         let message = Message::of_packet(ServerId(peer), &PeerMsg::Commit { zxid: Zxid(zxid) });
-        Step { at: Instant(at), server: ServerId(server), items: vec![item(message)] }
+        Step { at: Instant(at), server: ServerId(server), items: vec![item(message)] }.with(None)
     }
 
     fn order(merger: &mut Merger, horizon: u64) -> Vec<(u64, i64)> {

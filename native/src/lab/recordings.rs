@@ -9,7 +9,7 @@ use zebu_core::effect::Effect;
 use zebu_core::id::ServerId;
 use zebu_core::input::Input;
 use zebu_core::server::{Server, Unshared};
-use zebu_core::stream::{Item, Step};
+use zebu_core::stream::{ExtendedStep, Item, Step};
 use zebu_core::time::{Instant, Now};
 use zebu_server::recording::player;
 use zebu_server::recording::replay::{self, ReplayError, Watcher};
@@ -60,7 +60,7 @@ impl Lane {
         }
     }
 
-    fn steps(&self) -> impl Iterator<Item = Step> {
+    fn steps(&self) -> impl Iterator<Item = ExtendedStep> {
         let oldest = self.previous.as_ref().unwrap_or(&self.current);
         let segments = self.previous.iter().chain([&self.current]);
         steps_in(&oldest.state).chain(segments.flat_map(|segment| steps_in(&segment.steps)))
@@ -178,7 +178,7 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
     if let Some(warning) = at.and_then(|at| outside(&lanes, at)) {
         warnings.insert("--at".into(), warning);
     }
-    let offsets = clock_offsets(lanes.iter().flat_map(Lane::steps));
+    let offsets = clock_offsets(lanes.iter().flat_map(Lane::steps).map(|extended| extended.step));
     let aligned = |server, at: Instant| at.0.saturating_add_signed(offsets.get(&server).copied().unwrap_or(0));
     let firsts = lanes.iter().filter_map(|lane| lane.steps().next());
     let began = firsts.map(|step| aligned(step.server, step.at)).min().unwrap_or(0);
@@ -191,7 +191,8 @@ pub fn capture(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Resul
     while share_after < SHARE_AFTER {
         for (server, steps) in &mut sources {
             for step in steps.take(LOOK_AHEAD.saturating_sub(merger.waiting(*server))) {
-                merger.push(Step { at: in_capture(*server, step.at), ..step });
+                let at = in_capture(*server, step.at);
+                merger.push(step.moved_to(at));
             }
         }
         let Some(step) = merger.pop(Instant(u64::MAX)) else { break };

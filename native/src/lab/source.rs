@@ -92,7 +92,7 @@ impl Source {
                 && let Some(server) = std::mem::take(&mut known).running
             {
                 // The other servers may have noticed it a little earlier.
-                collector.add(Step { at: collector.now() - DELAY / 2, server, items: vec![Item::Stopped] });
+                collector.add(Step { at: collector.now() - DELAY / 2, server, items: vec![Item::Stopped] }.with(None));
             }
             let is_down = matches!(
                 error,
@@ -134,7 +134,7 @@ impl Source {
                 if std::mem::take(&mut known.is_silent) {
                     step.items.insert(0, Item::Silent(false));
                 }
-                collector.add(Step { at: offset.convert(step.at, now), ..step });
+                collector.add(Step { at: offset.convert(step.at, now), ..step }.with(decoder.take_settings()));
             }
             let differs = decoder.other_version().or((decoder.skipped() > 0).then_some(VERSION));
             self.warn(

@@ -278,6 +278,8 @@ pub enum LiveAction {
     WhatIf,
     /// Start that simulation again.
     Restart,
+    /// Open the deployment of this moment in Explore.
+    Explore,
 }
 
 impl From<TreeAction> for Action {

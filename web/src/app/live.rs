@@ -4,11 +4,15 @@ use super::{App, Msg};
 use crate::action::{Action, LiveAction};
 use crate::browser;
 use crate::components::Button;
-use crate::state::live::{Connection, Live};
+use crate::live::assumptions;
+use crate::sharing::deployments;
+use crate::state::live::{Connection, Live, WhatIf};
 use crate::texts::Texts;
 use gloo_timers::callback::Timeout;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
+use zebu_core::sim::deployment::Deployment;
+use zebu_core::sim::origin::Assumption;
 use zebu_core::stream::Mirror;
 
 /// Milliseconds between a failed request and the next one.
@@ -18,6 +22,10 @@ impl App {
     /// Sends the commands that wait, and asks for more steps unless a request is under way.
     pub(super) fn exchange(&mut self, ctx: &Context<App>) {
         let Some(live) = &mut self.state.live else { return };
+        if let Some(deployment) = live.to_explore.take() {
+            return browser::go(&deployments::link(&[deployment]));
+        }
+
         for command in live.commands.drain(..) {
             let refused =
                 self.send.filter_reform(|result: Result<_, _>| Some(Action::Live(LiveAction::Refused(result.err()?))));
@@ -71,21 +79,32 @@ impl App {
 
     /// The bar above the stage. Without steps, it explains how to get some.
     pub(super) fn live_bar(&self) -> Html {
-        let t = &self.state.texts;
         let parts = match (&self.state.live, &self.state.what_if) {
             (Some(live), _) => self.live_parts(live),
-            (None, Some(what_if)) => {
-                let mut parts =
-                    vec![line("live-state", t.t("live.simulated")), line("live-about", t.t("live.simulated.about"))];
-                if (1..).zip(&what_if.real_ids).any(|(number, id)| id.0 != number) {
-                    parts.push(line("live-about", t.fill("live.renumbered", &[("list", &t.ids(&what_if.real_ids))])));
-                }
-                parts.extend(what_if.before.as_ref().map(|_| self.live_button("", "live.return", LiveAction::Open)));
-                parts
-            }
+            (None, Some(what_if)) => self.what_if_parts(what_if),
             (None, None) => return html! {},
         };
         html! { <div class="live-bar" data-testid="live-bar">{ parts }</div> }
+    }
+
+    fn what_if_parts(&self, what_if: &WhatIf) -> Vec<Html> {
+        let t = &self.state.texts;
+        let mut parts =
+            vec![line("live-state", t.t("live.simulated")), line("live-about", t.t("live.simulated.about"))];
+        parts.extend(what_if.before.as_ref().map(|_| self.live_button("", "live.return", LiveAction::Open)));
+        let Some(deployment) = self.state.deployment() else {
+            return parts;
+        };
+
+        if what_if.assumptions.contains(&Assumption::WrongQuorum) {
+            parts.push(line("live-warning", t.t("assumed.wrong-quorum")));
+        } else if what_if.before.is_none() {
+            // Data directories have no Live view with this button.
+            let href = deployments::link(std::slice::from_ref(deployment));
+            parts.push(html! { <a class="btn" {href} title={t.t("live.explore.title")}>{ t.t("live.explore") }</a> });
+        }
+        parts.push(assumption_list(t, &what_if.assumptions, deployment));
+        parts
     }
 
     fn live_parts(&self, live: &Live) -> Vec<Html> {
@@ -108,6 +127,7 @@ impl App {
                     self.live_button("primary", "live.follow", LiveAction::Follow)
                 });
                 parts.push(self.live_button("", "live.whatif", LiveAction::WhatIf));
+                parts.push(self.live_button("", "live.explore", LiveAction::Explore));
                 parts.push(self.save_button(live));
                 parts.push(self.open_button());
                 parts.push(line("live-figures", figures(t, mirror, live.has_controls())));
@@ -167,6 +187,20 @@ impl App {
 
 fn line(class: &'static str, text: String) -> Html {
     html! { <p {class}>{ text }</p> }
+}
+
+fn assumption_list(t: &Texts, all: &[Assumption], deployment: &Deployment) -> Html {
+    let summary = t.fill("assumed.summary", &[("n", &all.len()), ("rate", &deployment.load.writes_per_second)]);
+    let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
+    html! {
+        <details class="live-assumptions" data-testid="assumptions">
+            <summary>{ summary }</summary>
+            <div tabindex="0">
+                <ul>{ for all.iter().map(item) }</ul>
+                { line("quiet", assumptions::measured(t, all, deployment).join(" ")) }
+            </div>
+        </details>
+    }
 }
 
 /// The leader's rate and latencies. Before the first write, the demo shows a hint instead.

@@ -1,7 +1,7 @@
 //! The steps that the page has received, or has read from a file.
 
-use zebu_core::sim::origin::Origin;
-use zebu_core::stream::{self, Decoder, Flights, FormatError, Header, Item, Record, Source, Step};
+use zebu_core::sim::origin::{Origin, Settings};
+use zebu_core::stream::{self, Decoder, ExtendedStep, Flights, FormatError, Header, Item, Record, Source};
 use zebu_core::time::Instant;
 
 /// When a capture has this many steps, or has grown by this many bytes, the page asks for no more steps.
@@ -17,9 +17,9 @@ pub struct Capture {
     /// Its latest header.
     pub header: Header,
     /// The steps in order.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ExtendedStep>,
     /// The state for a simulation, if that was sent instead of steps.
-    pub origin: Option<Origin>,
+    pub origin: Option<(Origin, Settings)>,
     /// The key of a text that says what could not be read.
     pub flaw: Option<&'static str>,
     /// The records as they were received.
@@ -52,8 +52,8 @@ impl Capture {
                 Record::Header(header) if !std::mem::replace(&mut has_header, true) => self.header = header,
                 // A saved file also has the headers of all responses.
                 Record::Header(_) => {}
-                Record::Step(step) => self.push(step),
-                Record::Origin(origin) => self.origin = Some(origin),
+                Record::Step(step) => self.push(step.with(decoder.take_settings())),
+                Record::Origin(origin) => self.origin = Some((origin, decoder.take_settings().unwrap_or_default())),
             }
             // The rest of a damaged stream counts as truncated.
             next = decoder.next_record().unwrap_or_default();
@@ -77,7 +77,7 @@ impl Capture {
         matches!(decoder.next_record(), Ok(Some((Record::Header(header), _))) if header.is_continued)
     }
 
-    fn push(&mut self, step: Step) {
+    fn push(&mut self, step: ExtendedStep) {
         for item in &step.items {
             let Some(id) = self.flights.apply(step.at, step.server, item) else { continue };
             match self.arrivals.get_mut(id as usize) {
@@ -112,6 +112,7 @@ impl Capture {
 mod tests {
     use super::*;
     use zebu_core::id::ServerId;
+    use zebu_core::stream::Step;
 
     fn file(steps: u64) -> Vec<u8> {
         let mut out = stream::begin();

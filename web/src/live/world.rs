@@ -133,7 +133,7 @@ impl RealWorld for CapturedWorld {
             }
         }
         let is_new = self.mirror.server(step.server).is_none_or(|server| !server.is_running);
-        self.mirror.apply(step);
+        self.mirror.apply_extended(step);
         // The timeline must know a leader that was elected before the capture began.
         if let Some((_, status)) = self.mirror.leader().filter(|(leader, _)| is_new && leader.id == step.server) {
             let what = ProtocolEvent::Phase { state: status.state, phase: status.phase, epoch: status.epoch };

@@ -11,10 +11,10 @@ use crate::texts::Texts;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
-use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::origin::Origin;
+use zebu_core::sim::deployment::Deployment;
+use zebu_core::sim::origin::{Assumption, Moment, MomentError};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::{World, WorldSpec};
 use zebu_core::stream::{Mirror, Source};
@@ -52,6 +52,8 @@ pub struct Live {
     pub follows: bool,
     /// Commands that the page has to send.
     pub commands: Vec<Command>,
+    /// A deployment that the page has to open in Explore.
+    pub to_explore: Option<Deployment>,
     /// The collector has dropped the steps that would come next.
     is_outdated: bool,
 }
@@ -76,8 +78,8 @@ impl Live {
 
 /// A simulation that has started from the state of real servers.
 pub struct WhatIf {
-    /// The real ids of the servers, which are numbered from 1 in a simulation.
-    pub real_ids: Vec<ServerId>,
+    /// What isn't known about the real servers.
+    pub assumptions: Vec<Assumption>,
     /// The live mode and its moment, to return to.
     pub before: Option<Box<(Live, Timeline)>>,
 }
@@ -129,10 +131,11 @@ impl State {
                 self.play();
             }
             LiveAction::WhatIf => {
-                if let Some(origin) = self.mirror().and_then(Mirror::origin) {
-                    self.simulate(&origin);
+                if let Some(moment) = self.mirror().map(Mirror::moment) {
+                    self.simulate(moment);
                 }
             }
+            LiveAction::Explore => self.explore_real_servers(),
             LiveAction::Restart => {
                 if let Some(driver) = self.timeline.peek(0) {
                     self.show(Timeline::new(driver));
@@ -181,8 +184,8 @@ impl State {
         let connection = if is_complete { Connection::Complete } else { Connection::Open };
         let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;
         let origin = live.capture.borrow_mut().origin.take();
-        if let Some(origin) = origin {
-            self.simulate(&origin);
+        if let Some((origin, settings)) = origin {
+            self.simulate(Moment::of_disks(origin, &settings));
         } else if is_replaced {
             // The old picture stays until the new steps are played.
             self.timeline = timeline_of(live);
@@ -254,23 +257,39 @@ impl State {
         self.menu = None;
     }
 
-    fn simulate(&mut self, origin: &Origin) {
-        let world = match World::from_origin(origin, WorldSpec::default().seed) {
-            Ok(world) => world,
+    fn explore_real_servers(&mut self) {
+        let Some(moment) = self.mirror().map(Mirror::moment) else { return };
+        let valid = |moment: Moment| moment.deployment().validate().map(|_| moment).map_err(MomentError::Deployment);
+        match (moment.and_then(valid), &mut self.live) {
+            (Err(error), _) => self.notify("live.whatif.failed", vec![("what", error.to_string())]),
+            (Ok(moment), Some(live)) if !moment.assumptions().contains(&Assumption::WrongQuorum) => {
+                live.to_explore = Some(moment.deployment().clone());
+            }
+            (Ok(_), _) => self.notify("assumed.wrong-quorum", Vec::new()),
+        }
+    }
+
+    fn simulate(&mut self, moment: Result<Moment, MomentError>) {
+        let start = |moment| Ok((World::from_moment(&moment, WorldSpec::default().seed)?, moment.assumptions()));
+        let (world, assumptions) = match moment.and_then(start) {
+            Ok(started) => started,
             Err(error) => return self.notify("live.whatif.failed", vec![("what", error.to_string())]),
         };
+
         let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));
         let before = self.live.take().filter(|_| real.moment() > 0).map(|live| Box::new((live, real)));
         self.begin(world.spec().clone(), None);
-        self.what_if = Some(WhatIf { real_ids: origin.in_order().iter().map(|server| server.id).collect(), before });
+
+        // The election of servers that start from data directories is no part of the question.
         let mut timeline = Timeline::new(Driver::simulating(world));
-        // The servers start from their disks. What matters is what happens after that.
-        for _ in 0..CATCH_UP {
-            let is_settled = timeline.world().leader().is_some() && !timeline.is_busy();
-            if is_settled || timeline.world().now().millis() > 1000 || timeline.step().is_none() {
+        let skipped = if assumptions.contains(&Assumption::Election) { CATCH_UP } else { 0 };
+        for _ in 0..skipped {
+            if timeline.world().simulation().is_some_and(World::is_agreed) || timeline.step().is_none() {
                 break;
             }
         }
+
+        self.what_if = Some(WhatIf { assumptions, before });
         self.show(timeline);
     }
 }

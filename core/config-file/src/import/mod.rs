@@ -104,7 +104,8 @@ fn assign_sites(deployment: &mut Deployment) -> Option<Remark> {
     (deployment.servers.len() > 1).then_some(if count > 1 { Remark::GroupsAsSites } else { Remark::OneSite })
 }
 
-fn simulated_timeouts(read: &timeouts::Timeouts) -> Timeouts {
+/// Those of the timeouts that the simulator uses.
+pub fn simulated_timeouts(read: &timeouts::Timeouts) -> Timeouts {
     let millis = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
     let mut timeouts = Timeouts::default();
     timeouts.tick_ms = u32::try_from(read.tick_ms).unwrap_or(u32::MAX);

@@ -15,6 +15,7 @@ use zebu_core::id::{Lsn, ServerId, Zxid};
 use zebu_core::input::Input;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::{ReadStore, Server};
+use zebu_core::sim::origin::Settings;
 use zebu_core::status::{Status, Timer};
 use zebu_core::stream::{Item, LOG_ENTRIES, Message, ServerState, Step, Summary};
 use zebu_core::time::Instant;
@@ -297,7 +298,11 @@ impl Observer {
             }
             items.push(Item::Summary(Box::new(summary)));
         }
-        Step { at: now, server: id, items }.encode(out);
+
+        let state = server.peer().state();
+        let has_state = items.iter().any(|item| matches!(item, Item::State(_)));
+        let settings = has_state.then(|| Settings::of(&state.config, &state.members.committed));
+        Step { at: now, server: id, items }.with(settings).encode(out);
     }
 
     /// Adds the znodes, and the log up to `upto`.

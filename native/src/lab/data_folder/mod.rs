@@ -9,13 +9,14 @@ mod tests;
 pub use error::DataFolderError;
 
 use crate::output::say_error;
-use settings::{Settings, Timing};
+use settings::Settings;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use tracing::debug;
 use zebu_core::config::{Ensemble, MemberKind};
 use zebu_core::id::ServerId;
-use zebu_core::sim::origin::{Origin, OriginServer};
+use zebu_core::sim::deployment::Timeouts;
+use zebu_core::sim::origin::{self, Origin, OriginServer};
 use zebu_core::tree::path;
 use zebu_server::store::epochs;
 use zebu_server::store::inspect::Folders;
@@ -39,7 +40,7 @@ const SMALLEST_ENSEMBLE: usize = 3;
 ///
 /// # Errors
 /// See [`DataFolderError`].
-pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
+pub fn ensemble(folders: &[PathBuf]) -> Result<(Origin, origin::Settings), DataFolderError> {
     let mut sources = Vec::new();
     for path in folders {
         let settings = Settings::find(path)?;
@@ -54,17 +55,10 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
     let (.., newest) = sources.first().ok_or(DataFolderError::NoFolder)?;
     let configured = sources.iter().filter_map(|(_, settings, _)| settings.members.as_ref());
     let stored = sources.iter().filter_map(|(.., data)| data.members.as_ref());
-    let members: BTreeMap<ServerId, MemberKind> = match configured.chain(stored).next() {
-        Some(ensemble) if ensemble.members().count() > 1 => {
-            if ensemble.lines().contains("group.") {
-                say_error!(
-                    "the group and weight settings are not simulated; in the simulation, any majority \
-                     of the voters is a quorum"
-                );
-            }
-            ensemble.members().map(|(id, member)| (id, member.kind)).collect()
-        }
-        Some(_) | None => {
+    let ensemble = configured.chain(stored).next().filter(|ensemble| ensemble.members().count() > 1);
+    let members: BTreeMap<ServerId, MemberKind> = match ensemble {
+        Some(ensemble) => ensemble.members().map(|(id, member)| (id, member.kind)).collect(),
+        None => {
             let count = sources.len().max(SMALLEST_ENSEMBLE);
             say_error!(
                 "found no other ensemble members in the data, so the simulation uses {count} servers. To simulate \
@@ -88,10 +82,15 @@ pub fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
             return Err(DataFolderError::SameId { id, first: other.into(), second: path.into() });
         }
     }
+
+    let mut known = origin::Settings::default();
+    known.members = ensemble.map(Ensemble::lines);
+    known.timeouts = sources.iter().find_map(|(_, settings, _)| settings.timeouts);
+    known.copied = members.keys().copied().filter(|id| !own.contains_key(id)).collect();
+
     let server = |(id, kind)| OriginServer { id, kind, ..own.get(&id).map_or(newest, |(_, data)| data).server.clone() };
-    let Timing { tick_ms, init_limit, sync_limit } =
-        sources.iter().find_map(|(_, settings, _)| settings.timing).unwrap_or(Timing::USUAL);
-    Ok(Origin { servers: members.into_iter().map(server).collect(), tick_ms, init_limit, sync_limit })
+    let Timeouts { tick_ms, init_limit, sync_limit, .. } = known.timeouts.unwrap_or_default();
+    Ok((Origin { servers: members.into_iter().map(server).collect(), tick_ms, init_limit, sync_limit }, known))
 }
 
 /// The content of a data directory.

@@ -6,34 +6,21 @@ use crate::output::say_error;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use zebu_config_file::keys::Keys;
+use zebu_config_file::{simulated_timeouts, timeouts};
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
+use zebu_core::sim::deployment::Timeouts;
 use zebu_server::config_file::properties::{self, Entry};
 use zebu_server::store::inspect::Folders;
 use zebu_server::support::files::{self, FileError};
-
-/// `tickTime`, `initLimit` and `syncLimit`.
-#[derive(Clone, Copy)]
-pub(super) struct Timing {
-    pub tick_ms: u32,
-    pub init_limit: u32,
-    pub sync_limit: u32,
-}
-
-impl Timing {
-    /// The values of most configurations.
-    pub const USUAL: Timing = Timing { tick_ms: 2000, init_limit: 10, sync_limit: 5 };
-}
-
-/// The `tickTime` of a `zoo.cfg` that has none.
-const DEFAULT_TICK_MS: u32 = 3000;
 
 /// What is known about a server without reading its data.
 pub(super) struct Settings {
     pub folders: Folders,
     pub id: Option<ServerId>,
     pub members: Option<Ensemble>,
-    pub timing: Option<Timing>,
+    pub timeouts: Option<Timeouts>,
 }
 
 impl Settings {
@@ -56,7 +43,7 @@ impl Settings {
         Ok(Settings {
             id: my_id(folders.snapshots.with_file_name("myid"))?,
             members: config.as_ref().map(ConfigFile::members).transpose()?.flatten(),
-            timing: config.as_ref().map(ConfigFile::timing).transpose()?,
+            timeouts: config.as_ref().map(ConfigFile::timeouts).transpose()?,
             folders,
         })
     }
@@ -150,17 +137,9 @@ impl ConfigFile {
         Ok(Folders::find(data, logs.as_deref())?)
     }
 
-    fn timing(&self) -> Result<Timing, DataFolderError> {
-        let number = |key, default| match self.value(key).map(str::parse) {
-            None => Ok(default),
-            Some(Ok(0) | Err(_)) => Err(self.invalid(key, "a positive number")),
-            Some(Ok(number)) => Ok(number),
-        };
-        Ok(Timing {
-            tick_ms: number("tickTime", DEFAULT_TICK_MS)?,
-            init_limit: number("initLimit", Timing::USUAL.init_limit)?,
-            sync_limit: number("syncLimit", Timing::USUAL.sync_limit)?,
-        })
+    /// Missing limits get defaults, as in a standalone server.
+    fn timeouts(&self) -> Result<Timeouts, DataFolderError> {
+        Ok(simulated_timeouts(&timeouts::read(&mut Keys::new(&self.file, &self.entries), true)?))
     }
 
     fn members(&self) -> Result<Option<Ensemble>, DataFolderError> {

@@ -6,6 +6,7 @@ use zebu_core::disk::names::Compression;
 use zebu_core::disk::txn_log;
 use zebu_core::id::{Epoch, SessionId, Zxid};
 use zebu_core::sim::World;
+use zebu_core::sim::origin::{Assumption, Moment};
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
 use zebu_core::wire::record::Acl;
@@ -39,6 +40,10 @@ fn folder(dir: PathBuf, id: Option<i64>, epoch: i64, count: u32, config: &'stati
 fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let files = fs::read_dir(dir.join("version-2")).unwrap().map(|entry| entry.unwrap().path());
     files.map(|path| (path.clone(), fs::read(path).unwrap())).collect()
+}
+
+fn origin(folders: &[PathBuf]) -> Result<Origin, DataFolderError> {
+    ensemble(folders).map(|(origin, _)| origin)
 }
 
 fn ends(origin: &Origin) -> Vec<(i64, u32)> {
@@ -95,6 +100,24 @@ fn a_configuration_gives_members_timing_and_the_log_directory() {
 }
 
 #[test]
+fn the_simulation_has_the_real_ids_hosts_weights_and_timeouts() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = folder(root.path().join("data"), Some(20), 1, 5, "");
+    let text = format!("dataDir=data\ncnxTimeout=700\n{MEMBERS}group.1=10:20:30\nweight.30=0\n");
+    fs::write(root.path().join("zoo.cfg"), text).unwrap();
+
+    let (origin, settings) = ensemble(&[dir]).unwrap();
+    let moment = Moment::of_disks(origin, &settings).unwrap();
+    let deployment = moment.deployment();
+    assert_eq!((deployment.servers[0].host.as_str(), deployment.timeouts.connect_ms), ("d", 700));
+    assert!(moment.assumptions().contains(&Assumption::Copied([5, 10, 30].map(ServerId).into())));
+
+    let mut world = World::from_moment(&moment, 1).unwrap();
+    world.run_until(Instant(2_000_000));
+    assert_eq!((world.leader(), world.checks().first()), (Some(ServerId(20)), None));
+}
+
+#[test]
 fn errors_name_the_path_and_the_reason() {
     let root = tempfile::tempdir().unwrap();
     let at = |name: &str| root.path().join(name);
@@ -110,7 +133,7 @@ fn errors_name_the_path_and_the_reason() {
         ("stranger", "not a member"),
         ("damaged", "zebu data verify"),
         ("empty.cfg", "dataDir must be"),
-        ("tick.cfg", "tickTime must be"),
+        ("tick.cfg", "tickTime"),
     ] {
         let error = origin(&[at("good"), at(name)]).unwrap_err().to_string();
         assert!(error.contains(name) && error.contains(reason), "{error}");
