@@ -16,7 +16,8 @@ test('on the first screen one click stops the leader, writes resume, and free mo
   const before = await picture(lab);
   await lab.button('Stop the leader').click();
   await lab.until('a write in epoch 2', (servers) => servers.some((server) => committedOf(server) > zxid('2:0')));
-  assert.deepEqual(await lab.page.locator('.way-on b').allTextContents(), ['Learn', 'Explore', 'Free mode', 'Real servers']);
+  const ways = await lab.page.locator('.way-on b').allTextContents();
+  assert.deepEqual(ways, ['Learn', 'Explore', 'Free mode', 'Real servers']);
   assert.deepEqual(await picture(lab), before);
 
   await lab.page.getByRole('button', { name: /^Free mode / }).click();

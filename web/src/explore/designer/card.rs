@@ -13,8 +13,6 @@ use yew::prelude::*;
 use zebu_config_file::LARGEST;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
 
-const EXAMPLE: &str = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=zk1:2888:3888\nserver.2=zk2:2888:3888\n…";
-
 pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     let Controls { texts, deployment, state, .. } = controls;
     let remarks = state.remarks.iter().map(|remark| words("", import::describe(texts, remark)));
@@ -167,7 +165,7 @@ pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -
     html! {
         <Frame class="design-import" title={texts.t("designer.import")}>
             { words("", texts.t("designer.import.about")) }
-            <textarea aria-label="zoo.cfg" placeholder={EXAMPLE} spellcheck="false" data-takes-focus="true"
+            <textarea aria-label="zoo.cfg" spellcheck="false" data-takes-focus="true"
                 value={text.to_owned()} oninput={send.reform(typed)}/>
             { notice }
             { words("quiet", texts.t("designer.import.privacy")) }
