@@ -47,6 +47,7 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     let mut state = open(OUTAGE);
     assert_eq!((state.view.at.millis(), &state.notice), (2000, &None));
     assert!(state.address().starts_with(OUTAGE));
+    assert_eq!(state.words().text, "In 1.0 s: Site A is cut off.");
 
     let experiment = experiment::parse(OUTAGE).unwrap();
     let mut world = experiment.world().unwrap();
@@ -66,7 +67,7 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
         captions.push(state.words().text);
     }
     assert!(state.timeline.world().now().millis() > 33_000, "40 s of playback show the whole outage");
-    assert!(captions.iter().any(|caption| caption == "Site A is cut off"));
+    assert!(captions.iter().any(|caption| caption == "Site A is cut off."));
 }
 
 #[test]

@@ -11,6 +11,10 @@ use std::rc::Rc;
 impl State {
     /// The caption of this moment.
     pub fn words(&self) -> Caption {
+        if let Some(caption) = self.coming_fault() {
+            return caption;
+        }
+
         let need = self.view.servers.first().map_or(1, |server| server.quorum);
         let caption = self.caption_entry().and_then(|entry| match self.timed_faults_of(entry) {
             Some(text) => Some(Caption { text, why: String::new() }),

@@ -3,9 +3,13 @@
 use crate::history::event_index::Entry;
 use crate::history::intervention::Intervention;
 use crate::state::State;
-use crate::texts::failures;
+use crate::texts::{Caption, failures};
+use std::time::Duration;
 use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
 use zebu_core::sim::trace::TraceEvent;
+
+/// After this time, an event is of less interest than a fault that is still to come.
+const OLD_NEWS: Duration = Duration::from_millis(500);
 
 impl State {
     /// Real servers, other protocols and puzzles don't. The first screen keeps its menus short.
@@ -32,6 +36,19 @@ impl State {
         result.is_ok()
     }
 
+    /// The caption of a paused run in which nothing happens until the next timed fault.
+    pub(super) fn coming_fault(&self) -> Option<Caption> {
+        let now = self.timeline.world().now();
+        let first = self.timed_faults().iter().min_by_key(|fault| fault.begins).filter(|fault| fault.begins > now)?;
+        if self.player.is_playing() || self.caption_entry().is_some_and(|entry| now.since(entry.at) < OLD_NEWS) {
+            return None;
+        }
+
+        let (time, what) = (self.texts.duration(first.begins.0 - now.0), failures::describe(&self.texts, &first.what));
+        let text = self.texts.fill("timed.coming", &[("time", &time), ("what", &what)]);
+        Some(Caption { text, why: self.texts.t("timed.coming.why") })
+    }
+
     /// Names the timed faults that begin with this entry. The entry is about only one of their servers or links.
     pub(super) fn timed_faults_of(&self, entry: &Entry) -> Option<String> {
         let is_fault =
@@ -45,6 +62,6 @@ impl State {
 
         let begun = self.timed_faults().iter().filter(|fault| is_fault && !is_by_hand && fault.begins == entry.at);
         let names: Vec<String> = begun.map(|fault| failures::describe(&self.texts, &fault.what)).collect();
-        (!names.is_empty()).then(|| names.join(" · "))
+        (!names.is_empty()).then(|| self.texts.fill("timed.begins", &[("what", &names.join(" · "))]))
     }
 }

@@ -160,10 +160,14 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
             (t.fill("ev.partition", &[("groups", &groups.join(" | "))]), t.fill("ev.partition.why", &[("need", &need)]))
         }
         Command::HealAll => (t.t("ev.healall"), String::new()),
+        Command::Delay { from: a, to: b, millis: 0 } => {
+            (t.fill("timed.normal-link", &[("a", a), ("b", b)]), String::new())
+        }
         Command::Delay { from: a, to: b, millis } => {
             (t.fill("ev.delay", &[("a", a), ("b", b), ("ms", millis)]), String::new())
         }
         Command::Reset { a, b } => (t.fill("ev.reset", &[("a", a), ("b", b)]), String::new()),
+        Command::DiskDelay { server, millis: 0 } => (t.fill("timed.normal-disk", &[("id", server)]), String::new()),
         Command::DiskDelay { server, millis } => {
             (t.fill("ev.diskdelay", &[("s", server), ("ms", millis)]), String::new())
         }

@@ -70,13 +70,13 @@ pub fn bar(state: &State) -> Html {
                     action={Action::Time(TimeAction::Skip(SKIP_SECONDS))}/>
             }
             if let Some(deployment) = deployment {
-                <a class="btn ghost" href={deployments::link(std::slice::from_ref(deployment))}>
+                <a class="btn ghost edit-deployment" href={deployments::link(std::slice::from_ref(deployment))}>
                     { texts.t("timed.deployment") }
                 </a>
             }
             if count > 0 && state.has_panels() {
-                <Button class="ghost" label={texts.fill("timed.count", &[("n", &count)])} title={texts.t("timed.list")}
-                    action={Action::Show(Panel::Faults)}/>
+                <Button class="ghost fault-count" label={texts.fill("timed.count", &[("n", &count)])}
+                    title={texts.t("timed.list")} action={Action::Show(Panel::Faults)}/>
             }
         </>
     }
