@@ -40,6 +40,9 @@ enum Command {
     Demo(cmd::demo::Args),
     /// Serve the web lab, which can also show running servers, a recording or a data directory.
     Lab(Box<cmd::lab::Args>),
+    /// Simulate every failure of your ensemble, and report which it survives and how long writes stop.
+    #[cfg(feature = "tools")]
+    Explore(Box<cmd::explore::Args>),
     /// Simulate ensembles under random faults and check the protocol's invariants after every event.
     #[cfg(feature = "tools")]
     Sim(cmd::sim::Args),
@@ -110,6 +113,8 @@ fn run() -> ExitCode {
         Command::Migrate(args) => cmd::migrate::run(args),
         Command::Demo(args) => cmd::demo::run(args),
         Command::Lab(args) => cmd::lab::run(*args),
+        #[cfg(feature = "tools")]
+        Command::Explore(args) => cmd::explore::run(&args),
         #[cfg(feature = "tools")]
         Command::Sim(args) => cmd::sim::run(args),
         #[cfg(feature = "tools")]

@@ -16,4 +16,4 @@ pub mod text;
 pub mod timeouts;
 pub mod usage;
 
-pub use import::{Import, ImportError, LARGEST, Remark, deployment, simulated_timeouts};
+pub use import::{CLIENTS_PER_SERVER, Import, ImportError, LARGEST, Remark, deployment, simulated_timeouts};

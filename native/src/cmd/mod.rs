@@ -6,6 +6,8 @@ pub mod bench;
 pub mod cli;
 pub mod demo;
 pub mod disk;
+#[cfg(feature = "tools")]
+pub mod explore;
 pub mod init;
 pub mod lab;
 #[cfg(feature = "tools")]

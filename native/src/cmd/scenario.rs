@@ -87,7 +87,8 @@ fn read(which: &str) -> Result<ScenarioFile, String> {
     Ok(file)
 }
 
-fn describe(problem: &Problem) -> String {
+/// A mistake in a file, in English.
+pub(super) fn describe(problem: &Problem) -> String {
     let messages: serde_json::Value = serde_json::from_str(MESSAGES).expect("the bundled messages are JSON");
     problem.describe(&|key| messages[key].as_str().unwrap_or(key).to_owned())
 }

@@ -12,7 +12,7 @@ use zebu_server::platform::user::TEMP_VARIABLE;
 use zebu_server::support::files::FileError;
 
 /// The default address of `zebu lab`.
-const LAB: &str = "http://127.0.0.1:8080/";
+pub const LAB: &str = "http://127.0.0.1:8080/";
 
 /// Some terminals don't open longer links.
 const LONGEST_LINK: usize = 2000;

@@ -22,8 +22,8 @@ use zebu_core::sim::deployment::{DeployedServer, Deployment, MOST_SITES, Site, T
 
 const SITE_NAMES: [&str; MOST_SITES as usize] = ["A", "B", "C", "D", "E", "F"];
 
-/// As in the presets.
-const CLIENTS_PER_SERVER: u32 = 2;
+/// The clients that a site gets for each of its servers, as in the presets.
+pub const CLIENTS_PER_SERVER: u32 = 2;
 
 /// A deployment that was read from files.
 #[derive(Clone, Debug, PartialEq, Eq)]

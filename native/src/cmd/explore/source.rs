@@ -1,0 +1,81 @@
+//! Reads a deployment from a preset, a `zoo.cfg` or JSON.
+
+use super::error::Error;
+use crate::cmd::scenario::describe;
+use serde_json::Value;
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use zebu_config_file::keys::Keys;
+use zebu_config_file::{Import, ImportError, properties};
+use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_scenario_file::{LARGEST, extras};
+use zebu_server::support::files::FileError;
+
+/// The characters of a file's name that become the name of its deployment.
+const NAME_LENGTH: usize = 40;
+
+/// `path` may also be the folder of a `zoo.cfg`. A file with the name of a preset needs `./`.
+pub fn read(path: &Path) -> Result<Import, Error> {
+    if let Some(preset) = path.to_str().and_then(Preset::named) {
+        return Ok(Import { deployment: preset.deployment(), remarks: Vec::new() });
+    }
+    if matches!(path.try_exists(), Ok(false)) {
+        return Err(Error::NotFound);
+    }
+
+    let file = if path.is_dir() { path.join("zoo.cfg") } else { path.into() };
+    let bytes = contents(&file)?;
+    let text = zebu_scenario_file::decode(&bytes);
+    let mut import = if text.trim_start().starts_with('{') || file.extension().is_some_and(|end| end == "json") {
+        Import { deployment: of_json(&text)?, remarks: Vec::new() }
+    } else {
+        of_zoo_cfg(&file, &bytes)?
+    };
+
+    if import.deployment.name.is_empty() {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        import.deployment.name = name.chars().filter(|c| !c.is_control()).take(NAME_LENGTH).collect();
+    }
+    Ok(import)
+}
+
+fn contents(path: &Path) -> Result<Vec<u8>, Error> {
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(LARGEST as u64 + 1).read_to_end(&mut bytes))
+        .map_err(FileError::new("can't read", path))?;
+    if bytes.len() > LARGEST { Err(Error::TooLarge) } else { Ok(bytes) }
+}
+
+fn of_json(text: &str) -> Result<Deployment, Error> {
+    let mut json: Value = serde_json::from_str(text)?;
+    let extras = extras::take(&mut json, text).map_err(|problem| Error::Scenario(describe(&problem)))?;
+    match extras.deployment() {
+        Some(deployment) => Ok(Deployment::clone(deployment)),
+        None if json.get("steps").is_some() => Err(Error::NoDeployment),
+        None => Ok(serde_json::from_str(text)?),
+    }
+}
+
+fn of_zoo_cfg(file: &Path, bytes: &[u8]) -> Result<Import, Error> {
+    let name = file.to_string_lossy();
+    match zebu_config_file::deployment(&[(&name, bytes)]) {
+        Err(ImportError::NeedsDynamicFile) => {
+            let dynamic = dynamic_file(file, bytes)?;
+            Ok(zebu_config_file::deployment(&[(&name, bytes), (&dynamic.to_string_lossy(), &contents(&dynamic)?)])?)
+        }
+        result => Ok(result?),
+    }
+}
+
+/// Looks where a server does, and then next to `zoo_cfg`, since both may be copies from another machine.
+fn dynamic_file(zoo_cfg: &Path, bytes: &[u8]) -> Result<PathBuf, Error> {
+    let entries = properties::parse(zoo_cfg, bytes).map_err(ImportError::from)?;
+    let entry = Keys::new(zoo_cfg, &entries).find("dynamicConfigFile").ok_or(ImportError::NeedsDynamicFile)?;
+
+    let folder = zoo_cfg.parent().unwrap_or(Path::new(""));
+    let name = entry.value.rsplit(['/', '\\']).next().unwrap_or_default();
+    let places = [folder.join(&entry.value), PathBuf::from(&entry.value), folder.join(name)];
+    places.into_iter().find(|place| place.is_file()).ok_or(Error::NoDynamicFile(entry.line))
+}
