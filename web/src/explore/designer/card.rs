@@ -74,19 +74,18 @@ fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
     let own = |field| Field::Server(index, field);
     let sites = deployment.sites.iter().map(|site| (site.name.clone(), site.name.clone()));
 
-    let mut parts = vec![
+    // An observer has empty places instead. With fewer parts, the list of roles would lose the focus.
+    let of_voter = |name, field| if server.observer { Html::default() } else { controls.setting(name, own(field)) };
+    vec![
         controls.setting("id", own(ServerField::Id)),
         controls.setting("host", own(ServerField::Host)),
         controls.choice("site", own(ServerField::Site), sites.collect()),
         controls.choice("role", own(ServerField::Role), choices(texts, &[VOTER, OBSERVER])),
-    ];
-    if !server.observer {
-        parts.push(controls.setting("weight", own(ServerField::Weight)));
-        parts.push(controls.setting("group", own(ServerField::Group)));
-    }
-    parts.push(controls.setting("sync_us", own(ServerField::Sync)));
-    parts.push(controls.button("btn", texts.t("designer.server.remove"), Message::Edit(Edit::RemoveServer(index))));
-    parts
+        of_voter("weight", ServerField::Weight),
+        of_voter("group", ServerField::Group),
+        controls.setting("sync_us", own(ServerField::Sync)),
+        controls.button("btn", texts.t("designer.server.remove"), Message::Edit(Edit::RemoveServer(index))),
+    ]
 }
 
 fn settings(controls: &Controls<'_>) -> Html {
