@@ -51,7 +51,7 @@ fn assert_about(us: u64, seconds: f64) {
 fn only_three_sites_survive_the_loss_of_any_one() {
     let [two, three] = site_losses("placement");
     assert_eq!(survivals(&two), [false, true]);
-    assert_about(worst_outage_us(&three), 11.0);
+    assert_about(worst_outage_us(&three), 10.8);
 }
 
 #[test]
@@ -72,21 +72,23 @@ fn a_higher_sync_limit_does_not_make_up_for_slow_disks() {
 #[test]
 fn a_shorter_tick_shortens_the_outage_of_distant_sites() {
     let [long, short] = site_losses("timeouts");
-    assert_about(worst_outage_us(&long), 12.0);
-    assert_about(worst_outage_us(&short), 4.0);
+    assert_about(worst_outage_us(&long), 11.2);
+    assert_about(worst_outage_us(&short), 3.6);
 }
 
 #[test]
 fn restarting_the_leader_last_saves_an_election() {
     let [last, first] = outcomes("restart");
     assert_eq!((last.elections, first.elections, last.sessions_lost + first.sessions_lost), (1, 2, 0));
+    assert_about(last.outage_us, 0.0);
+    assert_about(first.outage_us, 0.6);
 }
 
 #[test]
 fn a_weight_saves_one_site_and_groups_need_only_four_of_nine() {
     let [grouped, plain] = outcomes("weights");
     assert_eq!(site_losses("weights").map(|rows| survivals(&rows)), [[false, false], [false, true]]);
-    assert!(grouped.outage_us < 1_000_000);
+    assert_about(grouped.outage_us, 0.0);
     assert_about(plain.outage_us, 30.0);
 }
 
@@ -98,7 +100,7 @@ fn five_hundred_clients_reconnect_and_keep_their_sessions() {
     assert_eq!(last_second.map(|sample| sample.connects).sum::<u32>(), 500);
 
     let [storm] = outcomes("reconnects");
-    assert_eq!((storm.sessions_lost, storm.elections), (0, 0));
+    assert_eq!((storm.sessions_lost, storm.elections, storm.outage_us), (0, 0, 0));
 }
 
 /// A lesson checks its own answer when it runs.
