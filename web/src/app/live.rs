@@ -1,7 +1,7 @@
 //! The page's part of the live mode: the requests, and the bar above the stage.
 
 use super::{App, Msg};
-use crate::action::{Action, LiveAction};
+use crate::action::{Action, LiveAction, Panel};
 use crate::browser;
 use crate::components::Button;
 use crate::live::assumptions;
@@ -11,7 +11,6 @@ use crate::texts::Texts;
 use gloo_timers::callback::Timeout;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::origin::Assumption;
 use zebu_core::stream::Mirror;
 
@@ -91,20 +90,27 @@ impl App {
         let t = &self.state.texts;
         let mut parts =
             vec![line("live-state", t.t("live.simulated")), line("live-about", t.t("live.simulated.about"))];
+        let label = t.fill("assumed.count", &[("n", &what_if.assumptions.len())]);
+        parts.push(html! { <Button class="ghost" {label} action={Action::Show(Panel::Checks)}/> });
         parts.extend(what_if.before.as_ref().map(|_| self.live_button("", "live.return", LiveAction::Open)));
-        let Some(deployment) = self.state.deployment() else {
-            return parts;
-        };
-
         if what_if.assumptions.contains(&Assumption::WrongQuorum) {
             parts.push(line("live-warning", t.t("assumed.wrong-quorum")));
-        } else if what_if.before.is_none() {
-            // Data directories have no Live view with this button.
-            let href = deployments::link(std::slice::from_ref(deployment));
-            parts.push(html! { <a class="btn" {href} title={t.t("live.explore.title")}>{ t.t("live.explore") }</a> });
         }
-        parts.push(assumption_list(t, &what_if.assumptions, deployment));
         parts
+    }
+
+    /// What a simulation of real servers assumes and has measured.
+    pub(super) fn assumptions(&self) -> Html {
+        let (Some(what_if), Some(deployment)) = (&self.state.what_if, self.state.deployment()) else { return html! {} };
+        let (t, all) = (&self.state.texts, &what_if.assumptions);
+        let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
+        html! {
+            <section class="live-assumptions" data-testid="assumptions">
+                <h3>{ t.t("assumed.title") }</h3>
+                <ul>{ for all.iter().map(item) }</ul>
+                { line("quiet", assumptions::measured(t, all, deployment).join(" ")) }
+            </section>
+        }
     }
 
     fn live_parts(&self, live: &Live) -> Vec<Html> {
@@ -187,20 +193,6 @@ impl App {
 
 fn line(class: &'static str, text: String) -> Html {
     html! { <p {class}>{ text }</p> }
-}
-
-fn assumption_list(t: &Texts, all: &[Assumption], deployment: &Deployment) -> Html {
-    let summary = t.fill("assumed.summary", &[("n", &all.len()), ("rate", &deployment.load.writes_per_second)]);
-    let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
-    html! {
-        <details class="live-assumptions" data-testid="assumptions">
-            <summary>{ summary }</summary>
-            <div tabindex="0">
-                <ul>{ for all.iter().map(item) }</ul>
-                { line("quiet", assumptions::measured(t, all, deployment).join(" ")) }
-            </div>
-        </details>
-    }
 }
 
 /// The leader's rate and latencies. Before the first write, the demo shows a hint instead.

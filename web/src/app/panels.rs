@@ -115,7 +115,7 @@ impl App {
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
             Panel::Timeline => self.timeline_details(),
             Panel::Figures => html! { <Figures counts={flow.counts(now)} writes={figures::listed(flow.writes(now))}/> },
-            Panel::Checks => self.checks(),
+            Panel::Checks => html! { <>{ self.assumptions() }{ self.checks() }</> },
             Panel::Display => html! { <Display options={state.view_options.clone()}/> },
         }
     }

@@ -43,7 +43,8 @@ pub fn describe(t: &Texts, assumption: &Assumption, deployment: &Deployment) -> 
 pub fn measured(t: &Texts, assumptions: &[Assumption], deployment: &Deployment) -> Vec<String> {
     let is_assumed =
         |pair| assumptions.iter().any(|assumed| matches!(assumed, Assumption::RoundTrips(all) if all.contains(&pair)));
-    let entry = |of: String, us: u32| t.fill("measured.entry", &[("of", &of), ("time", &t.duration(us.into()))]);
+    let entry =
+        |of: String, us: u32| t.fill("measured.entry", &[("of", &of.trim_end()), ("time", &t.duration(us.into()))]);
 
     let trips = deployment.round_trips.iter().filter_map(|trip| match trip.between {
         [Location::Server(a), Location::Server(b)] if !is_assumed((a, b)) => Some(entry(format!("{a}–{b}"), trip.us)),

@@ -1,6 +1,6 @@
 //! The live mode: following real servers, going back in their time, and asking "what if".
 
-use crate::action::{LiveAction, TimeAction};
+use crate::action::{LiveAction, Panel, TimeAction};
 use crate::history::driver::Driver;
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
@@ -290,6 +290,12 @@ impl State {
         }
 
         self.what_if = Some(WhatIf { assumptions, before });
+        self.selected = timeline.world().leader().unwrap_or(self.selected);
+        // The assumptions, and below them the leader's state and controls.
+        if self.has_panels() {
+            self.show_panel(Panel::Server);
+            self.show_panel(Panel::Checks);
+        }
         self.show(timeline);
     }
 }

@@ -21,6 +21,10 @@ impl State {
             None => captions::caption(&self.texts, &entry.what, need),
         });
 
+        if caption.is_none() && self.what_if.is_some() {
+            return Caption { text: self.texts.t("live.continued"), why: self.texts.t("live.continued.why") };
+        }
+
         let text = match self.told() {
             Told::Explained(_) => return caption.unwrap_or_else(|| captions::before_all(&self.texts)),
             Told::Event(_) | Told::Nothing => caption.map(|caption| caption.text).unwrap_or_default(),
