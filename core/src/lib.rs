@@ -187,7 +187,7 @@ pub use zebu_protocol::{
 #[doc(hidden)]
 pub use zebu_protocol::{collections, rng, state_hash};
 #[doc(inline)]
-pub use zebu_sim::{compare, explore, scenario, sim, stream};
+pub use zebu_sim::{compare, explore, scenario, shrink, sim, stream};
 
 #[doc(hidden)]
 #[allow(deprecated)]

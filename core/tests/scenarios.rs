@@ -6,34 +6,41 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Player, Scenario, Step, StepAction, Text};
+use zebu_core::scenario::{Extras, Player, Scenario, Step, StepAction, Text};
 use zebu_core::sim::command::Command;
-use zebu_core::sim::{World, WorldSpec};
+use zebu_core::sim::{PublishedBug, World, WorldSpec};
 
 fn folder(below: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(below)
 }
 
 fn scenarios() -> Vec<Scenario> {
+    lessons().into_iter().map(|(scenario, _)| scenario).collect()
+}
+
+fn lessons() -> Vec<(Scenario, Extras)> {
     let mut files: Vec<PathBuf> =
         fs::read_dir(folder("../static/scenarios")).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
-    let read = |path: &PathBuf| -> Scenario {
-        let scenario: Scenario = serde_json::from_slice(&fs::read(path).unwrap())
-            .unwrap_or_else(|e| panic!("{} is not a scenario: {e}", path.display()));
+    let read = |path: &PathBuf| {
+        let mut json: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
+        let bug = json.as_object_mut().unwrap().remove("bug");
+        let bug = bug.map(|name| PublishedBug::named(name.as_str().unwrap()).unwrap());
+        let scenario: Scenario =
+            serde_json::from_value(json).unwrap_or_else(|e| panic!("{} is not a scenario: {e}", path.display()));
         assert_eq!(
             Some(scenario.name.as_str()),
             path.file_stem().and_then(|s| s.to_str()),
             "a file has its scenario's name"
         );
-        scenario
+        (scenario, Extras::with_bug(bug))
     };
     files.iter().filter(|p| p.extension().is_some_and(|e| e == "json")).map(read).collect()
 }
 
 /// Runs to the end and returns the digest of the trace.
-fn play(scenario: &Scenario) -> Result<u64, String> {
-    let mut player = Player::new(scenario.clone());
+fn play(scenario: &Scenario, extras: &Extras) -> Result<u64, String> {
+    let mut player = Player::with_extras(scenario.clone(), extras.clone());
     player.run_to_end().map_err(|e| {
         let tail: Vec<String> = player.trace().iter().rev().take(40).map(ToString::to_string).collect();
         let tail = tail.into_iter().rev().collect::<Vec<_>>().join("\n");
@@ -48,12 +55,12 @@ fn play(scenario: &Scenario) -> Result<u64, String> {
 
 #[test]
 fn every_scenario_meets_its_expectations() {
-    let scenarios = scenarios();
+    let scenarios = lessons();
     assert!(scenarios.len() >= 8, "only {} scenarios", scenarios.len());
     let mut lines = String::new();
     let mut failed = Vec::new();
-    for scenario in &scenarios {
-        match (play(scenario), play(scenario)) {
+    for (scenario, extras) in &scenarios {
+        match (play(scenario, extras), play(scenario, extras)) {
             (Ok(once), Ok(again)) => {
                 assert_eq!(once, again, "{} does not repeat itself", scenario.name);
                 lines.push_str(&format!("{} {once:016x}\n", scenario.name));

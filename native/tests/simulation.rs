@@ -45,6 +45,25 @@ fn a_violation_names_the_rule_and_the_command_it_prints_shows_it_again() {
 }
 
 #[test]
+fn a_planted_bug_gives_a_scenario_that_loses_the_write_only_with_the_bug() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("reduced.json");
+    let path = file.to_str().unwrap();
+
+    let (ok, out, err) = zebu(&["sim", "--bug", "4643", "--save", path]);
+    assert!(!ok && out.contains("a write is lost: ") && out.contains("#/r/"), "{out}{err}");
+    let (ok, out, err) = zebu(&["scenario", "run", path]);
+    assert!(ok, "{out}{err}");
+
+    let text = std::fs::read_to_string(&file).unwrap();
+    for (bug, reason) in [("null", "does not hold"), ("1234", "ZOOKEEPER-4646")] {
+        std::fs::write(&file, text.replace("\"ZOOKEEPER-4643\"", bug)).unwrap();
+        let (ok, _, err) = zebu(&["scenario", "run", path]);
+        assert!(!ok && err.contains(reason), "{err}");
+    }
+}
+
+#[test]
 fn a_single_seed_reports_its_outcome() {
     let (ok, out, err) = zebu(&["sim", "--seed", "9"]);
     assert!(ok && out.starts_with("seed 9: no rule broken in "), "{out}{err}");
@@ -70,6 +89,7 @@ fn wrong_options_are_refused_with_a_reason() {
         (&["sim", "--servers", "12"][..], "12 is not in 1..=9"),
         (&["sim", "--break", "everything"], "possible values: commit-without-quorum, ack-before-sync, ignore-epoch"),
         (&["sim", "--break", "old-quorum-only"], "--break old-quorum-only needs --reconfig"),
+        (&["sim", "--bug", "1234"], "use one of ZOOKEEPER-4643, "),
         (&["sim", "--trace"], "--seed <SEED>"),
         (&["sim", "--seeds", "many"], "invalid value 'many' for '--seeds <N>'"),
         (

@@ -23,3 +23,15 @@ for (const options of ['commit-without-quorum --model', 'old-quorum-only --recon
     await lab.page.locator('[data-broken]', { hasText: why }).waitFor();
   });
 }
+
+test('the link of a reduced run keeps its bug, and plays to the lost write', async () => {
+  const { stdout } = spawnSync(process.env.ZEBU, ['sim', '--bug', '4643'], { encoding: 'utf8' });
+  const [hash] = /#\/r\/\S+/.exec(stdout);
+  const lab = await fresh(on, { hash });
+  assert.equal(await lab.page.getByTestId('notice').count(), 0);
+
+  await lab.key('PageDown');
+  await lab.key('PageDown');
+  await lab.page.getByText("client B can't find it").first().waitFor();
+  await lab.page.locator('.violation').waitFor();
+});

@@ -320,11 +320,11 @@ test('the challenge, its broken rule, and a search that finds a short run', asyn
   await lab.page.locator('.proof').waitFor();
   await lab.press('Try again');
   assert.match(await state.textContent(), /attempt 2/);
-  await lab.press('Search for a violation');
-  await lab.page.getByTestId('notice').waitFor();
-  const [, events] = (await lab.page.getByTestId('notice').textContent()).match(/(\d+) events are enough/);
-  assert.ok(Number(events) <= 20, `${events} events`);
-  for (let i = 0; i < Number(events); i += 1) await lab.press('Step');
+  await lab.press('Search for a lost write');
+  await lab.page.getByTestId('notice').filter({ hasText: /A write is lost after [1-5] fault/ }).waitFor();
+  await lab.page.evaluate(() => document.activeElement?.blur());
+  for (let i = 0; i < 40 && !(await lab.page.locator('.violation').count()); i += 1) await lab.key('PageDown');
+  await lab.page.locator('.violation button').click();
   await lab.page.locator('[data-broken]').first().waitFor();
   assert.ok(await lab.page.locator('[data-broken] .btn').count(), 'the event is named');
 });

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use zebu_core::scenario::Extras;
+use zebu_core::sim::PublishedBug;
 use zebu_core::sim::deployment::{Deployment, Preset};
 
 /// The fields of `world` that a deployment doesn't decide.
@@ -22,6 +23,9 @@ pub fn take(json: &mut Value, text: &str) -> Result<Extras, Problem> {
             .map_err(|error| Problem::at(text, "/deployment", Mistake::Deployment(error)))?,
         None => Extras::default(),
     };
+    if let Some(written) = json.as_object_mut().and_then(|fields| fields.remove("bug")) {
+        extras.bug = read_bug(&written, text)?;
+    }
 
     let steps = json.get_mut("steps").and_then(Value::as_array_mut);
     for (index, step) in steps.into_iter().flatten().enumerate() {
@@ -41,6 +45,9 @@ pub fn write(extras: &Extras, json: &mut Value) {
             world.retain(|field, _| OWN_SETTINGS.contains(&field.as_str()));
         }
     }
+    if let Some(bug) = extras.bug {
+        json["bug"] = bug.name().into();
+    }
 
     for (index, command) in &extras.fault_steps {
         if let Some(action) = json.pointer_mut(&format!("/steps/{index}/do")) {
@@ -56,6 +63,18 @@ pub fn is_fault_command(action: &Value) -> bool {
 
 pub(crate) fn preset_of(deployment: &Deployment) -> Option<Preset> {
     Preset::named(&deployment.name).filter(|preset| preset.deployment() == *deployment)
+}
+
+fn read_bug(written: &Value, text: &str) -> Result<Option<PublishedBug>, Problem> {
+    if written.is_null() {
+        return Ok(None);
+    }
+
+    let name = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
+    PublishedBug::named(&name).map(Some).ok_or_else(|| {
+        let known: Vec<&str> = PublishedBug::ALL.iter().map(|bug| bug.name()).collect();
+        Problem::at(text, "/bug", Mistake::Unknown(Name::new(&name, &known)))
+    })
 }
 
 fn read_deployment(written: &Value, text: &str) -> Result<Deployment, Problem> {

@@ -82,7 +82,7 @@ fn bundled_scenarios_have_no_warnings_and_send_only_known_messages() {
         assert_eq!(file.warnings, [], "{}", file.scenario.name);
 
         let known = names::message_kinds(file.scenario.world.protocol);
-        let mut player = Player::new(file.scenario);
+        let mut player = Player::with_extras(file.scenario, file.extras);
         player.run_to_end().unwrap();
         for record in player.trace() {
             if let TraceEvent::Sent { kind, .. } = record.event {

@@ -6,6 +6,7 @@
 //! * [`compare`] has teaching models of other protocols, such as Paxos and Raft.
 //! * [`explore`] tries failures on a deployment.
 //! * [`scenario`] plays scripted runs, such as the lab's lessons.
+//! * [`shrink`] searches for a lost write, and reduces its run to a few faults.
 //! * [`stream`] carries the events of a real server to the same views.
 #![no_std]
 
@@ -16,5 +17,6 @@ extern crate std;
 pub mod compare;
 pub mod explore;
 pub mod scenario;
+pub mod shrink;
 pub mod sim;
 pub mod stream;

@@ -16,8 +16,9 @@ pub mod migrate;
 pub mod probe;
 #[cfg(feature = "tools")]
 pub mod recipe;
-pub mod replay;
 #[cfg(feature = "tools")]
+mod reduced_run;
+pub mod replay;
 pub mod scenario;
 pub mod serve;
 #[cfg(feature = "tools")]

@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::cmd::reduced_run;
 use crate::lab::link;
 use crate::output::{say, say_error};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use zebu_core::config::BrokenRule;
 use zebu_core::scenario::failed_run::FailedRun;
+use zebu_core::shrink::Search;
+use zebu_core::sim::PublishedBug;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::model::Counts;
 use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions};
@@ -56,7 +60,33 @@ pub struct Args {
     /// Print all events of the simulation, one per line. Requires --seed.
     #[arg(long, requires = "seed")]
     trace: bool,
+    /// Plant a published bug of Apache ZooKeeper, and search for a write that it loses: ZOOKEEPER-4643, ZOOKEEPER-4646
+    /// or ZOOKEEPER-4882.
+    #[arg(long, value_name = "BUG", value_parser = published_bug, conflicts_with_all = SWEEP_OPTIONS)]
+    bug: Option<PublishedBug>,
+    /// Write the reduced run of a failure to this scenario file [default: a new file in the temporary directory]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["no_reduce", "trace", "log_digests"])]
+    save: Option<PathBuf>,
+    /// After a violation, don't search for a lost write and don't reduce the run.
+    #[arg(long)]
+    no_reduce: bool,
 }
+
+/// The options that have no meaning for the search alone.
+const SWEEP_OPTIONS: [&str; 12] = [
+    "seeds",
+    "from",
+    "servers",
+    "broken",
+    "model",
+    "local_sessions",
+    "reconfig",
+    "failures",
+    "operator",
+    "log_digests",
+    "trace",
+    "no_reduce",
+];
 
 /// The rules that can be broken on purpose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -106,11 +136,23 @@ fn failure_modes(names: &str) -> Result<FailureModes, String> {
     names.split(',').map(str::parse::<FailureMode>).collect()
 }
 
+fn published_bug(name: &str) -> Result<PublishedBug, String> {
+    PublishedBug::named(name).ok_or_else(|| {
+        let known: Vec<&str> = PublishedBug::ALL.iter().map(|bug| bug.name()).collect();
+        format!("use one of {}", known.join(", "))
+    })
+}
+
 /// The outcome of a seed, or the message of a panic.
 type SeedResult = Result<Outcome, String>;
 
 /// Runs the seeds. The exit code is 1 if a rule was broken.
 pub fn run(args: Args) -> ExitCode {
+    if args.bug.is_some() {
+        let search = || Search::new(args.seed.unwrap_or(args.from), None, args.bug);
+        return ExitCode::from(u8::from(reduced_run::report(search, args.save.as_deref())));
+    }
+
     let options = SweepOptions {
         servers: args.servers,
         broken: args.broken.map(Broken::rule),
@@ -329,7 +371,7 @@ fn failed_run(seed: u64, sweep: &Sweep) -> Option<FailedRun> {
     run.unwrap_or_else(|_| (steps > 0).then(|| FailedRun::of_step(sweep, seed, steps)))
 }
 
-/// Prints which rule a seed broke, its link to the lab, and the command that reproduces it.
+/// Prints which rule a seed broke, its link to the lab, its reduced run, and the command that reproduces it.
 fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     match outcome {
         Ok(Outcome { violation: Some((rule, why)), .. }) => {
@@ -342,6 +384,10 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     if let Some(run) = failed_run(seed, sweep) {
         say!("{}", link::instructions(&run));
     }
+    if outcome.is_ok() && !args.no_reduce && !args.trace {
+        reduced_run::report(|| Search::after_seed(sweep, seed), args.save.as_deref());
+    }
+
     let servers = args.servers.map(|n| format!(" --servers {n}")).unwrap_or_default();
     let broken = args.broken.map(|b| format!(" --break {}", b.name())).unwrap_or_default();
     say!("to reproduce it step by step:");

@@ -59,17 +59,18 @@ fn link_or_file(run: &FailedRun, extras: &Extras) -> Result<String, LinkError> {
     let how = if link.len() <= LONGEST_LINK {
         format!("start `zebu lab` and open:\n  {link}")
     } else {
-        format!("run:\n  zebu lab {}", save(&json!({ "format": "zebu-run", "run": json }))?.display())
+        let path = save("run", &json!({ "format": "zebu-run", "run": json }).to_string())?;
+        format!("run:\n  zebu lab {}", path.display())
     };
     Ok(format!("to view this run in the lab (paused {steps} before the failure), {how}"))
 }
 
-fn save(json: &Value) -> Result<PathBuf, FileError> {
+/// Writes a new JSON file in the temporary directory, with `kind` in its name.
+pub fn save(kind: &str, text: &str) -> Result<PathBuf, FileError> {
     let millis = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
-    let path = std::env::temp_dir().join(format!("zebu-run-{millis}-{}.json", std::process::id()));
+    let path = std::env::temp_dir().join(format!("zebu-{kind}-{millis}-{}.json", std::process::id()));
     // Other users can write to this directory, so an existing file or link is never opened.
     let file = with_mode(0o600).write(true).create_new(true).open(&path);
-    file.and_then(|mut file| file.write_all(json.to_string().as_bytes()))
-        .map_err(FileError::new("can't write", &path))?;
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(FileError::new("can't write", &path))?;
     Ok(path)
 }

@@ -15,6 +15,7 @@ use crate::texts::Lang;
 use view_options::ViewAction;
 use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::id::ServerId;
+use zebu_core::sim::PublishedBug;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::timed_fault::FaultCommand;
@@ -130,6 +131,8 @@ pub enum Action {
         seed: u64,
         /// A rule broken from the beginning.
         broken: Option<BrokenRule>,
+        /// A bug that all servers have.
+        bug: Option<PublishedBug>,
         /// Which protocol the servers run.
         protocol: Protocol,
         /// Its members may change.
@@ -189,8 +192,10 @@ pub enum Action {
     Record,
     /// A scenario file that was opened.
     OpenFile(String),
-    /// Search for the shortest run that violates an invariant, with the rule that is broken on purpose.
-    Search,
+    /// Search for a short run in which this rule or bug loses a write.
+    Search(Option<BrokenRule>, Option<PublishedBug>),
+    /// End the search without a result.
+    CancelSearch,
     /// A black screen while a class is taught, and back.
     Black,
     /// Start or cancel the lasso.

@@ -94,12 +94,13 @@ impl App {
 
         html! {
             <>
-                if let Some(name) = broken {
+                if let Some(tried) = state.searching() {
+                    <p class="bar-remark" role="status">{ t.fill("see.search.running", &[("n", &tried)]) }</p>
+                    <Button label={t.t("see.search.cancel")} action={Action::CancelSearch}/>
+                } else if let Some(name) = broken {
                     <p class="violation" role="alert">
                         <Button label={t.fill("bar.violated", &[("rule", &t.t(&format!("check.{name}")))])} action={Action::Show(Panel::Checks)}/>
                     </p>
-                } else if let Some(tried) = state.searching() {
-                    <p class="bar-remark" role="status">{ t.fill("see.search.running", &[("n", &tried)]) }</p>
                 } else if let Some(stopped) = time_travel::stopped(t, state.stopped_at()) {
                     <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
                 } else if has_gestures {

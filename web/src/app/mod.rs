@@ -367,7 +367,10 @@ impl App {
             Some(Dialog::Help) => html! { <Help/> },
             Some(Dialog::Share) => self.share(),
             Some(Dialog::Branches) => self.compared(),
-            Some(Dialog::Setup) => html! { <Setup spec={s.spec().clone()}/> },
+            Some(Dialog::Setup) => {
+                let bug = s.timeline().world().simulation().and_then(|world| world.bug());
+                html! { <Setup spec={s.spec().clone()} {bug}/> }
+            }
             Some(Dialog::Course(page)) => self.course(page),
         }
     }

@@ -187,7 +187,7 @@ pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
             if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms text={proof.clone()}/></p> }
             <div class="choices">
                 <Button label={t.t("see.challenge.again")} action={Action::Reset}/>
-                <Button label={t.t("see.search")} action={Action::Search}/>
+                <Button label={t.t("see.search")} action={Action::Search(Some(BrokenRule::CommitWithoutQuorum), None)}/>
                 <Button label={switch} action={Action::Command(Command::Break { rule })}/>
                 if challenge.proof.is_none() {
                     <Button label={t.t("see.challenge.giveup")} action={Action::View(ViewAction::GiveUp)}/>

@@ -95,7 +95,8 @@ pub static CHAPTERS: [Chapter; 8] = [
              recovery-and-broadcast",
         ),
         cover: "diff-or-snapshot",
-        optional: "zxid-64-bits epoch-beats-zxid epoch-skipped old-leader-snapshot away-and-back",
+        optional: "zxid-64-bits epoch-beats-zxid epoch-skipped old-leader-snapshot away-and-back zookeeper-4643 \
+                   zookeeper-4643-fixed zookeeper-4646 zookeeper-4646-fixed zookeeper-4882 zookeeper-4882-fixed",
     },
     Chapter {
         main: section("data", "znode-kinds session-expiry session-moves one-shot-watch access-lists"),

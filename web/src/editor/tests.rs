@@ -8,13 +8,13 @@ use crate::history::run_until::Goal;
 use crate::scenarios;
 use crate::sharing::scenario_file;
 use crate::state::State;
+use crate::storyboard::Lesson;
 use crate::texts::Lang;
 use crate::texts::protocols::PROTOCOLS;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Player, Scenario};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::timed_fault::FaultCommand;
@@ -107,8 +107,8 @@ impl Tab {
     }
 }
 
-fn last_digest(scenario: Scenario) -> u64 {
-    let mut player = Player::new(scenario);
+fn last_digest(lesson: &Lesson) -> u64 {
+    let mut player = lesson.player();
     player.run_to_end().unwrap();
     assert!(player.world().violated().is_none() || player.scenario().breaks_a_rule());
     player.world().view().digest()
@@ -147,7 +147,7 @@ fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
         }
 
         let copy = scenario_file::read(&export(&draft).unwrap()).unwrap();
-        assert_eq!(last_digest(copy.scenario), last_digest(lesson.scenario), "{name}");
+        assert_eq!(last_digest(&copy), last_digest(&lesson), "{name}");
     }
 }
 

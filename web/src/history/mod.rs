@@ -12,5 +12,4 @@ pub mod messages;
 pub mod milestones;
 pub mod playback;
 pub mod run_until;
-pub mod search;
 pub mod timeline;

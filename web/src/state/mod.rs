@@ -38,6 +38,7 @@ pub use navigation::{Onward, Position, Screen};
 pub use notice::Notice;
 pub use panels::OpenPanels;
 pub use welcome::Situation;
+use zebu_core::shrink::Search;
 use zebu_core::sim::trace::TraceRecord;
 
 use crate::action::view_options::ViewOptions;
@@ -47,7 +48,6 @@ use crate::history::milestones::Milestone;
 use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunUntil};
-use crate::history::search::Search;
 use crate::history::timeline::Timeline;
 use crate::scenarios;
 use crate::sharing::address::{self, Route};
@@ -266,12 +266,7 @@ impl State {
     }
 
     fn frame(&mut self, dt: f64, limit: usize) -> bool {
-        if let Some(search) = &mut self.search {
-            // A few per frame, so that the page stays responsive.
-            let more = (0..3).all(|_| search.try_one());
-            if !more && let Some(search) = self.search.take() {
-                self.open_found(&search);
-            }
+        if self.continue_search() {
             return true;
         }
         if self.live().is_some_and(|live| live.follows) {
@@ -396,6 +391,7 @@ impl State {
         self.scenario = scenario;
         self.timeline = Timeline::new(self.driver());
         self.attempt = puzzle::Attempt::default();
+        self.search = None;
         self.menu = None;
         self.jumped = true;
         self.notice = None;

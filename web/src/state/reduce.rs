@@ -5,13 +5,13 @@ use super::{Action, Dialog, LiveAction, State, Target, Theme, TimeAction};
 use crate::action::TreeAction;
 use crate::action::view_options::ViewAction;
 use crate::history::run_until::Goal;
-use crate::history::search::Search;
 use crate::server_settings::{Edition, new_world};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
 use crate::sharing::experiment::planned_faults;
 use crate::texts::Texts;
-use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
+use zebu_core::scenario::Extras;
+use zebu_core::sim::PublishedBug;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;
@@ -48,7 +48,8 @@ impl State {
             Action::Film(what) => self.film(what),
             Action::Record => self.record(),
             Action::OpenFile(text) => self.open_file(&text),
-            Action::Search => self.start_search(),
+            Action::Search(broken, bug) => self.start_search(broken, bug),
+            Action::CancelSearch => self.search = None,
             Action::Black if self.stage_mode || self.view_options.black => self.view_options.choose(ViewAction::Black),
             // In stage mode the key makes the screen black; otherwise it sets a bookmark.
             Action::Black => self.time(TimeAction::Mark),
@@ -73,9 +74,9 @@ impl State {
             Action::RunRecipe { client, line } => self.run_recipe(client, line),
             Action::Members { join, leave } => self.change_members(join, leave),
 
-            Action::Setup { servers, observers, seed, broken, protocol, reconfig } => {
+            Action::Setup { servers, observers, seed, broken, bug, protocol, reconfig } => {
                 let usual = Edition::default().free_world(protocol);
-                self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual })
+                self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual }, bug)
             }
             Action::Reset => self.reset(),
             Action::Route(hash) => self.navigate(&hash),
@@ -149,13 +150,6 @@ impl State {
         if answers && self.asks() {
             self.play();
         }
-    }
-
-    fn start_search(&mut self) {
-        self.pause();
-        self.dialog = None;
-        let broken = self.timeline.world().spec().broken.or(Some(BrokenRule::CommitWithoutQuorum));
-        self.search = Search::new(self.spec.servers, self.spec.seed, broken);
     }
 
     fn step_forward(&mut self) {
@@ -255,7 +249,7 @@ impl State {
         self.theme = if dark { Theme::Light } else { Theme::Dark };
     }
 
-    fn set_up(&mut self, mut spec: WorldSpec) {
+    fn set_up(&mut self, mut spec: WorldSpec, mut bug: Option<PublishedBug>) {
         let is_valid = self.check_number("setup.servers", spec.servers, SERVERS)
             && self.check_number("setup.observers", spec.observers, (0, OBSERVERS));
         if !is_valid {
@@ -264,9 +258,9 @@ impl State {
 
         // Only ZooKeeper has these.
         if !spec.protocol.is_zookeeper() {
-            (spec.observers, spec.broken, spec.reconfig) = (0, None, false);
+            (spec.observers, spec.broken, spec.reconfig, bug) = (0, None, false, None);
         }
         self.dialog = None;
-        self.begin(spec, None);
+        self.begin_with(spec, Extras::with_bug(bug), None);
     }
 }

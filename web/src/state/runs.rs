@@ -1,29 +1,46 @@
-//! Runs found by the search.
+//! The search for a lost write, and the run that it finds.
 
-use crate::history::search::Search;
+use crate::sharing::scenario_file;
 use crate::state::State;
-use crate::texts::captions::rule_key;
+use zebu_core::config::BrokenRule;
+use zebu_core::shrink::Search;
+use zebu_core::sim::PublishedBug;
+
+/// A run takes a few milliseconds, so the page stays responsive.
+const RUNS_PER_FRAME: usize = 3;
 
 impl State {
-    /// Opens the run that a search has found, at its first command.
-    pub(super) fn open_found(&mut self, search: &Search) {
-        let tried = search.tried().to_string();
-        let Some(found) = search.best().cloned() else { return self.notify("see.search.none", vec![("n", tried)]) };
-        let broken = found.spec.broken.map_or("setup.rule.none", rule_key);
-        self.begin(found.spec, None);
-        self.player.set_playing(false);
-        let first = found.commands.first().map_or(0, |(at, _)| *at);
-        for (at, command) in found.commands {
-            while self.timeline.moment() < at && self.timeline.step().is_some() {}
-            // It was accepted in the search, in the very same run.
-            if let Err(e) = self.timeline.command(command) {
-                return self.refuse(&e);
-            }
+    pub(super) fn start_search(&mut self, broken: Option<BrokenRule>, bug: Option<PublishedBug>) {
+        self.pause();
+        self.dialog = None;
+
+        let broken = broken.or(bug.is_none().then_some(BrokenRule::CommitWithoutQuorum));
+        self.search = Some(Search::new(self.spec.seed, broken, bug));
+    }
+
+    /// Returns whether there was a search.
+    pub(super) fn continue_search(&mut self) -> bool {
+        let Some(mut search) = self.search.take() else { return false };
+        if (0..RUNS_PER_FRAME).all(|_| search.advance()) {
+            self.search = Some(search);
+        } else {
+            self.open_found(&search);
         }
-        while self.timeline.moment() < found.end && self.timeline.step().is_some() {}
-        self.seek(first);
-        let rule = self.texts.t(&format!("check.{}", found.rule.name()));
-        let (n, how) = (found.events.to_string(), self.texts.t(broken));
-        self.notify("see.search.found", vec![("n", n), ("rule", rule), ("tried", tried), ("how", how)]);
+        true
+    }
+
+    /// Opens the result as a scenario file, so that it can be shared, saved and edited like one.
+    fn open_found(&mut self, search: &Search) {
+        let tried = search.tried().to_string();
+        let Some(found) = search.best() else { return self.notify("see.search.none", vec![("n", tried)]) };
+
+        match scenario_file::to_json(&found.scenario(), &found.extras()) {
+            Ok(json) => self.open_file(&json.to_string()),
+            Err(error) => return self.notify("see.file.wrong", vec![("what", error.to_string())]),
+        }
+        if self.notice.is_none() {
+            let (faults, removed) = (found.faults().to_string(), found.removed_faults().to_string());
+            self.notify("see.search.found", vec![("n", faults), ("removed", removed), ("tried", tried)]);
+        }
     }
 }

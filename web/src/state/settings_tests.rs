@@ -34,7 +34,7 @@ fn new_runs_have_the_settings_of_a_real_server() {
     }
 
     let protocol = Protocol::ZooKeeper;
-    let setup = Action::Setup { servers: 3, observers: 0, seed: 4, broken: None, protocol, reconfig: false };
+    let setup = Action::Setup { servers: 3, observers: 0, seed: 4, broken: None, bug: None, protocol, reconfig: false };
     for action in [setup, Action::Leave] {
         let mut state = open("#/?seed=7");
         assert_eq!(*state.spec(), WorldSpec { seed: 7, ..WorldSpec::default() });

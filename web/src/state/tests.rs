@@ -73,20 +73,28 @@ fn a_recorded_run_opens_again_and_ends_in_the_same_state() {
 }
 
 #[test]
-fn a_search_opens_a_short_run_that_breaks_a_rule() {
+fn a_search_opens_a_scenario_that_loses_a_write() {
     let mut state = State::new(Lang::En);
-    state.reduce(Action::Search);
-    for _ in 0..400 {
+    state.reduce(Action::Search(None, zebu_core::sim::PublishedBug::named("4643")));
+    while state.searching().is_some() {
         state.reduce(Action::Frame(0.016, 60));
-        if state.searching().is_none() {
-            break;
-        }
     }
-    let (first, end) = (state.timeline().moment(), state.timeline().frontier());
-    assert!(end - first <= crate::history::search::SHORT && end > first, "{first} to {end}");
-    state.reduce(Action::Seek(end));
-    assert!(state.view.checks.iter().any(|c| c.broken.is_some()));
     assert!(state.notice.is_some());
+
+    state.arrive();
+    while state.finish_passage() {}
+    assert!(matches!(state.timeline().driver().outcome(), Some(crate::history::driver::Outcome::Met { .. })));
+    assert!(state.passage().unwrap().note().unwrap().en.contains("client B can't find it"));
+}
+
+#[test]
+fn cancel_or_another_run_ends_a_search() {
+    for action in [Action::CancelSearch, Action::Scenario("leader-crash".into())] {
+        let mut state = State::new(Lang::En);
+        state.reduce(Action::Search(None, None));
+        state.reduce(action);
+        assert_eq!(state.searching(), None);
+    }
 }
 
 #[test]

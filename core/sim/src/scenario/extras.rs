@@ -3,7 +3,7 @@
 use crate::compare::AnyWorld;
 use crate::sim::deployment::{Deployment, DeploymentError};
 use crate::sim::timed_fault::FaultCommand;
-use crate::sim::{World, WorldSpec};
+use crate::sim::{PublishedBug, World, WorldSpec};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -15,6 +15,8 @@ pub struct Extras {
     deployment: Option<Arc<Deployment>>,
     /// The steps about timed faults, by rising index. The scenario has a step of 0 events in the place of each.
     pub fault_steps: Vec<(usize, FaultCommand)>,
+    /// A bug that all servers have, if they run ZooKeeper's protocol.
+    pub bug: Option<PublishedBug>,
 }
 
 impl Extras {
@@ -25,6 +27,11 @@ impl Extras {
     pub fn deployed(deployment: Deployment) -> Result<Extras, DeploymentError> {
         deployment.validate()?;
         Ok(Extras { deployment: Some(Arc::new(deployment)), ..Extras::default() })
+    }
+
+    /// Those of a run that has nothing else than this bug, if any.
+    pub fn with_bug(bug: Option<PublishedBug>) -> Extras {
+        Extras { bug, ..Extras::default() }
     }
 
     /// The deployment that runs.
@@ -46,8 +53,11 @@ impl Extras {
 
     /// The world at time 0.
     pub fn world(&self, spec: WorldSpec) -> AnyWorld {
-        let Some(deployment) = self.deployment() else { return AnyWorld::new(spec) };
-        let world = World::deployed(deployment, self.spec(spec)).expect("the deployment was validated");
-        AnyWorld::ZooKeeper(Box::new(world))
+        let world = match self.deployment() {
+            Some(deployment) => World::deployed(deployment, self.spec(spec)).expect("the deployment was validated"),
+            None if spec.protocol.is_zookeeper() => World::new(spec),
+            None => return AnyWorld::new(spec),
+        };
+        AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
     }
 }

@@ -404,6 +404,9 @@ impl World {
                 committed: entry.zxid <= status.committed,
             })
             .collect();
+        if self.bug.is_some() {
+            process.show_real_disk(view);
+        }
         view.outstanding = status.outstanding;
         let timers = server.peer().timers().into_iter();
         view.details.timers = timers.map(|t| Timer { at: process.clock.world(t.at), ..t }).collect();

@@ -117,6 +117,7 @@ impl World {
     /// nothing.
     pub(super) fn kill(&mut self, index: usize, silent: bool) {
         let bytes = self.spec.fidelity == Fidelity::Bytes;
+        self.processes[index].disk.lose_tail |= self.has_acknowledged_early(index);
         let process = &mut self.processes[index];
         let server = process.id;
         process.forget();
@@ -231,7 +232,7 @@ impl World {
                     if matches!(record, Record::Install { .. }) {
                         self.add_work(index, 1);
                     }
-                    self.processes[index].disk.store(lsn, record);
+                    self.store(index, lsn, record, inputs);
                 }
                 Effect::Compact { upto } => self.begin_compact(index, upto),
                 Effect::ToClient { conn, msg } => self.pass_to_client_conn(index, conn, msg, inputs),
@@ -255,6 +256,7 @@ impl World {
                 Effect::Report(what) => self.record(|| TraceEvent::Note { server, what }),
             }
         }
+        self.continue_bug(index, inputs);
         self.answer_reads(index, inputs);
     }
 
@@ -289,6 +291,7 @@ impl World {
                 self.drive(index, Input::Synced { upto });
                 self.begin_sync(index);
             }
+            DiskDone::Failed { .. } if self.hides_disk_error(index) => {}
             DiskDone::Failed { full } => {
                 self.checks.disk_failed(index);
                 let what = if full { "no space left on device" } else { "input/output error" };

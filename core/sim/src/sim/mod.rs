@@ -24,6 +24,7 @@ mod election_port;
 mod events;
 mod execute;
 pub mod fault;
+mod inspect;
 #[doc(hidden)]
 pub mod label;
 pub mod load;
@@ -33,6 +34,7 @@ pub mod model;
 mod net;
 pub mod origin;
 mod process;
+mod published_bug;
 mod queue;
 mod renamed;
 mod rule;
@@ -49,6 +51,7 @@ pub mod view;
 mod workload;
 
 pub use command::CommandError;
+pub use published_bug::PublishedBug;
 #[doc(hidden)]
 pub use renamed::*;
 pub use spec::WorldSpec;
@@ -95,6 +98,7 @@ pub struct World {
     clients: BTreeMap<ClientId, Actor>,
     rng: Rng,
     checks: Checks,
+    bug: Option<PublishedBug>,
     /// When a link between servers was last cut, healed, slowed down or broken.
     links_touched: Instant,
     /// Faults that wait for their message.
@@ -168,6 +172,7 @@ impl World {
             queue,
             net: Net::new(&spec, root.fork(2)),
             checks: Checks::new(&spec, ids),
+            bug: None,
             links_touched: Instant::ZERO,
             rules: Vec::new(),
             random_faults: None,

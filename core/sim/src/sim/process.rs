@@ -15,7 +15,8 @@ use serde::Serialize;
 use zebu_protocol::client_conn::ClientConn;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::{BrokenRule, Ensemble};
-use zebu_protocol::id::{ClientConnId, ServerId, SessionId, Zxid};
+use zebu_protocol::effect::Record;
+use zebu_protocol::id::{ClientConnId, Lsn, ServerId, SessionId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::server::{Server, Unshared};
@@ -31,6 +32,8 @@ pub(crate) struct Process {
     pub clock: Clock,
     pub rng: Rng,
     pub disk: Disk,
+    /// Records that a planted bug keeps from the disk.
+    pub held_records: Vec<(Lsn, Record)>,
     /// How long a sync takes, if that differs from the other servers.
     pub sync_time: Option<Span>,
     /// The server, while the process runs.
@@ -110,6 +113,7 @@ impl Process {
             clock: Clock::new(ppm),
             rng,
             disk: Disk::new(),
+            held_records: Vec::new(),
             sync_time: None,
             server: None,
             paused: false,
@@ -227,6 +231,7 @@ impl Process {
         self.deadline = None;
         self.stretched = None;
         self.deferred.clear();
+        self.held_records.clear();
         self.election_conns.clear();
         self.client_conns.clear();
         self.client_lag = ClientLag::default();

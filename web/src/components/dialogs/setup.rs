@@ -10,7 +10,7 @@ use crate::texts::protocols::{self, PROTOCOLS};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;
-use zebu_core::sim::WorldSpec;
+use zebu_core::sim::{PublishedBug, WorldSpec};
 
 const RULES: [(&str, BrokenRule); 4] = [
     ("quorum", BrokenRule::CommitWithoutQuorum),
@@ -24,12 +24,21 @@ const RULES: [(&str, BrokenRule); 4] = [
 pub struct Props {
     /// What the world is made of now.
     pub spec: WorldSpec,
+    /// The bug that its servers have.
+    #[prop_or_default]
+    pub bug: Option<PublishedBug>,
+}
+
+/// The rule or the bug that is selected in their list.
+fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) {
+    let chosen = list.cast::<HtmlSelectElement>().map(|list| list.value()).unwrap_or_default();
+    (RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule), PublishedBug::named(&chosen))
 }
 
 /// The settings of the ensemble.
 #[component]
 pub fn Setup(props: &Props) -> Html {
-    let Props { spec } = props;
+    let Props { spec, bug } = props;
     let Lab { texts: t, send } = &use_lab();
     let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
     let (protocol, reconfig) = (use_node_ref(), use_node_ref());
@@ -40,7 +49,7 @@ pub fn Setup(props: &Props) -> Html {
         Callback::from(move |e: SubmitEvent| {
             e.prevent_default();
             let value = |node: &NodeRef| node.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-            let chosen = rule.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
+            let (broken, bug) = chosen_mistake(&rule);
             let run = protocol.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
             send.emit(Action::Setup {
                 protocol: PROTOCOLS.iter().find(|(name, _)| *name == run).map(|(_, p)| *p).unwrap_or_default(),
@@ -48,9 +57,17 @@ pub fn Setup(props: &Props) -> Html {
                 servers: value(&servers).trim().parse().unwrap_or(0),
                 observers: value(&observers).trim().parse().unwrap_or(u32::MAX),
                 seed: seed_of(&value(&seed)),
-                broken: RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule),
+                broken,
+                bug,
                 reconfig: reconfig.cast::<HtmlInputElement>().is_some_and(|i| i.checked()),
             });
+        })
+    };
+    let search = {
+        let rule = rule.clone();
+        send.reform(move |_: MouseEvent| {
+            let (broken, bug) = chosen_mistake(&rule);
+            Action::Search(broken, bug)
         })
     };
     let another = {
@@ -89,14 +106,22 @@ pub fn Setup(props: &Props) -> Html {
                 <p class="quiet small">{ t.t("setup.seed.hint") }</p>
                 <label>{ t.t("setup.rule") }
                     <select ref={rule}>
-                        <option value="" selected={spec.broken.is_none()}>{ t.t("setup.rule.none") }</option>
+                        <option value="" selected={spec.broken.is_none() && bug.is_none()}>
+                            { t.t("setup.rule.none") }
+                        </option>
                         { for RULES.iter().map(|(name, rule)| html! {
                             <option value={*name} selected={spec.broken == Some(*rule)}>{ t.t(rule_key(*rule)) }</option>
+                        }) }
+                        { for PublishedBug::ALL.iter().map(|offered| html! {
+                            <option value={offered.name()} selected={*bug == Some(*offered)}>
+                                { t.t(&format!("setup.bug.{}", offered.name().to_ascii_lowercase())) }
+                            </option>
                         }) }
                     </select>
                 </label>
                 <button type="submit" class="btn primary">{ t.t("setup.apply") }</button>
-                <button type="button" class="btn" onclick={send.reform(|_: MouseEvent| Action::Search)} title={t.t("see.search.hint")}>{ t.t("see.search") }</button>
+                <button type="button" class="btn" onclick={search}
+                    title={t.t("see.search.hint")}>{ t.t("see.search") }</button>
             </form>
         </Frame>
     }

@@ -349,6 +349,20 @@ impl Disk {
         Loss { unsynced, kept, torn }
     }
 
+    /// Accepts writes again after a failed sync, without those since then. Returns whether a sync had failed.
+    pub fn forget_failure(&mut self) -> bool {
+        let has_failed = self.failed;
+        if has_failed {
+            self.stopped();
+        }
+        has_failed
+    }
+
+    /// Whether a record up to this one waits for a sync.
+    pub fn is_waiting(&self, upto: Lsn) -> bool {
+        self.tail.front().is_some_and(|(lsn, _)| *lsn <= upto)
+    }
+
     fn stopped(&mut self) {
         self.tail.clear();
         self.syncing = 0;

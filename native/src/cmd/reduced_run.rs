@@ -1,0 +1,102 @@
+//! The part of `zebu sim` that searches for a lost write, and reports the reduced run.
+
+use crate::lab::link;
+use crate::output::{say, say_error};
+use indicatif::ProgressBar;
+use serde_json::{Value, json};
+use std::error::Error;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use zebu_core::scenario::failed_run::fragment;
+use zebu_core::scenario::{Extras, Scenario};
+use zebu_core::shrink::{Finding, Search};
+use zebu_core::sim::WorldSpec;
+use zebu_server::support::files::FileError;
+
+/// Runs a search and prints its result. Returns whether it has found a failure.
+pub fn report(start: impl FnOnce() -> Search, file: Option<&Path>) -> bool {
+    let Ok(search) = catch_unwind(AssertUnwindSafe(|| finish(start()))) else {
+        say!("no reduced run: a run of the search panicked");
+        return true;
+    };
+    let Some(finding) = search.best() else {
+        say!("no reduced run: no client lost a write in {} runs", search.tried());
+        return false;
+    };
+
+    print_run(finding, search.tried());
+    if let Err(error) = share(finding, file) {
+        say_error!("error: {error}");
+    }
+    true
+}
+
+fn finish(mut search: Search) -> Search {
+    let spinner = ProgressBar::new_spinner();
+    while search.advance() {
+        spinner.set_message(format!("searching for a lost write: {} runs", search.tried()));
+    }
+    spinner.finish_and_clear();
+    search
+}
+
+fn print_run(finding: &Finding, tried: u32) {
+    let (faults, removed, servers) = (finding.faults(), finding.removed_faults(), finding.scenario().world.servers);
+    say!("reduced run (servers: {servers}, faults: {faults}, faults removed: {removed}, runs tried: {tried}):");
+    for (at_ms, command) in finding.commands() {
+        say!("  {:7.3} s  {command}", f64::from(*at_ms) / 1000.0);
+    }
+
+    match finding.harm() {
+        Some(harm) => say!("a write is lost: {}", harm.text().en),
+        None => say!("it violates the same invariant; the search found no lost write"),
+    }
+}
+
+fn share(finding: &Finding, file: Option<&Path>) -> Result<(), Box<dyn Error>> {
+    let (scenario, extras) = (finding.scenario(), finding.extras());
+    say!("to view the reduced run, start `zebu lab` and open:\n  {}", link_to(scenario.clone(), &extras)?);
+
+    let text = file_text(to_json(&scenario, &extras)?);
+    let path = match file {
+        Some(path) => {
+            std::fs::write(path, text).map_err(FileError::new("can't write", path))?;
+            path.to_owned()
+        }
+        None => link::save("scenario", &text)?,
+    };
+    say!("to repeat it, open its scenario file in the lab, or run:\n  zebu scenario run {}", path.display());
+    Ok(())
+}
+
+/// Without the options that have their default.
+fn to_json(scenario: &Scenario, extras: &Extras) -> serde_json::Result<Value> {
+    let (mut json, defaults) = (serde_json::to_value(scenario)?, serde_json::to_value(WorldSpec::default())?);
+    if let Value::Object(world) = &mut json["world"] {
+        world.retain(|key, value| defaults.get(key) != Some(value));
+    }
+    zebu_scenario_file::extras::write(extras, &mut json);
+    Ok(json)
+}
+
+/// One line for each field and each step.
+fn file_text(json: Value) -> String {
+    let fields = json.as_object().into_iter().flatten().filter(|(key, _)| *key != "steps");
+    let fields: Vec<_> = fields.map(|(key, value)| format!("  \"{key}\": {value},\n")).collect();
+    let steps: Vec<_> = json["steps"].as_array().into_iter().flatten().map(|step| format!("    {step}")).collect();
+    format!("{{\n{}  \"steps\": [\n{}\n  ]\n}}\n", fields.concat(), steps.join(",\n"))
+}
+
+/// To keep the link short, the whole run is one passage with the last note.
+fn link_to(mut scenario: Scenario, extras: &Extras) -> serde_json::Result<String> {
+    let mut notes: Vec<_> = scenario.steps.iter_mut().filter_map(|step| step.note.take()).collect();
+    if let Some(first) = scenario.steps.first_mut() {
+        first.note = notes.pop();
+    }
+
+    let file = to_json(&scenario, extras)?;
+    let digest = format!("{:017x}", extras.world(scenario.world).view().digest());
+    let run =
+        json!({ "v": 1, "s": scenario.name, "w": file["world"], "f": file, "l": [{ "e": 0 }], "m": 0, "d": digest });
+    Ok(format!("{}{}", link::LAB, fragment(&run.to_string())))
+}
