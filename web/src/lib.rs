@@ -4,6 +4,7 @@
 pub mod action;
 pub mod app;
 pub mod browser;
+pub mod charts;
 pub mod choices;
 pub mod components;
 pub mod course;

@@ -1,9 +1,11 @@
 //! What the lab needs to know about the ensemble that it shows, simulated or real.
 
 use zebu_core::compare::AnyWorld;
+use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::{ActiveFaults, Upcoming};
 use zebu_core::sim::label::Labels;
+use zebu_core::sim::load::Obstacle;
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::view::data::WatchDetails;
 use zebu_core::sim::view::{Flight, WorldView};
@@ -33,6 +35,15 @@ pub trait World {
     /// The simulation, if it is one of ZooKeeper's protocol.
     fn simulation(&self) -> Option<&sim::World> {
         None
+    }
+    /// The members, if groups and weights decide what a quorum is.
+    fn weighted_members(&self) -> Option<Ensemble> {
+        let world = self.simulation()?;
+        world.deployment()?.servers.iter().any(|server| server.group.is_some()).then(|| world.members().committed)
+    }
+    /// Why the writes of a deployment's load fail, while they do.
+    fn obstacle(&self) -> Option<Obstacle> {
+        self.simulation().filter(|world| world.measurements().is_some())?.obstacle()
     }
     fn flights(&self) -> Vec<Flight> {
         self.flights_from(Vec::new())

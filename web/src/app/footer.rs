@@ -4,6 +4,7 @@ use super::App;
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Dialog, Panel, View};
 use crate::app::render_schedule::Part;
+use crate::charts;
 use crate::components::caption::{ScenarioText, Steps};
 use crate::components::faults::timed;
 use crate::components::puzzle::controls::time_buttons;
@@ -89,6 +90,7 @@ impl App {
         // The picture of the seat shows it without the terms of the rule.
         let broken = broken.filter(|_| state.view_options.view != View::Seat);
         let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
+        let hint = if state.deployment().is_some() { "site.hint" } else { "bar.gestures" };
         let has_gestures =
             state.scenario().is_none() && state.view_options.view == View::Servers && state.takes_commands();
 
@@ -104,7 +106,7 @@ impl App {
                 } else if let Some(stopped) = time_travel::stopped(t, state.stopped_at()) {
                     <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
                 } else if has_gestures {
-                    <p class="bar-remark gesture-hint">{ t.t("bar.gestures") }</p>
+                    <p class="bar-remark gesture-hint">{ t.t(hint) }</p>
                 }
                 if self.has_cut_link() && state.takes_commands() {
                     <Button class="repair-links" label={t.t("bar.repair")} action={Action::Command(Command::HealAll)}
@@ -144,6 +146,7 @@ impl App {
 
         html! {
             <>
+                { self.chart() }
                 <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0}/>
                 <TimelineBar {model} {now} {frontier} time={time.clone()} {preview}/>
                 <p class="run-position">
@@ -156,6 +159,12 @@ impl App {
                 </p>
             </>
         }
+    }
+
+    fn chart(&self) -> Option<Html> {
+        let run = self.state.timeline();
+        let (chart, end) = (charts::run::chart(&self.state.texts, run)?, run.measurements().0.millis().max(1));
+        Some(charts::view(&chart, &self.send.reform(move |time| Action::SeekPlace(time as f32 / end as f32))))
     }
 
     fn preview(&self) -> Html {

@@ -39,7 +39,7 @@ use crate::sharing::{export, links};
 use crate::state::{Notice, OpenPanels, State};
 use crate::texts::Caption as Words;
 use crate::texts::Lang;
-use crate::texts::protocols;
+use crate::texts::{deployments, protocols};
 use gloo_events::EventListener;
 use std::rc::Rc;
 use web_sys::Element;
@@ -344,6 +344,10 @@ impl App {
     fn setup_text(&self) -> String {
         let spec = self.state.spec();
         let t = &self.state.texts;
+        if let Some(deployment) = self.state.deployment() {
+            return format!("{} · {} {}", deployments::name(t, deployment), t.t("setup.seed"), spec.seed);
+        }
+
         let mut text = format!("{} {} · {} {}", t.t("setup.servers"), spec.servers, t.t("setup.seed"), spec.seed);
         if !spec.protocol.is_zookeeper() {
             text = format!("{} · {text}", protocols::protocol(t, spec.protocol));

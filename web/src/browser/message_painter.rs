@@ -221,6 +221,7 @@ impl Painter {
         let tip = document.create_element_ns(Some(SVG), "path").ok()?;
         set(&tip, "class", "message-tip");
         set(&group, "data-shown", Shown::default().name());
+        set(&group, "display", "none");
         set(&dot, "class", "dot");
         set(&dot, "r", &format!("{DOT}"));
         set(&text, "text-anchor", "middle");

@@ -16,8 +16,10 @@ use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
+use zebu_core::sim::load::Measurements;
 use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
+use zebu_core::time::Instant;
 
 /// Moves between two checkpoints.
 const CHECKPOINT_EVERY: u64 = 64;
@@ -47,6 +49,8 @@ pub struct Timeline {
     next_branch: u32,
     visible_messages: BTreeSet<u64>,
     diverged: Option<u64>,
+    /// What [`Timeline::measurements`] gave when the run last left its frontier.
+    measured: (Instant, Option<Measurements>),
 }
 
 /// The result of one move.
@@ -70,6 +74,7 @@ impl Timeline {
             next_branch: 2,
             visible_messages: BTreeSet::new(),
             diverged: None,
+            measured: (Instant::ZERO, None),
         };
         timeline.checkpoint();
         timeline
@@ -121,6 +126,14 @@ impl Timeline {
     /// The last moment of this branch, including what only the sender of its link has played.
     pub fn end(&self) -> u64 {
         self.branch.end()
+    }
+
+    /// The time of the frontier, and what the load of a deployment has experienced up to it.
+    pub fn measurements(&self) -> (Instant, Option<&Measurements>) {
+        if self.moment < self.frontier() {
+            return (self.measured.0, self.measured.1.as_ref());
+        }
+        (self.world().now(), self.world().simulation().and_then(|world| world.measurements()))
     }
 
     /// The index of the branch.
@@ -339,6 +352,11 @@ impl Timeline {
 
     /// Goes to a moment; not beyond what has been played.
     pub fn seek(&mut self, moment: u64) {
+        if self.moment == self.frontier() {
+            let (end, measurements) = self.measurements();
+            self.measured = (end, measurements.cloned());
+        }
+
         let moment = moment.min(self.branch.frontier);
         let nearest = self.branch.checkpoints.range(..=moment).next_back().map_or(0, |(at, _)| *at);
         if moment < self.moment || nearest > self.moment {

@@ -5,6 +5,7 @@ use crate::world::{RealWorld, World};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
+use zebu_core::config::Ensemble;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
@@ -193,6 +194,10 @@ impl World for CapturedWorld {
 
     fn tree(&self, server: ServerId) -> Option<&Tree> {
         self.mirror.server(server).filter(|server| server.is_running).map(|server| &*server.tree)
+    }
+
+    fn weighted_members(&self) -> Option<Ensemble> {
+        self.mirror.ensemble().filter(|members| members.voters().any(|voter| members.group(voter).is_some()))
     }
 
     fn znode_count(&self) -> usize {

@@ -11,6 +11,7 @@ use crate::action::view_options::ViewOptions;
 use crate::action::{Highlight, View};
 use crate::drawing::Drawing;
 use crate::history::event_index::Entry;
+use crate::scene::quorum::QuorumRule;
 use crate::texts::Texts;
 use crate::world::World;
 use std::rc::Rc;
@@ -51,6 +52,10 @@ impl Scene<'_> {
     /// The type size for a picture that needs so many type sizes of width and height.
     pub fn type_size(&self, width: f64, height: f64) -> f64 {
         (self.size.0 / width).min(self.size.1 / height).floor().clamp(self.smallest_type, 34.0)
+    }
+
+    pub fn quorum_rule(&self) -> QuorumRule {
+        QuorumRule(self.world.weighted_members())
     }
 
     /// Draws this moment.

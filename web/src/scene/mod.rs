@@ -2,6 +2,7 @@
 //! components only write it as markup.
 
 pub mod ledger;
+pub mod quorum;
 pub mod space;
 pub mod spacetime;
 pub mod votes;

@@ -1,5 +1,6 @@
 //! The votes of an election, and the comparison that decides it.
 
+use super::quorum::QuorumRule;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
@@ -36,7 +37,7 @@ pub struct Board {
 
 impl Board {
     /// The votes while a server looks for a leader; `None` otherwise.
-    pub fn new(view: &WorldView) -> Option<Board> {
+    pub fn new(view: &WorldView, rule: &QuorumRule) -> Option<Board> {
         let looking = view.servers.iter().any(|s| s.state == DisplayState::Looking);
         let votes = view.servers.iter().filter(|s| s.state != DisplayState::Down).filter_map(|s| {
             let vote = s.vote.filter(|v| v.leader != ServerId::NONE)?;
@@ -45,22 +46,29 @@ impl Board {
         });
         let leads = |id: ServerId| view.servers.iter().any(|s| s.id == id && s.state == DisplayState::Leading);
         let need = view.servers.first().map_or(1, |s| s.quorum);
-        Board::among(votes.collect(), need, leads).filter(|_| looking)
+        Board::among(votes.collect(), need, rule, leads).filter(|_| looking)
     }
 
     /// Compares votes; `None` without any. Only votes of servers in an election are compared. The vote of a server that
     /// already follows is from an earlier election: it counts only for a leader that has a quorum, and that leader
     /// needs no comparison.
     pub fn of(votes: Vec<(ServerId, Vote, bool)>, need: usize) -> Option<Board> {
-        Board::among(votes, need, |_| true)
+        Board::among(votes, need, &QuorumRule::default(), |_| true)
     }
 
     /// The same; `leads` tells who still leads. A vote that elected somebody else counts no longer.
-    fn among(mut votes: Vec<(ServerId, Vote, bool)>, need: usize, leads: impl Fn(ServerId) -> bool) -> Option<Board> {
+    fn among(
+        mut votes: Vec<(ServerId, Vote, bool)>,
+        need: usize,
+        rule: &QuorumRule,
+        leads: impl Fn(ServerId) -> bool,
+    ) -> Option<Board> {
         order::sort_by_key(&mut votes, |(voter, ..)| *voter);
-        let followed = |leader: ServerId| votes.iter().filter(|(_, v, settled)| *settled && v.leader == leader).count();
+        let followed = |leader: ServerId| -> Vec<ServerId> {
+            votes.iter().filter(|(_, v, settled)| *settled && v.leader == leader).map(|(voter, ..)| *voter).collect()
+        };
         let in_office = votes.iter().filter(|(_, v, settled)| *settled && leads(v.leader)).map(|(_, v, _)| *v);
-        let in_office = in_office.clone().find(|v| followed(v.leader) >= need);
+        let in_office = in_office.clone().find(|v| rule.is_met(&followed(v.leader), need));
         let mut ranked: Vec<Vote> = votes.iter().filter(|(_, _, settled)| !settled).map(|(_, vote, _)| *vote).collect();
         order::sort_by(&mut ranked, |a, b| b.cmp(a));
         ranked.dedup();
@@ -142,7 +150,7 @@ mod tests {
         view.servers[2].state = DisplayState::Down;
         view.servers[0].state = DisplayState::Looking;
         view.servers[0].vote = Some(vote(1, 2, 1));
-        let board = Board::new(&view).unwrap();
+        let board = Board::new(&view, &QuorumRule::default()).unwrap();
         let seen: Vec<_> = board.ballots.iter().map(|b| (b.voter.0, b.best, b.void)).collect();
         assert_eq!(seen, [(1, true, false), (2, false, true), (4, false, true), (5, false, true)]);
         assert_eq!((board.have, board.need), (1, 3));
@@ -163,7 +171,7 @@ mod tests {
 
     #[test]
     fn the_vote_of_a_follower_that_decides_before_its_leader_counts() {
-        let board = Board::new(&early_follower()).unwrap();
+        let board = Board::new(&early_follower(), &QuorumRule::default()).unwrap();
         assert!(board.ballots.iter().all(|b| b.best && !b.void), "{board:?}");
         assert_eq!((board.decided, board.have), (None, 5));
     }
@@ -180,7 +188,7 @@ mod tests {
         for (case, change) in changes.into_iter().enumerate() {
             let mut view = early_follower();
             change(&mut view);
-            let row = Board::new(&view).unwrap().ballots[0];
+            let row = Board::new(&view, &QuorumRule::default()).unwrap().ballots[0];
             assert!(row.void && !row.best, "case {case}");
         }
     }
@@ -188,9 +196,9 @@ mod tests {
     #[test]
     fn there_are_votes_only_while_a_server_looks_for_a_leader() {
         let mut view = five();
-        assert_eq!(Board::new(&view), None);
+        assert_eq!(Board::new(&view, &QuorumRule::default()), None);
         view.servers[1].state = DisplayState::Looking;
-        let board = Board::new(&view).unwrap();
+        let board = Board::new(&view, &QuorumRule::default()).unwrap();
         assert_eq!(board.ballots.len(), 5);
         assert!(!board.ballots[1].settled && board.ballots[0].settled);
     }

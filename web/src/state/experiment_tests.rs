@@ -64,10 +64,12 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     let mut captions = Vec::new();
     for _ in 0..400 {
         state.reduce(Action::Frame(0.1, 600));
-        captions.push(state.words().text);
+        captions.push(state.words());
     }
     assert!(state.timeline.world().now().millis() > 33_000, "40 s of playback show the whole outage");
-    assert!(captions.iter().any(|caption| caption == "Site A is cut off."));
+    assert!(
+        captions.iter().any(|caption| caption.text.starts_with("No writes") && caption.why == "Site A is cut off.")
+    );
 }
 
 #[test]

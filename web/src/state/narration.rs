@@ -5,12 +5,20 @@ use crate::history::event_index::Entry;
 use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Told;
 use crate::state::State;
-use crate::texts::{Caption, Lang, Texts, captions, seat};
+use crate::texts::{Caption, Lang, Texts, captions, obstacles, seat};
 use std::rc::Rc;
 
 impl State {
-    /// The caption of this moment.
+    /// The caption of this moment. While writes fail, their obstacle comes before the last event.
     pub fn words(&self) -> Caption {
+        let event = self.words_of_event();
+        match self.timeline.world().obstacle() {
+            Some(obstacle) => Caption { text: obstacles::sentence(&self.texts, &obstacle), why: event.text },
+            None => event,
+        }
+    }
+
+    fn words_of_event(&self) -> Caption {
         if let Some(caption) = self.coming_fault() {
             return caption;
         }
@@ -60,6 +68,7 @@ impl State {
 
     pub(super) fn change_language(&mut self, lang: Lang) {
         self.texts = self.texts_in(lang);
+        self.stale = true;
         self.begin_captions();
     }
 

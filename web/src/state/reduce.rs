@@ -40,7 +40,10 @@ impl State {
             Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
                 if self.live().is_some() => {}
             Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
-            Action::Language(lang) if self.live().is_some() => self.texts = Texts::about_real_servers(lang),
+            Action::Language(lang) if self.live().is_some() => {
+                self.texts = Texts::about_real_servers(lang);
+                self.stale = true;
+            }
 
             Action::View(choice) => self.choose_view(choice),
             // The page opens it.

@@ -8,6 +8,7 @@ pub mod faults;
 pub mod glossary;
 pub mod members;
 pub mod next_event;
+pub mod obstacles;
 pub mod protocols;
 pub mod puzzles;
 pub mod recipes;
@@ -86,14 +87,16 @@ pub struct Texts {
     pub is_real: bool,
     /// Whether they tell a run as the sale of a seat, without any term.
     pub is_about_seat: bool,
+    /// Groups and weights decide what a quorum is, so no text or meter says how many servers it needs.
+    pub is_weighted: bool,
     table: BTreeMap<&'static str, &'static str>,
 }
 
 impl PartialEq for Texts {
     /// A language's texts never change, so there is no need to compare them.
     fn eq(&self, other: &Texts) -> bool {
-        (self.lang, self.field, self.is_real, self.is_about_seat)
-            == (other.lang, other.field, other.is_real, other.is_about_seat)
+        (self.lang, self.field, self.is_real, self.is_about_seat, self.is_weighted)
+            == (other.lang, other.field, other.is_real, other.is_about_seat, other.is_weighted)
     }
 }
 
@@ -110,7 +113,7 @@ impl Texts {
         if let Some(name) = field.name() {
             prefer(&mut table, &format!("in-{name}."));
         }
-        Rc::new(Texts { lang, field, is_real: false, is_about_seat: false, table })
+        Rc::new(Texts { lang, field, is_real: false, is_about_seat: false, is_weighted: false, table })
     }
 
     /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
@@ -125,6 +128,13 @@ impl Texts {
     pub fn about_seat(lang: Lang) -> Rc<Texts> {
         let usual = Texts::load(lang);
         Rc::new(Texts { is_about_seat: true, table: usual.table.clone(), ..*usual })
+    }
+
+    /// The same texts for an ensemble with groups and weights: `weighted.KEY` replaces `KEY`.
+    pub fn weighted(&self) -> Rc<Texts> {
+        let mut table = self.table.clone();
+        prefer(&mut table, "weighted.");
+        Rc::new(Texts { is_weighted: true, table, ..*self })
     }
 
     /// Whether there is a text `key`.

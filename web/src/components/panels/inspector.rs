@@ -276,7 +276,7 @@ fn meters(t: &Texts, s: &ServerView) -> Html {
         <ul class="meters">
             { for s.outstanding.iter().take(LISTED).map(|(zxid, by)| html! {
                 <li key={zxid.0}><b class="mono">{ zxid.to_string() }</b>
-                    <span class="cells" aria-hidden="true">{ for (0..s.quorum).map(|i| html! { <i class={classes!((i < by.len()).then_some("on"))}></i> }) }</span>
+                    { votes::cells(t, by.len(), s.quorum) }
                     <span>{ t.fill("inspect.acks", &[("z", zxid), ("by", &t.ids(by)), ("have", &by.len()), ("need", &s.quorum)]) }</span></li>
             }) }
         </ul>

@@ -3,6 +3,7 @@
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Panel};
 use crate::components::context::{Lab, use_lab};
+use crate::components::panels::votes;
 use crate::components::{Button, icons, power};
 use crate::scene::ledger::{Cell, Column, Ledger as Model, Row};
 use crate::texts::Texts;
@@ -93,7 +94,7 @@ fn head(t: &Texts, place: usize, c: &Column) -> Html {
             { text }
             { for [c.acks, c.joint].into_iter().flatten().map(|(have, need)| html! {
                 <span class="meter" data-acks={format!("{have}/{need}")}>
-                    <span class="cells" aria-hidden="true">{ for (0..need).map(|i| html! { <i class={classes!((i < have).then_some("on"))}></i> }) }</span>
+                    { votes::cells(t, have, need) }
                     { t.fill(if have < need { "see.meter" } else { "see.meter.full" }, &[("have", &have), ("need", &need)]) }
                 </span>
             }) }

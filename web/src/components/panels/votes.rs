@@ -5,6 +5,12 @@ use crate::texts::Texts;
 use crate::texts::captions::decided;
 use yew::prelude::*;
 
+/// A cell for each answer that a quorum needs. With weights there is no such number.
+pub(super) fn cells(t: &Texts, have: usize, need: usize) -> Html {
+    let cell = |index| html! { <i class={classes!((index < have).then_some("on"))}></i> };
+    html! { if !t.is_weighted { <span class="cells" aria-hidden="true">{ for (0..need).map(cell) }</span> } }
+}
+
 /// The votes as a table.
 pub fn table(t: &Texts, board: &Board) -> Html {
     html! {

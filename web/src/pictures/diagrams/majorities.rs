@@ -25,7 +25,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let Some((frames, sentence)) = reconfiguration(scene).or_else(|| decisions(scene)) else {
         return roster::empty(scene, View::Majorities, &scene.texts.t("majorities.none"));
     };
-    let mut members = roster::members(scene.view);
+    let mut members = roster::members(scene);
     let is_in = |member: &Member<'_>| frames.each_ref().map(|frame| frame.members.contains(&member.server.id));
     order::sort_by_key(&mut members, |member| match is_in(member) {
         [true, false] => 0_usize,

@@ -29,7 +29,9 @@ pub struct Member<'a> {
 }
 
 /// The servers, island by island.
-pub fn members(view: &WorldView) -> Vec<Member<'_>> {
+pub fn members<'a>(scene: &Scene<'a>) -> Vec<Member<'a>> {
+    let (view, rule) = (scene.view, scene.quorum_rule());
+
     // An island is known by its first server.
     let groups = islands::of(view);
     let first = |id| {
@@ -43,7 +45,8 @@ pub fn members(view: &WorldView) -> Vec<Member<'_>> {
     let mut members = Vec::new();
     for (server, &island) in view.servers.iter().zip(&islands) {
         let neighbours = view.servers.iter().zip(&islands).filter(|(_, other)| **other == island);
-        let is_cut_off = neighbours.clone().filter(|(other, _)| is_voter(other)).count() * 2 <= voters(view);
+        let reached: Vec<_> = neighbours.clone().filter_map(|(other, _)| is_voter(other).then_some(other.id)).collect();
+        let is_cut_off = !rule.is_met(&reached, voters(view) / 2 + 1);
         // Followers don't talk to each other, so a cut between them would only distract.
         let talks_to = |other: &ServerView| {
             other.state != DisplayState::Down
@@ -216,7 +219,7 @@ impl Rows {
         sheet.write(root, heading, sheet.small, anchor, ("soft-text", &sheet.scene.texts.t("roster.server")));
 
         let mut island = 0;
-        for (index, member) in members(sheet.scene.view).iter().enumerate() {
+        for (index, member) in members(sheet.scene).iter().enumerate() {
             let area = sheet::line(self.all, index, self.count);
             let mut row = member.group(sheet.scene).at(self.origin(index));
             if member.is_stopped() {
@@ -265,7 +268,7 @@ fn partition(island: usize, below: Area, swing: f64) -> Group {
 
 /// Adds all servers side by side at the bottom of the sheet. `detail` gets the width that its text may have.
 pub fn strip(sheet: &mut Sheet<'_>, root: &mut Group, detail: &dyn Fn(&ServerView, f64) -> (&'static str, String)) {
-    let members = members(sheet.scene.view);
+    let members = members(sheet.scene);
     let area = sheet.take_bottom(STRIP_HEIGHT);
     let area = Area::around(area.middle(), area.width().min(members.len() as f64 * sheet.size * 8.0), area.height());
     for (index, member) in members.iter().enumerate() {

@@ -117,6 +117,7 @@ impl<'a> Sheet<'a> {
     pub fn verdict(&self, key: &str, area: Area, tally: Option<Tally<'_>>, (class, sentence): Styled<'_>) -> Group {
         let mut verdict = Group::new(key, "diagram-verdict");
         let width_of = |tally: &Tally<'_>| parts::meter_width(tally.voters, self.small) + self.size * 0.6;
+        let tally = tally.filter(|_| !self.scene.texts.is_weighted);
         let tally = tally.filter(|tally| self.fits(sentence, (area.width() - width_of(tally)) * 1.7));
         let meter_width = tally.as_ref().map_or(0.0, width_of);
         let room = (text::width(sentence, self.size) + 1.0).min(area.width() - meter_width);

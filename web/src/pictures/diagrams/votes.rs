@@ -26,7 +26,7 @@ struct Election {
 }
 
 pub fn draw(scene: &Scene<'_>) -> Group {
-    let board = Board::new(scene.view);
+    let board = Board::new(scene.view, &scene.quorum_rule());
     let running = board.as_ref().and_then(|board| Election::running(scene, board));
     let Some(election) = running.or_else(|| Election::ended(scene)).or_else(|| Election::unobserved(scene)) else {
         return roster::empty(scene, View::Votes, &scene.texts.t("votes.none"));
@@ -52,7 +52,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         "verdict",
         area,
         Some(tally),
-        (if have >= need { "good-text" } else { "bold-text" }, &sentence),
+        (if scene.quorum_rule().is_met(&election.supporters, need) { "good-text" } else { "bold-text" }, &sentence),
     ));
     root.add(election.comparison(&sheet));
     root

@@ -55,6 +55,24 @@ impl Room {
         }))
     }
 
+    /// Several ways to place the cards, the tidiest first.
+    pub fn patterns(&self, count: usize) -> Vec<Vec<Point>> {
+        let (all, middle) = (self.centres, self.centres.middle());
+        let zigzag: Vec<Point> = (0..count).map(|index| point((index % 2) as f64, index as f64)).collect();
+        let mut patterns = vec![self.ring(count), self.grid(count), self.stretched(&zigzag)];
+        if count <= 2 {
+            patterns[0] = Room { centres: Area::around(middle, 0.0, all.height()), ..*self }.grid(count);
+        }
+        patterns.push(Room { centres: Area { bottom: all.top, ..all }, ..*self }.grid(count));
+
+        for (x, y) in [(-1.0, 1.0), (1.0, -1.0)] {
+            let mirrored = |at: &Point| middle.moved((at.x - middle.x) * x, (at.y - middle.y) * y);
+            let more: Vec<Vec<Point>> = patterns.iter().map(|places| places.iter().map(mirrored).collect()).collect();
+            patterns.extend(more);
+        }
+        patterns
+    }
+
     /// The leader above, the others in a curved row.
     pub fn row(&self, count: usize, leader: Option<usize>) -> Vec<Point> {
         let below = count - usize::from(leader.is_some());
@@ -111,4 +129,15 @@ impl Room {
             (point(self.centres.left, self.centres.top), self.centres.width(), self.centres.height());
         pattern.iter().map(|at| origin.moved(share(at, |at| at.x) * width, share(at, |at| at.y) * height)).collect()
     }
+}
+
+/// Divides a length by weights, with gaps between the parts.
+pub(super) fn divide(mut start: f64, end: f64, gap: f64, weights: Vec<f64>) -> Vec<(f64, f64)> {
+    let unit = (end - start - gap * (weights.len() as f64 - 1.0)) / weights.iter().sum::<f64>();
+    let parts = weights.iter().map(|weight| {
+        let part = (start, start + weight * unit);
+        start = part.1 + gap;
+        part
+    });
+    parts.collect()
 }

@@ -66,6 +66,8 @@ impl Canvas<'_> {
             .class(state_word(server.state))
             .class_if(is_observer(server), "observer")
             .class_if(server.paused, "paused")
+            .class_if(self.is_alone(server.id), "is-alone")
+            .class_if(self.obstacle.as_ref().is_some_and(|why| why.causes().contains(&server.id)), "is-obstacle")
             .class_if(self.marks.spoken == Some(server.id), "spoken")
             .class_if(self.scene.selected == server.id, "selected")
             .button(self.accessible_name(server, &role), Action::Menu(Some(Target::Server(server.id))));
@@ -76,7 +78,9 @@ impl Canvas<'_> {
         }
 
         self.heading(&mut card, server, &role, frame);
-        if self.layout.detail >= Detail::Value {
+        if let Some(member) = self.deployment.and_then(|deployment| deployment.server(server.id)) {
+            self.describe(&mut card, server, member, frame);
+        } else if self.layout.detail >= Detail::Value {
             self.middle_row(&mut card, server, frame);
         }
         if self.layout.detail == Detail::Log {
@@ -149,6 +153,7 @@ impl Canvas<'_> {
         match (server.state, &server.protocol) {
             (DisplayState::Down, _) => t.t("server.stopped"),
             _ if server.paused => t.t("server.paused"),
+            _ if self.is_alone(server.id) => t.t("roster.cut-off"),
             (_, Some(protocol)) => protocols::role(t, protocol),
             _ if is_observer(server) => t.t("server.observer"),
             (DisplayState::Leading, None) => t.t(if is_joining { "server.elected" } else { "server.leader" }),
@@ -166,6 +171,7 @@ impl Canvas<'_> {
         }
         let state = match server.state {
             DisplayState::Down => role.into(),
+            _ if self.deployment.is_some() => role.into(),
             _ => format!("{role}, {}", self.value(server, 1.0, 100.0).0),
         };
         t.fill(

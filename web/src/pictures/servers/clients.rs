@@ -4,7 +4,7 @@ use super::layout::{ClientPlace, Seat};
 use super::{Canvas, LOOK_BACK};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
-use crate::pictures::Scene;
+use crate::pictures::{Scene, tree};
 use crate::scene::space::{Area, Point};
 use crate::texts::{Texts, recipes, responses};
 use zebu_core::collections::order;
@@ -75,9 +75,13 @@ impl Canvas<'_> {
 
     fn client(&mut self, client: &ClientView, place: &ClientPlace) -> Group {
         let t = self.scene.texts;
-        let (request, (result, class)) = match self.connection_news(client) {
-            Some((key, class)) => (String::new(), (t.t(key), class)),
-            None => {
+        let belief = tree::recipes::belief(self.scene, client).filter(|_| client.paused || client.cut);
+        let (request, (result, class)) = match (belief, self.connection_news(client)) {
+            (Some((key, is_wrong)), _) => {
+                (result(t, client).0, (t.t(key), if is_wrong { "alarm-text" } else { "good-text" }))
+            }
+            (None, Some((key, class))) => (String::new(), (t.t(key), class)),
+            (None, None) => {
                 let moved =
                     self.reconnected_to_write(client).map(|id| (t.fill("request.moved", &[("id", &id)]), "good-text"));
                 (request(t, client), moved.unwrap_or_else(|| result(t, client)))
@@ -88,6 +92,7 @@ impl Canvas<'_> {
         let mut group = Group::new(client.id, "client")
             .at(place.at)
             .class_if(holds, "holds")
+            .class_if(belief.is_some_and(|(_, is_wrong)| is_wrong), "is-mistaken")
             .class_if(self.scene.highlight.fades_client(client.id), "is-faded")
             .button(
                 t.fill("stage.client.label", &[("id", &client.id), ("state", &state)]),

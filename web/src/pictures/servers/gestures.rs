@@ -108,7 +108,8 @@ impl Gesture {
         });
 
         crossed.retain(|(a, b)| groups.iter().any(|group| group.contains(a) && group.contains(b)));
-        let partition = (groups.len() > stage.layout.islands.len()).then_some(Command::Partition { groups });
+        let before = islands::connected(servers, &|a, b| stage.open_links.contains(&(a.min(b), a.max(b))));
+        let partition = (groups.len() > before.len()).then_some(Command::Partition { groups });
         crossed.into_iter().map(|(from, to)| Command::Cut { from, to, both: true }).chain(partition).collect()
     }
 

@@ -8,6 +8,7 @@ use crate::scene::epoch_class;
 use crate::scene::space::Area;
 use crate::texts::protocols;
 use zebu_core::id::Zxid;
+use zebu_core::sim::load::LOAD_ZNODE;
 use zebu_core::sim::view::protocol::{Fact, Role, Stage};
 use zebu_core::sim::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
@@ -27,7 +28,7 @@ pub fn subject(scene: &Scene<'_>) -> Option<String> {
 }
 
 fn is_data(path: &str) -> bool {
-    path.starts_with('/') && !path.starts_with("/zookeeper/")
+    path.starts_with('/') && !path.starts_with("/zookeeper/") && path != LOAD_ZNODE
 }
 
 fn path_of(label: &str) -> Option<&str> {
@@ -202,6 +203,7 @@ impl Canvas<'_> {
     pub(super) fn transaction(&self, label: &str) -> String {
         match path_of(label) {
             Some(path) if path.len() > 8 => label.replacen(path, &last_name(path), 1),
+            None if label.starts_with(LOAD_ZNODE) => self.scene.texts.t("site.write"),
             None if label == "error" => self.scene.texts.t("logs.refusal"),
             None if is_session(label) => self.scene.texts.t("server.session"),
             None if label.starts_with("/zookeeper/config") => self.scene.texts.t("server.members"),

@@ -30,7 +30,8 @@ impl Canvas<'_> {
             }
             self.title(&mut group, island, place);
             if place.has_meter {
-                group.add(self.quorum(island, place));
+                group
+                    .add(self.quorum(island, Area { top: place.body.bottom, bottom: place.area.bottom, ..place.body }));
             }
             layer.add(group);
         }
@@ -60,10 +61,10 @@ impl Canvas<'_> {
     }
 
     /// The number of running voters on the left, the epoch on the right.
-    fn title(&mut self, group: &mut Group, island: &Island<'_>, place: &IslandPlace) {
+    pub(super) fn title(&mut self, group: &mut Group, island: &Island<'_>, place: &IslandPlace) {
         let (t, size) = (self.scene.texts, self.size);
         let start = point(place.area.left + size * 0.8, place.area.top + size * (TITLE / 2.0 + 0.15));
-        let (running, all) = (island.running_voters(), island.voters.len());
+        let (running, all) = (island.running_voters().len(), island.voters.len());
         let count = |key| t.fill(key, &[("n", &running), ("all", &all)]);
         let short = count("island.count");
 
@@ -77,9 +78,9 @@ impl Canvas<'_> {
         }
 
         let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
-        let is_minority = names_majority && running * 2 <= all;
-        let has_healed =
-            self.layout.islands.len() == 1 && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
+        let is_minority = names_majority && !island.has_quorum(&self.rule);
+        let has_healed = island.servers.len() == self.scene.view.servers.len()
+            && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
         let verdict = match is_minority {
             true => t.t("island.minority"),
             false if has_healed => t.t("island.healed"),
@@ -108,6 +109,7 @@ impl Canvas<'_> {
             Some(epoch) if self.is_new(epoch) => ([with("island.new-epoch"), name], EntryState::Committed),
             Some(_) => ([name.clone(), name], EntryState::Committed),
             None if island.leader.is_some() => ([t.t("island.starting"), name], EntryState::Proposed),
+            None if self.deployment.is_some() => ([t.t("chart.leaderless"), name], EntryState::Proposed),
             None if epoch == Epoch(0) => ([t.t("island.no-leader"), name], EntryState::Proposed),
             None if room < self.size * 18.5 => ([name.clone(), name], EntryState::Proposed),
             None => ([with("island.last-epoch"), name], EntryState::Proposed),

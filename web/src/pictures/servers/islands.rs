@@ -1,5 +1,6 @@
 //! Partitions as places: servers that can reach each other share an island.
 
+use crate::scene::quorum::QuorumRule;
 use zebu_core::collections::order;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId};
@@ -90,8 +91,12 @@ impl<'a> Island<'a> {
         self.leader.filter(|leader| is_established(leader)).map(|leader| leader.epoch)
     }
 
-    pub fn running_voters(&self) -> usize {
+    pub fn has_quorum(&self, rule: &QuorumRule) -> bool {
+        rule.is_met(&self.running_voters(), self.voters.len() / 2 + 1)
+    }
+
+    pub fn running_voters(&self) -> Vec<ServerId> {
         let running = self.servers.iter().filter(|server| server.state != DisplayState::Down && !server.paused);
-        running.filter(|server| self.voters.contains(&server.id)).count()
+        running.map(|server| server.id).filter(|id| self.voters.contains(id)).collect()
     }
 }

@@ -1,7 +1,8 @@
 //! Where islands, servers and clients stand, and how much the servers can show. Constants are in type sizes.
 
-use super::arrangement::Room;
+use super::arrangement::{Room, divide};
 use super::islands::Island;
+use super::site_plan::{Grid, ROW, SitePlan};
 use crate::action::view_options::Geometry;
 use crate::drawing::point;
 use crate::pictures::Scene;
@@ -10,6 +11,7 @@ use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::view::Place;
 
 /// The heights of an island's title and of its meter.
@@ -51,6 +53,11 @@ impl Detail {
         }
     }
 
+    /// The height of the id and the role.
+    pub(super) fn heading(self) -> f64 {
+        if self == Detail::Role { 3.1 } else { 2.0 }
+    }
+
     /// The least distance between two cards.
     fn gap(self) -> f64 {
         match self {
@@ -71,6 +78,9 @@ pub(super) struct Request {
     size: (f64, f64),
     types: (f64, f64),
     islands: Vec<Vec<ServerId>>,
+    /// The servers of each site of a deployment, and the number of lines below their headings.
+    sites: Vec<Vec<ServerId>>,
+    lines: f64,
     seats: Vec<Seat>,
     geometry: Geometry,
     leaders: Vec<ServerId>,
@@ -96,7 +106,9 @@ pub struct Layout {
     pub size: (f64, f64),
     pub type_size: f64,
     pub detail: Detail,
+    /// A deployment has one, around all its sites.
     pub islands: Vec<IslandPlace>,
+    pub sites: SitePlan,
     pub servers: Vec<(ServerId, Area)>,
     /// The clients that have room.
     pub clients: Vec<ClientPlace>,
@@ -132,7 +144,13 @@ struct Choice {
 }
 
 impl Request {
-    pub(super) fn new(scene: &Scene<'_>, islands: &[Island<'_>], seats: Vec<Seat>) -> Request {
+    pub(super) fn new(
+        scene: &Scene<'_>,
+        islands: &[Island<'_>],
+        seats: Vec<Seat>,
+        deployment: Option<&Deployment>,
+    ) -> Request {
+        let sites = deployment.iter().flat_map(|all| all.sites.iter().map(|site| all.servers_in(&site.name).collect()));
         let geometry = scene.options.geometry;
         let wide =
             if scene.view.servers.len() <= 3 { scene.type_size(50.0, 22.0) } else { scene.type_size(58.0, 24.5) };
@@ -141,6 +159,8 @@ impl Request {
             size: scene.size,
             types: (scene.smallest_type, wide.max(scene.type_size(34.0, 34.0))),
             islands: islands.iter().map(|island| island.servers.iter().map(|server| server.id).collect()).collect(),
+            sites: sites.collect(),
+            lines: if scene.texts.is_weighted { 3.0 } else { 2.0 },
             seats,
             geometry,
             leaders: leaders.filter(|_| geometry == Geometry::Row).collect(),
@@ -150,6 +170,10 @@ impl Request {
 
     /// The first choice with room for everything. Failing that, clients lose their words, and then cards may touch.
     fn solve(&self) -> Layout {
+        if !self.sites.is_empty() {
+            return self.solve_sites();
+        }
+
         let mut without_words = None;
         for choice in self.choices() {
             if choice.detail < Detail::Value && without_words.is_some() {
@@ -170,6 +194,71 @@ impl Request {
         let columns = self.islands.len().isqrt().max(1);
         let tightest = Choice { detail: Detail::Number, type_size: self.types.0, columns, has_margins: false };
         without_words.unwrap_or_else(|| self.place_servers(tightest).0)
+    }
+
+    fn solve_sites(&self) -> Layout {
+        let (detail, grid) = self.best_grid();
+        let sites = grid.plan(&self.sites);
+        let mut servers = Vec::new();
+        for ((members, centres), site) in self.sites.iter().zip(grid.centres(&sites, &self.sites)).zip(&sites.areas) {
+            let room = grid.room(&sites, *site, members.len()).centres;
+            for (id, at) in members.iter().zip(centres) {
+                let at = self.moved.get(id).map_or(at, |(x, y)| room.nearest(point(x * self.size.0, y * self.size.1)));
+                servers.push((*id, Area::around(at, grid.card.0, grid.card.1)));
+            }
+        }
+
+        let area = Area::new(0.0, 0.0, self.size.0, self.size.1);
+        let body = Area { top: grid.area.top, ..area };
+        let islands = vec![IslandPlace { members: self.sites.concat(), area, body, has_meter: false }];
+        let mut layout =
+            Layout { size: self.size, type_size: grid.type_size, detail, islands, sites, servers, clients: Vec::new() };
+        layout.place_clients(&self.seats);
+        layout
+    }
+
+    /// The cards say as much as there is room for, in the largest type.
+    fn best_grid(&self) -> (Detail, Grid) {
+        let ((smallest, largest), count, all) = (self.types, self.sites.len(), self.lines);
+        let cards = [
+            (Detail::Value, all),
+            (Detail::Value, all - 1.0),
+            (Detail::Role, all - 1.0),
+            (Detail::Value, 1.0),
+            (Detail::Role, 0.0),
+            (Detail::Number, 0.0),
+        ];
+        for (detail, lines) in cards {
+            // Sites have no meter below them, so the type can be a little larger than that of islands.
+            let sizes = (smallest as u32..=(largest * 1.15) as u32).rev().map(f64::from);
+            let mut grids =
+                sizes.flat_map(|size| (1..=count).rev().map(move |columns| self.grid(detail, lines, size, columns)));
+            if let Some(grid) = grids.find(|grid| grid.fits(&self.sites)) {
+                return (detail, grid);
+            }
+        }
+
+        let tightest =
+            |columns| Grid { gap: 1.0, lists_routes: false, ..self.grid(Detail::Number, 0.0, smallest, columns) };
+        (
+            Detail::Number,
+            (1..=count).map(tightest).find(|grid| grid.fits(&self.sites)).unwrap_or(tightest(count.min(3))),
+        )
+    }
+
+    /// The user's own clients stand beside the sites, or below them.
+    fn grid(&self, detail: Detail, lines: f64, size: f64, columns: usize) -> Grid {
+        let mut area = Area { top: METER * size, ..Area::new(0.0, 0.0, self.size.0, self.size.1).grown(-size * 0.5) };
+        match self.seats.len() {
+            0 => {}
+            _ if self.size.0 < self.size.1 * 1.2 => area.bottom -= CLIENT.1 * size,
+            1 | 2 => area.right -= CLIENT.0 * size,
+            _ => area.right -= (CLIENT.0 * 2.0 + 1.0) * size,
+        }
+
+        let width = if detail == Detail::Value { Detail::Log } else { detail }.card().0;
+        let card = (width * size, (detail.heading() + lines * ROW) * size);
+        Grid { area, columns, type_size: size, card, gap: detail.gap() * size, lists_routes: true }
     }
 
     /// The best first.
@@ -211,7 +300,18 @@ impl Request {
                 servers.push((*id, Area::around(at, card.0, card.1)));
             }
         }
-        (Layout { size: self.size, type_size, detail, islands, servers, clients: Vec::new() }, fits)
+        (
+            Layout {
+                size: self.size,
+                type_size,
+                detail,
+                islands,
+                sites: SitePlan::default(),
+                servers,
+                clients: Vec::new(),
+            },
+            fits,
+        )
     }
 
     /// Rows of islands. Each gets room by its servers, so that nothing else moves when a client does.
@@ -273,17 +373,6 @@ impl Request {
     }
 }
 
-/// Divides a length by weights, with gaps between the parts.
-fn divide(mut start: f64, end: f64, gap: f64, weights: Vec<f64>) -> Vec<(f64, f64)> {
-    let unit = (end - start - gap * (weights.len() as f64 - 1.0)) / weights.iter().sum::<f64>();
-    let parts = weights.iter().map(|weight| {
-        let part = (start, start + weight * unit);
-        start = part.1 + gap;
-        part
-    });
-    parts.collect()
-}
-
 impl Layout {
     /// A server's card.
     pub fn server(&self, id: ServerId) -> Option<Area> {
@@ -328,6 +417,7 @@ impl Layout {
     fn place_clients(&mut self, seats: &[Seat]) {
         let mut taken = Taken::new(self.size.0, self.size.1);
         self.servers.iter().for_each(|(_, card)| taken.area(card.grown(self.type_size * 0.6)));
+        self.sites.areas.iter().for_each(|site| taken.area(*site));
 
         for IslandPlace { area, body, .. } in &self.islands {
             let (title, width) = (Area { bottom: body.top, ..*area }, (TITLE_WIDTH * self.type_size).min(area.width()));

@@ -37,11 +37,19 @@ impl Canvas<'_> {
             let link = Link { ends, from, to, cuts: usize::from(forth) + usize::from(back) };
 
             let faults = self.faults_of(&link);
+            let is_told = !faults.is_empty() && link.cuts != 1 && self.is_told_by_sites(a, b);
+            if link.cuts == 2 && (is_told || self.is_alone(a) || self.is_alone(b)) {
+                continue;
+            }
+
             let state = if faults.is_empty() { self.scene.texts.t("stage.link.open") } else { faults.join(", ") };
             let label = self.scene.texts.fill("stage.link.label", &[("a", &a), ("b", &b), ("state", &state)]);
             let key = format!("{a}-{b}");
             let mut line = self.line(&key, &link, !faults.is_empty());
-            if !faults.is_empty() {
+            if self.deployment.is_some() && link.cuts == 2 {
+                // A partition has many such links, and their crosses say enough.
+                self.mark(&mut line, &link);
+            } else if !faults.is_empty() && !is_told {
                 marked.push((key, self.mark(&mut line, &link), link, faults));
             }
             lines.add(line.button(label, Action::Menu(Some(Target::Link(a, b)))));

@@ -13,6 +13,8 @@ mod links;
 mod notes;
 mod quorum;
 pub mod seat;
+mod site_plan;
+mod sites;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -20,6 +22,7 @@ use crate::action::View;
 use crate::drawing::{Drawing, Group};
 use crate::history::messages::Side;
 use crate::pictures::Scene;
+use crate::scene::quorum::QuorumRule;
 use crate::scene::space::Taken;
 pub use clients::home;
 pub use holdings::subject;
@@ -28,7 +31,9 @@ use layout::{Layout, LayoutCache, Request};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
+use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::fault::ActiveFaults;
+use zebu_core::sim::load::{Obstacle, SiteClients};
 use zebu_core::sim::view::Place;
 
 /// How many events a picture looks back. A long run has millions.
@@ -73,6 +78,10 @@ struct Canvas<'a> {
     /// The type size, by which everything is measured.
     size: f64,
     faults: ActiveFaults,
+    rule: QuorumRule,
+    deployment: Option<&'a Deployment>,
+    site_clients: Vec<SiteClients>,
+    obstacle: Option<Obstacle>,
     taken: Taken,
 }
 
@@ -85,13 +94,25 @@ impl Stage {
     pub fn new(scene: &Scene<'_>, marks: Marks, cache: &mut LayoutCache) -> Stage {
         let members = islands::of(scene.view);
         let islands: Vec<Island<'_>> = members.iter().map(|members| Island::new(scene.view, members)).collect();
-        let layout =
-            cache.get(Request::new(scene, &islands, clients::seats(scene, marks.has_controls && !marks.is_scripted)));
+        let deployment = scene.world.simulation().and_then(|world| world.deployment());
+        let seats = clients::seats(scene, marks.has_controls && !marks.is_scripted && deployment.is_none());
+        let layout = cache.get(Request::new(scene, &islands, seats, deployment));
         let subject = holdings::subject(scene);
 
         let (size, faults, taken) = (layout.type_size, scene.world.active_faults(), layout.taken());
-        let mut canvas =
-            Canvas { scene, marks: &marks, layout: &layout, subject: subject.as_deref(), size, faults, taken };
+        let mut canvas = Canvas {
+            scene,
+            marks: &marks,
+            layout: &layout,
+            subject: subject.as_deref(),
+            size,
+            faults,
+            rule: scene.quorum_rule(),
+            deployment,
+            site_clients: scene.world.simulation().map(|world| world.site_clients()).unwrap_or_default(),
+            obstacle: scene.world.obstacle(),
+            taken,
+        };
         let root = canvas.draw(&islands);
         Stage {
             drawing: Drawing { size: scene.size, root: Rc::new(root) },
@@ -112,7 +133,10 @@ impl Canvas<'_> {
         let mut root = Group::new(View::Servers.name(), "").label(label);
 
         // What is drawn first has the first choice of the free room.
-        let ground = self.islands(islands);
+        let ground = match self.deployment {
+            Some(deployment) => self.sites(deployment, islands),
+            None => self.islands(islands),
+        };
         let (tethers, clients) = self.clients();
         let servers = self.servers(islands);
         let (links, notes) = self.links();

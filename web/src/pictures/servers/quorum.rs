@@ -2,10 +2,10 @@
 
 use super::holdings::{find, is_session};
 use super::islands::{Island, is_established};
-use super::layout::{IslandPlace, METER};
 use super::{Canvas, LOOK_BACK};
 use crate::action::View;
 use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::scene::quorum::QuorumRule;
 use crate::scene::space::Area;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
@@ -37,18 +37,18 @@ impl Tally {
 }
 
 impl Canvas<'_> {
-    pub(super) fn quorum(&mut self, island: &Island<'_>, place: &IslandPlace) -> Group {
+    pub(super) fn quorum(&mut self, island: &Island<'_>, row: Area) -> Group {
         let tallies = match island.leader {
             Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
             Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
             Some(leader) => self.last_decision(leader, island).into_iter().collect(),
-            None => votes(island).or_else(|| raft_votes(island)).into_iter().collect(),
+            None => votes(island, &self.rule).or_else(|| raft_votes(island)).into_iter().collect(),
         };
 
         let mut group = Group::new("quorum", "quorum");
-        let width = place.body.width() / tallies.len() as f64;
+        let width = row.width() / tallies.len() as f64;
         for (index, tally) in tallies.iter().enumerate() {
-            let area = Area::new(place.body.left + width * index as f64, place.body.bottom, width, METER * self.size);
+            let area = Area::new(row.left + width * index as f64, row.top, width, row.height());
             group.add(self.tally(index, tally, area));
         }
         group
@@ -73,7 +73,8 @@ impl Canvas<'_> {
             (0.0, &short, size),
         ];
         let whole = |(meter, words, size): &(f64, &String, f64)| meter + text::width(words, *size);
-        let Some(choice) = choices.iter().find(|choice| whole(choice) <= area.width()) else {
+        let mut truthful = choices.iter().filter(|(meter, ..)| *meter == 0.0 || self.rule.0.is_none());
+        let Some(choice) = truthful.find(|choice| whole(choice) <= area.width()) else {
             return Group::new(index, "");
         };
 
@@ -102,7 +103,7 @@ impl Canvas<'_> {
         let (kind, about) = match self.epoch_word() {
             None if by.len() >= leader.quorum => ("enough-replies", leader.id.to_string()),
             None => ("replies", leader.id.to_string()),
-            Some(_) if by.len() >= leader.quorum || zxid.epoch() < leader.epoch => ("held-back", about),
+            Some(_) if self.rule.is_met(by, leader.quorum) || zxid.epoch() < leader.epoch => ("held-back", about),
             Some(_) => ("acks", about),
         };
         let tally = Tally::new(kind, about, by, leader, island);
@@ -165,7 +166,7 @@ impl Canvas<'_> {
 }
 
 /// The votes for the best candidate, as they have arrived at that candidate if it takes part.
-fn votes(island: &Island<'_>) -> Option<Tally> {
+fn votes(island: &Island<'_>, rule: &QuorumRule) -> Option<Tally> {
     let looking =
         island.servers.iter().filter(|server| server.state == DisplayState::Looking && !server.ballots.is_empty());
     let voting =
@@ -174,7 +175,7 @@ fn votes(island: &Island<'_>) -> Option<Tally> {
 
     let by: Vec<ServerId> =
         counter.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();
-    let kind = if by.len() >= counter.quorum { "enough-votes" } else { "votes" };
+    let kind = if rule.is_met(&by, counter.quorum) { "enough-votes" } else { "votes" };
     Some(Tally::new(kind, vote.leader.to_string(), &by, counter, island))
 }
 

@@ -170,3 +170,20 @@ fn a_crowded_picture_summarises_and_says_so() {
         assert_legible(&state);
     }
 }
+
+#[test]
+fn a_paused_lock_holder_still_believes_that_it_holds() {
+    let mut state = elected("servers=3");
+    let lock = |client| Action::RunRecipe { client: ClientId(client), line: "lock /lock".into() };
+    state.reduce(lock(0));
+    step_until(&mut state, |state| shown(state).contains("current holder"));
+    state.reduce(lock(1));
+    state.reduce(Action::Command(Command::PauseClient { client: ClientId(0) }));
+    assert!(shown(&state).contains("paused|holds the lock"), "{}", shown(&state));
+
+    step_until(&mut state, |state| shown(state).contains("current holder"));
+    for view in [View::Servers, View::Tree] {
+        let picture = words(&state.scene().draw(view)).replace('|', " ");
+        assert!(picture.contains("still thinks it holds the lock"), "{picture}");
+    }
+}

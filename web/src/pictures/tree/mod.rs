@@ -9,7 +9,7 @@ mod layout;
 mod names;
 mod overview;
 mod panel;
-mod recipes;
+pub(super) mod recipes;
 mod replicas;
 mod selection;
 mod ties;

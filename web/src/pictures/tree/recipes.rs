@@ -1,5 +1,6 @@
 //! What znodes and clients mean in a recipe. Only a client's recipe says what a znode is for, never its name.
 
+use super::replicas::Replica;
 use super::{Line, activity, names};
 use crate::pictures::Scene;
 use zebu_core::recipe::{Kind, RecipeView, State};
@@ -26,6 +27,13 @@ pub(super) fn held(client: &ClientView) -> Option<String> {
 /// Whether a client believes that it holds something which the servers have taken away.
 pub(super) fn is_mistaken(scene: &Scene<'_>, tree: &Tree, client: &ClientView) -> bool {
     held(client).is_some_and(|path| owner(scene, tree, &path) != Some(client.id))
+}
+
+/// For a holder of a lock or of an office: the key of the text for what it believes, and whether that is wrong.
+pub(in crate::pictures) fn belief(scene: &Scene<'_>, client: &ClientView) -> Option<(&'static str, bool)> {
+    let recipe = client.recipe.as_ref().filter(|recipe| recipe.token.is_some() && recipe.state == State::Holding)?;
+    let is_wrong = Replica::newest(scene).is_some_and(|newest| is_mistaken(scene, newest.tree, client));
+    (!client.ended && recipe.kind != Kind::Consumer).then(|| (holding(recipe, is_wrong).1, is_wrong))
 }
 
 /// What a znode is for.

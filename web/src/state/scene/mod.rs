@@ -81,8 +81,12 @@ impl State {
         (0..).map_while(|number| self.storyboard.passage(number)).any(|show| show.view == View::Seat)
     }
 
-    /// Brings the choice of the picture, and the start of the recent events, up to this moment.
+    /// Brings the wording, the choice of the picture, and the start of the recent events, up to this moment.
     pub(super) fn refresh_scene(&mut self) {
+        if !self.texts.is_weighted && self.timeline.world().weighted_members().is_some() {
+            self.texts = self.texts.weighted();
+        }
+
         let starts = self.starts_of_passages();
         self.follow_storyboard(starts.len());
 

@@ -22,6 +22,9 @@ use zebu_protocol::wire::client::Request;
 use zebu_protocol::wire::op::OpCode;
 use zebu_protocol::wire::txn::TxnHeader;
 
+/// The znode that the load writes and reads.
+pub const LOAD_ZNODE: &str = "/zebu-load";
+
 /// Clients with lower ids belong to the user.
 const FIRST_CLIENT: u32 = 1_000_000;
 
@@ -133,13 +136,13 @@ impl World {
         let reads = load.read_credit / load.rates.writes_per_second;
         load.read_credit %= load.rates.writes_per_second;
 
-        let write = if load.has_znode { "set /zebu-load 1" } else { "create /zebu-load 1" };
-        match self.send_load(write) {
+        let verb = if load.has_znode { "set " } else { "create " };
+        match self.send_load(&[verb, LOAD_ZNODE, " 1"].concat()) {
             Some(request) => self.load.as_mut()?.sent.extend([(request, self.now)]),
             None => self.measure(|measurements, now| measurements.at(now).failed_writes += 1),
         }
         for _ in 0..reads {
-            self.send_load("get /zebu-load");
+            self.send_load(&["get ", LOAD_ZNODE].concat());
         }
 
         self.count_expired_sessions();

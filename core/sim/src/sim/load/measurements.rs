@@ -51,13 +51,24 @@ pub struct Measurements {
     upto: Instant,
     last_write: Option<Instant>,
     outages: Vec<(Instant, Instant)>,
-    has_leader: bool,
+    leaderless: Vec<(Instant, Instant)>,
+    leaderless_since: Option<Instant>,
 }
 
 impl Measurements {
     pub(super) fn new(now: Instant, interval: Duration, has_leader: bool) -> Measurements {
-        let (samples, outages) = (Vec::new(), Vec::new());
-        Measurements { samples, interval, began: now, upto: now, last_write: None, outages, has_leader }
+        let (samples, outages, leaderless) = (Vec::new(), Vec::new(), Vec::new());
+        let leaderless_since = (!has_leader).then_some(now);
+        Measurements {
+            samples,
+            interval,
+            began: now,
+            upto: now,
+            last_write: None,
+            outages,
+            leaderless,
+            leaderless_since,
+        }
     }
 
     /// When the load began.
@@ -82,6 +93,11 @@ impl Measurements {
         self.outages.iter().copied().chain(self.current_outage())
     }
 
+    /// The times without a leader that runs and reaches a quorum. The last one may go on.
+    pub fn leaderless(&self) -> impl Iterator<Item = (Instant, Instant)> + '_ {
+        self.leaderless.iter().copied().chain(self.leaderless_since.map(|since| (since, self.upto)))
+    }
+
     /// Shorter gaps also occur in a healthy ensemble, because its clients have different latencies.
     pub fn resolution(&self) -> Duration {
         (self.interval * 2).max(Duration::from_millis(200))
@@ -89,7 +105,9 @@ impl Measurements {
 
     /// The outage that has not ended.
     pub fn current_outage(&self) -> Option<(Instant, Instant)> {
-        let due = self.last_write? + self.interval;
+        // The first write may take its time, unless something is wrong already.
+        let began_badly = || self.samples.iter().any(|sample| sample.failed_writes > 0 || sample.leaderless_us > 0);
+        let due = self.last_write.or_else(|| began_badly().then_some(self.began))? + self.interval;
         (self.upto > due + self.resolution()).then_some((due, self.upto))
     }
 
@@ -97,7 +115,7 @@ impl Measurements {
     pub(super) fn at(&mut self, now: Instant) -> &mut Sample {
         let index = |at: Instant| (at.0 / LENGTH_US) as usize;
         self.samples.resize(index(now) + 1, Sample::default());
-        while !self.has_leader && self.upto < now {
+        while self.leaderless_since.is_some() && self.upto < now {
             let end = now.min(Instant((self.upto.0 / LENGTH_US + 1) * LENGTH_US));
             self.samples[index(self.upto)].leaderless_us += end.0 - self.upto.0;
             self.upto = end;
@@ -109,7 +127,11 @@ impl Measurements {
 
     pub(super) fn set_has_leader(&mut self, now: Instant, has_leader: bool) {
         self.at(now);
-        self.has_leader = has_leader;
+        if has_leader {
+            self.leaderless.extend(self.leaderless_since.take().map(|since| (since, now)));
+        } else {
+            self.leaderless_since.get_or_insert(now);
+        }
     }
 
     pub(super) fn on_write(&mut self, now: Instant, sent: Instant) {

@@ -3,8 +3,10 @@
 mod clients;
 mod measurements;
 mod obstacle;
+mod routes;
 
 pub(super) use clients::LoadClients;
-pub use clients::SiteClients;
+pub use clients::{LOAD_ZNODE, SiteClients};
 pub use measurements::{Measurements, Sample};
 pub use obstacle::Obstacle;
+pub use routes::Route;

@@ -5,6 +5,7 @@ use crate::sim::view::Place;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::notification::ServerState;
 
@@ -20,14 +21,33 @@ pub enum Obstacle {
     LeaderSilent { leader: ServerId },
     /// A quorum is possible, but it has not agreed on a leader.
     Election,
+    /// Enough voters run, but these have lost data, and the others are no quorum.
+    LostData { servers: Vec<ServerId> },
     /// The elected server still brings its followers up to date.
     Synchronization { leader: ServerId },
     /// Every quorum includes one of these servers, whose disks are slow.
     SlowDisks { servers: Vec<ServerId> },
     /// Every quorum includes one of these servers, whose links to the leader are slow.
     SlowLinks { leader: ServerId, servers: Vec<ServerId> },
+    /// These voters have not acknowledged the oldest open proposal, for another reason than slowness.
+    Acknowledgements { leader: ServerId, servers: Vec<ServerId> },
     /// The ensemble can commit, but the clients look for a server or wait for one that doesn't answer.
     Clients,
+}
+
+impl Obstacle {
+    /// The servers that the writes wait for.
+    pub fn causes(&self) -> &[ServerId] {
+        match self {
+            Self::NoQuorum { missing: servers, .. }
+            | Self::LostData { servers }
+            | Self::SlowDisks { servers }
+            | Self::SlowLinks { servers, .. }
+            | Self::Acknowledgements { servers, .. } => servers,
+            Self::LeaderSilent { leader } | Self::Synchronization { leader } => core::slice::from_ref(leader),
+            Self::Election | Self::Clients => &[],
+        }
+    }
 }
 
 impl World {
@@ -36,22 +56,37 @@ impl World {
         let Some(leader) = self.working_leader() else { return Some(self.why_no_leader()) };
         self.measurements()?.current_outage()?;
 
+        let outstanding = self.processes[self.index(leader)?].server.as_ref()?.status().outstanding;
+        let has_clients = self.site_clients().iter().any(|site| !site.connected.is_empty());
+        let slowness = self.slowness(leader).filter(|_| has_clients || !outstanding.is_empty());
+        let unanswered = outstanding.first().map(|(_, by)| Obstacle::Acknowledgements {
+            leader,
+            servers: self.counting_voters().into_iter().filter(|id| !by.contains(id)).collect(),
+        });
+        Some(slowness.or(unanswered).unwrap_or(Obstacle::Clients))
+    }
+
+    /// The slow disks or links, if the leader has no quorum without them.
+    fn slowness(&self, leader: ServerId) -> Option<Obstacle> {
         let (members, reached) = (self.members(), self.reached_by(leader));
         let slow = |is_slow: &dyn Fn(ServerId) -> bool| -> Vec<ServerId> {
-            reached.iter().copied().filter(|id| members.is_voter(*id) && is_slow(*id)).collect()
+            reached.iter().copied().filter(|id| members.may_lead(*id) && is_slow(*id)).collect()
         };
         let are_needed =
             |slow: &[ServerId]| !members.has_quorum(&reached.iter().copied().filter(|id| !slow.contains(id)).collect());
         let disks = slow(&|id| self.index(id).is_some_and(|index| self.usual_sync(index) >= SLOW));
         let links = slow(&|id| id != leader && self.net.usual_round_trip(leader, id) >= SLOW * 2);
 
-        Some(if are_needed(&links) && !are_needed(&disks) {
-            Obstacle::SlowLinks { leader, servers: links }
-        } else if are_needed(&[disks.clone(), links].concat()) {
-            Obstacle::SlowDisks { servers: disks }
-        } else {
-            Obstacle::Clients
-        })
+        if are_needed(&links) && !are_needed(&disks) {
+            return Some(Obstacle::SlowLinks { leader, servers: links });
+        }
+        are_needed(&[disks.clone(), links].concat()).then_some(Obstacle::SlowDisks { servers: disks })
+    }
+
+    /// A voter of weight 0 is never missed.
+    fn counting_voters(&self) -> BTreeSet<ServerId> {
+        let members = self.members();
+        members.voters().into_iter().filter(|id| members.may_lead(*id)).collect()
     }
 
     /// The leader, if it runs and reaches a quorum.
@@ -63,7 +98,7 @@ impl World {
         let members = self.members();
         let could_lead = |id: ServerId| members.may_lead(id) && members.has_quorum(&self.reached_by(id));
         if !self.server_ids().any(could_lead) {
-            let voters = members.voters();
+            let voters = self.counting_voters();
             let groups = voters.iter().map(|id| self.reached_by(*id));
             let best = groups.max_by_key(|group| group.intersection(&voters).count()).unwrap_or_default();
             let (together, missing) = voters.iter().partition(|id| best.contains(*id));
@@ -78,8 +113,21 @@ impl World {
         match (elected, awaited) {
             (Some(process), _) => Obstacle::Synchronization { leader: process.id },
             (None, Some(leader)) => Obstacle::LeaderSilent { leader },
-            (None, None) => Obstacle::Election,
+            (None, None) => self.why_no_winner(),
         }
+    }
+
+    fn why_no_winner(&self) -> Obstacle {
+        let is_incomplete = |id: &ServerId| {
+            let server = self.index(*id).and_then(|index| self.processes[index].server.as_ref());
+            server.is_some_and(|server| server.peer().state().integrity != DiskIntegrity::Intact)
+        };
+        let servers: Vec<ServerId> = self.counting_voters().into_iter().filter(is_incomplete).collect();
+
+        let members = self.members();
+        let can_win =
+            |id| members.has_quorum(&self.reached_by(id).into_iter().filter(|id| !servers.contains(id)).collect());
+        if self.server_ids().any(can_win) { Obstacle::Election } else { Obstacle::LostData { servers } }
     }
 
     /// The servers that can exchange messages with this one, including itself.
@@ -94,5 +142,42 @@ impl World {
     fn usual_sync(&self, index: usize) -> Duration {
         let process = &self.processes[index];
         Duration::from_micros(process.sync_time.unwrap_or(self.spec.disk_sync).min_us) + process.disk.extra
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::command::{Command, DiskDamage};
+    use crate::sim::deployment::Preset;
+
+    /// Three servers, of which 3 leads.
+    fn started() -> World {
+        let deployment = Preset::OneSite.deployment();
+        let mut world = World::deployed(&deployment, deployment.world_spec(1)).unwrap();
+        after(&mut world, &[]);
+        world
+    }
+
+    fn after(world: &mut World, commands: &[Command]) -> Option<Obstacle> {
+        commands.iter().for_each(|command| world.command(command).unwrap());
+        world.run_until(world.now() + Duration::from_secs(2));
+        world.obstacle()
+    }
+
+    #[test]
+    fn a_voter_that_lost_its_data_is_named() {
+        let (mut world, server) = (started(), ServerId(1));
+        after(&mut world, &[Command::Kill { server }, Command::Kill { server: ServerId(3) }]);
+        let wiped = [Command::Damage { server, what: DiskDamage::Everything }, Command::Restart { server }];
+        assert_eq!(after(&mut world, &wiped), Some(Obstacle::LostData { servers: Vec::from([server]) }));
+    }
+
+    #[test]
+    fn a_sync_that_outlasts_its_fault_is_not_blamed_on_the_clients() {
+        let (mut world, servers) = (started(), [1, 2].map(ServerId));
+        after(&mut world, &servers.map(|server| Command::DiskDelay { server, millis: 6000 }));
+        let obstacle = after(&mut world, &servers.map(|server| Command::DiskDelay { server, millis: 0 }));
+        assert_eq!(obstacle, Some(Obstacle::Acknowledgements { leader: ServerId(3), servers: servers.into() }));
     }
 }

@@ -215,7 +215,9 @@ fn verdict(sheet: &Sheet<'_>, area: Area, has_repair: bool) -> Option<Group> {
     }
 
     let (zxid, answered, class, key) = match leader.outstanding.first() {
-        Some((zxid, by)) if by.len() < leader.quorum => (*zxid, by.clone(), "bold-text", "logs.waits"),
+        Some((zxid, by)) if !scene.quorum_rule().is_met(by, leader.quorum) => {
+            (*zxid, by.clone(), "bold-text", "logs.waits")
+        }
         Some((zxid, by)) if zxid.epoch() < leader.epoch => (*zxid, by.clone(), "alarm-text", "logs.earlier-term"),
         // A reconfiguration needs a second quorum, which one meter can't show.
         Some(_) => return None,

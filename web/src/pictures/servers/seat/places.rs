@@ -42,7 +42,15 @@ pub fn layout(scene: &Scene<'_>) -> Layout {
     }
 
     let clients = customers(scene, &servers, top + (BODY - 3.2) * size, size);
-    Layout { size: scene.size, type_size: size, detail: Detail::Value, islands, servers, clients }
+    Layout {
+        size: scene.size,
+        type_size: size,
+        detail: Detail::Value,
+        islands,
+        sites: Default::default(),
+        servers,
+        clients,
+    }
 }
 
 /// Each stands below its server. If two would share a place, all stand side by side.

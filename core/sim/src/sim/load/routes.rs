@@ -1,0 +1,55 @@
+//! The state of the network between two sites.
+
+use crate::sim::World;
+use crate::sim::deployment::Location;
+use crate::sim::topology::Node;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+/// The way between two machines at this moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Route {
+    /// The usual round trip, with the delays of faults.
+    pub round_trip: Duration,
+    /// Whether a fault delays it.
+    pub is_slowed: bool,
+    /// Whether both directions are cut.
+    pub is_cut: bool,
+}
+
+impl World {
+    /// The routes between the servers of the sites with these indexes. Clients stand for a site without servers.
+    pub fn routes(&self, a: usize, b: usize) -> Vec<Route> {
+        let Some(deployment) = self.deployment() else { return Vec::new() };
+        let ends = |index: usize| {
+            let Some(site) = deployment.sites.get(index) else { return Vec::new() };
+            let ends: Vec<_> =
+                deployment.servers_in(&site.name).map(|id| (Node::Server(id), Location::Server(id))).collect();
+            if ends.is_empty() { Vec::from([(Node::Clients(index), Location::Site(site.name.clone()))]) } else { ends }
+        };
+
+        let (mut routes, others) = (Vec::new(), ends(b));
+        for (from, here) in ends(a) {
+            for (to, there) in others.iter().filter(|(to, _)| *to != from) {
+                let ((forth_cut, forth), (back_cut, back)) =
+                    (self.cut_and_delay(from, *to), self.cut_and_delay(*to, from));
+                routes.push(Route {
+                    round_trip: Duration::from_micros(deployment.round_trip_us(&here, there).into()) + forth + back,
+                    is_slowed: !(forth + back).is_zero(),
+                    is_cut: forth_cut && back_cut,
+                });
+            }
+        }
+        routes
+    }
+
+    fn cut_and_delay(&self, from: Node, to: Node) -> (bool, Duration) {
+        if let (Node::Server(from), Node::Server(to)) = (from, to) {
+            let link = self.net.links.get(&(from, to)).copied().unwrap_or_default();
+            return (link.cut_since.is_some(), link.extra);
+        }
+        let (topology, link) = (&self.net.topology, (from, to));
+        (topology.client_cuts.contains(&link), topology.client_delays.get(&link).copied().unwrap_or_default())
+    }
+}

@@ -1,0 +1,167 @@
+//! The chart of what the clients of a deployment have experienced.
+
+use super::chart::{Chart, Series, TimeAxis, Tone, round_step};
+use crate::history::timeline::Timeline;
+use crate::texts::Texts;
+use std::ops::Range;
+use zebu_core::sim::load::{Measurements, Sample};
+use zebu_core::time::Instant;
+
+const MOST_COLUMNS: u64 = 240;
+const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
+
+/// With so many connects in one sample, they get a series of their own.
+const MANY_CONNECTS: u64 = 25;
+
+type Field = fn(&Sample) -> u64;
+
+/// The chart of the whole branch, if the run has a deployment.
+pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
+    let deployment = timeline.world().simulation()?.deployment()?;
+    let (end, measurements) = timeline.measurements();
+    let run = Run { t, measurements, now: timeline.world().now().millis(), end: end.millis() };
+
+    let mut series = vec![run.writes(), run.latency(), run.leader(), run.sessions()];
+    if deployment.load.reads_per_second > 0 {
+        series.push(run.rate("reads", Tone::Good, |sample| sample.reads.into()));
+    }
+    if highest(run.samples(), |sample| sample.connects.into()) >= MANY_CONNECTS {
+        series.push(run.count("connects", Tone::Neutral, |sample| sample.connects.into()));
+    }
+
+    let axis = TimeAxis::new(0..run.end, run.now, &|time| t.fill("time.s", &[("n", &((time + 500) / 1000))]));
+    Some(Chart { name: t.t("chart.name"), axis, series })
+}
+
+struct Run<'a> {
+    t: &'a Texts,
+    measurements: Option<&'a Measurements>,
+    now: u64,
+    end: u64,
+}
+
+impl Run<'_> {
+    fn writes(&self) -> Series {
+        let outages: Vec<_> = self.measurements.into_iter().flat_map(Measurements::outages).collect();
+        let mut series = self.rate("writes", Tone::Good, |sample| sample.writes.into());
+        series.alarms = outages.iter().map(milliseconds).collect();
+        series.totals = [
+            self.t.fill("chart.writes.outage", &[("time", &self.length(&outages))]),
+            match outages.iter().map(|(from, to)| to.0 - from.0).max().filter(|_| outages.len() > 1) {
+                Some(longest) => self.t.fill("chart.writes.longest", &[("time", &self.t.duration(longest))]),
+                None => self.total("chart.writes.failed", |sample| sample.failed_writes.into()),
+            },
+        ];
+
+        // A column is the mean of a second or more, but an outage has exact ends.
+        for (time, _) in &mut series.columns {
+            if let Some(outage) = series.alarms.iter().find(|outage| outage.contains(&time.start)) {
+                time.start = outage.end.min(time.end);
+            }
+            if let Some(outage) = series.alarms.iter().find(|outage| outage.contains(&time.end)) {
+                time.end = outage.start.max(time.start);
+            }
+        }
+        if series.alarms.iter().any(|outage| outage.contains(&self.now)) {
+            series.current = self.t.fill("chart.rate", &[("n", &0)]);
+        }
+        series
+    }
+
+    fn latency(&self) -> Series {
+        let worst = |samples: &[Sample]| Some(highest(samples, |sample| sample.worst_latency_us)).filter(|us| *us > 0);
+        let writes = sum(self.samples(), |sample| sample.writes.into());
+        let mean = sum(self.samples(), |sample| sample.total_latency_us).checked_div(writes);
+        let totals = [("chart.latency.worst", worst(self.samples())), ("chart.latency.mean", mean)]
+            .map(|(key, us)| us.map(|us| self.t.fill(key, &[("time", &self.t.duration(us))])).unwrap_or_default());
+
+        let value = |samples: &[Sample], _| Some(worst(samples)? as f64);
+        Series { totals, ..self.series("latency", Tone::Neutral, &value, &|us| self.t.duration(us)) }
+    }
+
+    fn leader(&self) -> Series {
+        let times: Vec<_> = self.measurements.into_iter().flat_map(Measurements::leaderless).collect();
+        let since = times.iter().map(milliseconds).find(|time| time.start <= self.now && self.now <= time.end);
+        Series {
+            key: "leaderless",
+            name: self.t.t("chart.leaderless"),
+            tone: Tone::Bad,
+            columns: times.iter().map(|time| (milliseconds(time), 1.0)).collect(),
+            alarms: Vec::new(),
+            current: since.map_or_else(|| "–".into(), |time| self.t.duration((self.now - time.start) * 1000)),
+            totals: [
+                self.t.fill("chart.total", &[("n", &self.length(&times))]),
+                self.total("chart.elections", |sample| sample.elections.into()),
+            ],
+        }
+    }
+
+    fn sessions(&self) -> Series {
+        let mut series = self.count("expired", Tone::Bad, |sample| sample.expired_sessions.into());
+        series.totals[1] = self.total("chart.connects.total", |sample| sample.connects.into());
+        series
+    }
+
+    fn count(&self, key: &'static str, tone: Tone, field: Field) -> Series {
+        let series = self.series(key, tone, &|samples, _| Some(sum(samples, field) as f64), &|n| n.to_string());
+        Series { totals: [self.total("chart.total", field), String::new()], ..series }
+    }
+
+    fn rate(&self, key: &'static str, tone: Tone, field: Field) -> Series {
+        // The rate of a few milliseconds would be chance.
+        let value = |samples: &[Sample], ms| (ms >= SAMPLE_MS).then(|| sum(samples, field) as f64 * 1000.0 / ms as f64);
+        let series = self.series(key, tone, &value, &|n| self.t.fill("chart.rate", &[("n", &n)]));
+        Series { totals: [self.total("chart.total", field), String::new()], ..series }
+    }
+
+    /// A series without totals. `value` gets the samples of a column, and the milliseconds that they cover.
+    fn series(
+        &self,
+        key: &'static str,
+        tone: Tone,
+        value: &dyn Fn(&[Sample], u64) -> Option<f64>,
+        words: &dyn Fn(u64) -> String,
+    ) -> Series {
+        let width = round_step(self.end, MOST_COLUMNS);
+        let began = self.measurements.map_or(0, |measurements| measurements.began().millis());
+        let mut columns = Vec::new();
+        for (index, samples) in (0..).zip(self.samples().chunks((width / SAMPLE_MS) as usize)) {
+            let time = began.max(index * width)..self.end.min((index + 1) * width);
+            let value = time.end.checked_sub(time.start).and_then(|length| value(samples, length));
+            columns.extend(value.map(|value| (time, value)));
+        }
+
+        // The newest column may have no value yet.
+        let current = columns.iter().rfind(|(time, _)| time.start <= self.now && self.now < time.end + SAMPLE_MS);
+        let current = current.map_or_else(|| "–".into(), |(_, value)| words(value.round() as u64));
+        let name = self.t.t(&format!("chart.{key}"));
+        Series { key, name, tone, columns, alarms: Vec::new(), current, totals: Default::default() }
+    }
+
+    fn samples(&self) -> &[Sample] {
+        self.measurements.map_or(&[], Measurements::samples)
+    }
+
+    fn total(&self, key: &str, field: Field) -> String {
+        self.t.fill(key, &[("n", &sum(self.samples(), field))])
+    }
+
+    fn length(&self, times: &[(Instant, Instant)]) -> String {
+        match times.iter().map(|(from, to)| to.0 - from.0).sum() {
+            0 => self.t.fill("time.s", &[("n", &0)]),
+            us => self.t.duration(us),
+        }
+    }
+}
+
+fn milliseconds((from, to): &(Instant, Instant)) -> Range<u64> {
+    from.millis()..to.millis()
+}
+
+fn sum(samples: &[Sample], field: Field) -> u64 {
+    samples.iter().map(field).sum()
+}
+
+fn highest(samples: &[Sample], field: Field) -> u64 {
+    samples.iter().map(field).max().unwrap_or(0)
+}
