@@ -88,7 +88,7 @@ fn split(line: &str) -> (&str, &str) {
     (key, rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start())
 }
 
-/// Resolves escapes; `None` for a `\u` without its digits. Each `\u` is a UTF-16 unit, so two of them can be one character.
+/// Resolves escapes; `None` for a `\u` without its digits. Each `\u` is a UTF-16 unit, so two can be one character.
 fn unescape(raw: &str) -> Option<String> {
     let mut out = Vec::with_capacity(raw.len());
     let mut units = raw.encode_utf16();

@@ -54,7 +54,7 @@ impl<'a> File<'a> {
     }
 
     fn has_settings(&self) -> bool {
-        USUAL_KEYS.iter().any(|key| self.has(key))
+        self.entries.iter().any(|entry| USUAL_KEYS.iter().any(|key| bare(&entry.key).eq_ignore_ascii_case(key)))
     }
 
     fn has_servers(&self) -> bool {

@@ -76,6 +76,12 @@ fn remarks_name_what_has_no_effect() {
 }
 
 #[test]
+fn keys_in_capitals_are_refused_for_that_reason() {
+    let error = read(&format!("{SETTINGS}{MEMBERS}").to_uppercase()).unwrap_err().to_string();
+    assert!(error.starts_with("zoo.cfg, line 4: keys are case-sensitive; write server.0"), "{error}");
+}
+
+#[test]
 fn no_result_quotes_the_file() {
     for line in [
         "ssl.keyStore.password=hunter2",
