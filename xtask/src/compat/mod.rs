@@ -9,6 +9,7 @@ mod kerberos;
 mod mixed;
 mod platforms;
 mod power;
+mod predictions;
 mod procedures;
 mod report;
 mod shells;
@@ -19,6 +20,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
+use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{Outcome, Stage};
 use crate::workspace::target;
@@ -53,6 +55,11 @@ pub const STAGES: &[Stage] = &[
     Stage { name: "musl", about: "the static program for Linux", run: platforms::musl },
     Stage { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
     Stage { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
+    Stage {
+        name: "predictions",
+        about: "outages that `zebu explore` predicts, on real servers",
+        run: predictions::run,
+    },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
     Stage {
@@ -97,5 +104,15 @@ fn counted_script(mut command: Command, stage: &str, progress: &ProgressLine) ->
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     clear(&dir, &mut outcome)?;
+    Ok(outcome)
+}
+
+/// Like [`counted_script`], for a script whose output is of interest even if it passes.
+fn table_script(command: Command, stage: &str, progress: &ProgressLine) -> Result<Outcome> {
+    let outcome = counted_script(command, stage, progress)?;
+    if outcome.count.failed == 0 {
+        // After a failure, the caller prints it.
+        say!("{}", outcome.output.trim_end());
+    }
     Ok(outcome)
 }

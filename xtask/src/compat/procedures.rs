@@ -4,8 +4,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::{counted_script, zebu};
-use crate::output::say;
+use super::{table_script, zebu};
 use crate::progress::ProgressLine;
 use crate::setup;
 use crate::stage::Outcome;
@@ -20,10 +19,5 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     command.arg("-B").arg(root().join("native/compat/procedure_table.py"));
     command.env("ZEBU", zebu(progress)?).env("APACHE_CLASS_PATH", setup::apache(progress)?.class_path);
 
-    let outcome = counted_script(command, "procedures", progress)?;
-    if outcome.count.failed == 0 {
-        // After a failure, the caller prints it.
-        say!("{}", outcome.output.trim_end());
-    }
-    Ok(outcome)
+    table_script(command, "procedures", progress)
 }

@@ -1,0 +1,117 @@
+"""The deployments and failures to compare, in the JSON that `zebu explore` reads."""
+
+import dataclasses
+from typing import Any
+
+Json = dict[str, Any]
+
+
+@dataclasses.dataclass
+class Pair:
+    deployment: Json
+    failure: str
+    faults: list[Json]
+
+    @property
+    def name(self) -> str:
+        return f"{self.deployment['name']}: {self.failure}"
+
+    @property
+    def tick(self) -> float:
+        return self.deployment["timeouts"]["tick_ms"] / 1000
+
+
+def deployment(name: str, leader: int, sites: dict[str, list[int]], tick_ms: int = 1000) -> Json:
+    servers = [{"id": one, "host": f"zk{one}", "site": site} for site, ids in sites.items() for one in ids]
+    return {
+        "name": name,
+        "leader": leader,
+        "servers": servers,
+        "sites": [{"name": site, "clients": 2 * len(ids)} for site, ids in sites.items()],
+        "local_round_trip_us": 500,
+        "remote_round_trip_us": 10_000,
+        "round_trips": [],
+        "sync_us": 2000,
+        "timeouts": {"tick_ms": tick_ms, "init_limit": 10, "sync_limit": 5},
+        "load": {"writes_per_second": 10, "session_ms": 9 * tick_ms},
+    }
+
+
+def with_members(base: Json, **columns: list[Any]) -> Json:
+    """Sets fields of the servers. Each list has a value for each server."""
+    rows = enumerate(base["servers"])
+    return base | {"servers": [row | {key: values[index] for key, values in columns.items()} for index, row in rows]}
+
+
+def with_round_trips(base: Json, **milliseconds: int) -> Json:
+    """`AB=80` sets the round trip between the sites A and B."""
+    return base | {"round_trips": [{"between": link(*ends), "us": ms * 1000} for ends, ms in milliseconds.items()]}
+
+
+def at(place: int | str) -> Json:
+    return {"server" if isinstance(place, int) else "site": place}
+
+
+def link(*ends: int | str) -> list[Json]:
+    return [at(end) for end in ends]
+
+
+def fault(kind: str, details: object, **times: int) -> list[Json]:
+    return [{"what": {kind: details}, **times}]
+
+
+def slow(kind: str, place: int | str, delay_ms: int) -> list[Json]:
+    return fault(f"slow-{kind}", {"of": at(place), "delay_ms": delay_ms})
+
+
+ONE = deployment("One voter", 1, {"A": [1]})
+TWO = deployment("Two voters", 2, {"A": [1, 2]})
+THREE = deployment("Three voters", 3, {"A": [1, 2, 3]})
+LONG_TICKS = deployment("Long ticks", 1, {"A": [1, 2, 3]}, tick_ms=2000)
+WEIGHTS = with_members(deployment("Weights", 22, {"A": [0, 11, 22]}), group=[1, 1, 1], weight=[1, 3, 1])
+GROUPS = with_members(deployment("Groups", 3, {"A": [1, 2, 3], "B": [4], "C": [5]}), group=[1, 1, 1, 2, 3])
+TWO_SITES = deployment("Two sites", 5, {"A": [1, 2, 3], "B": [4, 5]})
+TIE_BREAKER = with_round_trips(deployment("Tie-breaker", 2, {"A": [1, 2], "B": [3, 4], "C": [5]}), AC=30, BC=30)
+REGIONS = with_members(
+    with_round_trips(deployment("Regions", 1, {"A": [1, 2], "B": [3, 4], "C": [5, 6]}), AB=80, AC=150, BC=200),
+    observer=[False, True] * 3,
+)
+FLAPPING = {"between": link(1, 2), "down_ms": 2000, "up_ms": 3000}
+
+PAIRS = [
+    Pair(ONE, "It crashes for 3 s", fault("crash", at(1), for_ms=3000)),
+    Pair(TWO, "The follower crashes", fault("crash", at(1))),
+    Pair(TWO, "The link is cut for 2 s", fault("cut-link", link(1, 2), for_ms=2000)),
+    Pair(TWO, "The link is cut for 8 s", fault("cut-link", link(1, 2), for_ms=8000)),
+    Pair(TWO, "The link flaps: 2 s down, 3 s up", fault("flapping-link", FLAPPING)),
+    Pair(THREE, "The leader crashes", fault("crash", at(3))),
+    Pair(THREE, "The leader loses power", fault("power-off", at(3))),
+    Pair(THREE, "The leader loses power for 2 s", fault("power-off", at(3), for_ms=2000)),
+    Pair(THREE, "A follower loses power", fault("power-off", at(1))),
+    Pair(THREE, "The leader pauses", fault("pause", at(3))),
+    Pair(THREE, "The leader receives nothing", fault("cut-incoming", at(3))),
+    Pair(THREE, "A follower receives nothing", fault("cut-incoming", at(1))),
+    Pair(THREE, "One link of the leader is cut", fault("cut-link", link(2, 3))),
+    Pair(THREE, "The leader's messages take 3 s longer", slow("network", 3, 3000)),
+    Pair(THREE, "All syncs take 7 s longer", slow("disk", "A", 7000)),
+    Pair(LONG_TICKS, "The leader pauses for 8 s", fault("pause", at(1), for_ms=8000)),
+    Pair(LONG_TICKS, "The leader is cut off for 7 s", fault("cut-off", at(1), for_ms=7000)),
+    Pair(LONG_TICKS, "The leader is cut off for 4 s", fault("cut-off", at(1), for_ms=4000)),
+    Pair(LONG_TICKS, "The leader receives nothing", fault("cut-incoming", at(1))),
+    Pair(LONG_TICKS, "Two servers' syncs take 3.9 s longer", slow("disk", 1, 3900) + slow("disk", 2, 3900)),
+    Pair(WEIGHTS, "The heavy server crashes", fault("crash", at(11))),
+    Pair(WEIGHTS, "Both light servers crash", fault("crash", at(0)) + fault("crash", at(22))),
+    Pair(WEIGHTS, "The heavy server is cut off", fault("cut-off", at(11))),
+    Pair(GROUPS, "Site A loses power", fault("power-off", at("A"))),
+    Pair(GROUPS, "Sites B and C crash", fault("crash", at("B")) + fault("crash", at("C"))),
+    Pair(TWO_SITES, "Site A loses power", fault("power-off", at("A"))),
+    Pair(TWO_SITES, "Site B is cut off", fault("cut-off", at("B"))),
+    Pair(TWO_SITES, "The link takes 200 ms longer", fault("slow-link", {"between": link("A", "B"), "delay_ms": 200})),
+    Pair(TIE_BREAKER, "Site A loses power", fault("power-off", at("A"))),
+    Pair(TIE_BREAKER, "The link between A and B is cut", fault("cut-link", link("A", "B"))),
+    Pair(REGIONS, "The leader crashes", fault("crash", at(1))),
+    Pair(REGIONS, "Site A is cut off", fault("cut-off", at("A"))),
+    Pair(REGIONS, "Two voters crash", fault("crash", at(3)) + fault("crash", at(5))),
+    Pair(REGIONS, "The leader crashes, then C gets 600 ms slower", fault("crash", at(1)) + slow("network", "C", 600)),
+    Pair(REGIONS, "C gets 600 ms slower, then the leader crashes", slow("network", "C", 600) + fault("crash", at(1))),
+]
