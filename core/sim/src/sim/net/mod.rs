@@ -79,6 +79,8 @@ pub(crate) struct Channel {
     /// When the first message was sent that a cut has kept from being acknowledged. Only set in a deployment.
     #[serde(skip)]
     unacknowledged_since: Option<Instant>,
+    #[serde(skip)]
+    slowdown: Option<tcp::Slowdown>,
 }
 
 /// A connection. `ends[0]` has connected to `ends[1]`; `channels[i]` leads to `ends[i]`.
@@ -313,7 +315,8 @@ impl Net {
         let Some(ends) = self.conns.get(&id).map(|c| c.ends) else { return packet };
         self.next_packet += 1;
         let (from, to) = (ends[usize::from(1 - towards)], ends[usize::from(towards)]);
-        let arrives = now + self.latency(from, to) + self.unsteadiness(from, to);
+        let leaves = if self.simulates_tcp() { self.departure(now, id, towards) } else { now };
+        let arrives = leaves + self.latency(from, to) + self.unsteadiness(from, to);
         let copied = self.draw_copy(from, to, &payload);
         if let Some(conn) = self.conns.get_mut(&id) {
             let channel = &mut conn.channels[usize::from(towards)];

@@ -10,6 +10,9 @@ use core::time::Duration;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 
+/// After this time without an acknowledgement, TCP sends nothing new until it gets one.
+const FIRST_TIMEOUT: Duration = SEND_AGAIN.saturating_mul(2);
+
 /// The longest time between two retransmissions.
 const LONGEST_BACKOFF: Duration = Duration::from_secs(120);
 
@@ -27,6 +30,14 @@ const KEEPALIVE_INTERVALS: u32 = 3;
 pub(super) struct UnansweredDial {
     began: Instant,
     deadline: Instant,
+}
+
+/// What faults add to the round trip of a channel.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Slowdown {
+    delay: Duration,
+    /// When the first message was sent after the delay had grown by more than the sender waits.
+    jumped: Option<Instant>,
 }
 
 impl Net {
@@ -79,12 +90,26 @@ impl Net {
         }
     }
 
-    /// Whether the next message stays with its sender because only the opposite direction is cut. After its first
-    /// timeout, TCP sends nothing new until it gets an acknowledgement.
+    /// Whether the next message stays with its sender because only the opposite direction is cut.
     pub(super) fn awaits_acknowledgement(&self, id: u64, towards: u8) -> bool {
         let Some(channel) = self.conns.get(&id).map(|conn| &conn.channels[usize::from(towards)]) else { return false };
         let (Some(since), Some(next)) = (channel.unacknowledged_since, channel.queue.front()) else { return false };
-        next.sent > since + SEND_AGAIN * 2 && !self.is_acknowledged(id)
+        next.sent > since + FIRST_TIMEOUT && !self.is_acknowledged(id)
+    }
+
+    /// When a message leaves its sender. Until the first late acknowledgement, a sudden delay looks like a cut.
+    pub(super) fn departure(&mut self, now: Instant, id: u64, towards: u8) -> Instant {
+        let Some([a, b]) = self.conns.get(&id).map(|conn| conn.ends) else { return now };
+        let one_way = |from, to| self.link(from, to).extra + self.topology.delay(from, to);
+        let delay = one_way(a, b) + one_way(b, a);
+
+        let Some(conn) = self.conns.get_mut(&id) else { return now };
+        let known = conn.channels[usize::from(towards)].slowdown.get_or_insert(Slowdown { delay, jumped: None });
+        if delay != known.delay {
+            *known = Slowdown { delay, jumped: (delay > known.delay + FIRST_TIMEOUT).then_some(now) };
+        }
+
+        known.jumped.filter(|at| now > *at + FIRST_TIMEOUT).map_or(now, |at| now.max(at + delay))
     }
 
     /// Whether keepalive has ended an idle election connection at `place`. The seed decides when probes are sent.

@@ -16,7 +16,7 @@ fn assert_outage(what: Failure, for_ms: Option<u32>, expected_ms: Range<u64>) {
     let mut world = World::deployed(&deployment, deployment.world_spec(1)).unwrap();
 
     world.inject(&TimedFault { what, after_ms: 2000, for_ms }).unwrap();
-    world.run_until(Instant(20_000_000));
+    world.run_until(Instant(22_000_000));
 
     let outage = world.measurements().unwrap().outages().map(|(from, to)| to.millis() - from.millis()).sum();
     assert!(expected_ms.contains(&outage), "{outage} ms");
@@ -26,6 +26,12 @@ fn assert_outage(what: Failure, for_ms: Option<u32>, expected_ms: Range<u64>) {
 #[test]
 fn a_healed_link_waits_for_the_next_retransmission() {
     assert_outage(Failure::CutOff(LEADER), Some(4000), 6400..7600);
+}
+
+#[test]
+fn a_sudden_delay_silences_the_leader_for_a_round_trip() {
+    // Its last messages arrive after 6.4 s, and the sync limit is 10 s.
+    assert_outage(Failure::SlowNetwork { of: LEADER, delay_ms: 6000 }, None, 16_000..18_000);
 }
 
 #[test]
