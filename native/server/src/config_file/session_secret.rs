@@ -2,7 +2,6 @@
 
 use super::error::ConfigError;
 use super::keys::Keys;
-use super::text;
 use crate::support::entropy;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
@@ -11,6 +10,7 @@ use std::io::{self, Read as _};
 use std::path::Path;
 use std::{fmt, iter};
 use subtle::ConstantTimeEq as _;
+use zebu_config_file::text;
 use zebu_core::id::SessionId;
 use zebu_core::processor;
 
