@@ -1,8 +1,8 @@
 //! Starts a world from the state of a real ensemble, to ask "what if".
 //!
-//! An [`Origin`] has the disks, from which the servers elect a leader. A [`Moment`] also has the deployment, the roles and
-//! the links, so the servers continue where the real ones were. The sessions of the real ensemble stay alive, as if
-//! their clients were connected and idle.
+//! An [`Origin`] has the disks, from which the servers elect a leader. A [`Moment`] also has the deployment, the roles
+//! and the links, so the servers continue where the real ones were. The sessions of the real ensemble stay alive, as
+//! if their clients were connected and idle.
 
 mod contents;
 mod disks;
