@@ -19,6 +19,7 @@ pub mod recipe;
 #[cfg(feature = "tools")]
 mod reduced_run;
 pub mod replay;
+#[cfg(feature = "tools")]
 pub mod scenario;
 pub mod serve;
 #[cfg(feature = "tools")]
