@@ -272,7 +272,7 @@ impl World {
                 let (own, other) = (ends[usize::from(end)], ends[usize::from(1 - end)]);
                 (own, format!("{own}'s connection to {other} times out"), false)
             }
-            Due::InquiryEnds { server, .. } => {
+            Due::InquiryEnds { server, .. } | Due::CallEnds { server, .. } => {
                 (Place::Server(server), format!("an election connection of server {server} times out"), true)
             }
             Due::Ready { server, .. } => (Place::Server(server), format!("server {server} is no longer busy"), false),

@@ -59,6 +59,7 @@ impl World {
             Due::StallEnds { server, link } => self.on_stall_ends(server, link),
             Due::TimedFault { at } => self.is_timed_fault_due(at).then(|| self.on_timed_fault()),
             Due::InquiryEnds { server, conn, asked } => self.on_inquiry_ends(server, conn, asked),
+            Due::CallEnds { server, peer, dialled } => self.on_call_ends(server, peer, dialled),
             Due::Load => self.on_load(),
             Due::Ready { server, run } => self.on_ready(server, run),
             Due::SendHistory { server, run, conn, request } => {
@@ -80,6 +81,7 @@ impl World {
             Due::Arrive { conn, towards } => self.net.can_arrive(conn, towards, |place| self.is_paused(place)),
             Due::TimedFault { at } => self.is_timed_fault_due(at),
             Due::InquiryEnds { server, conn, asked } => self.silent_peer(server, conn, asked).is_some(),
+            Due::CallEnds { server, peer, dialled } => self.awaits_call_back(server, peer, dialled),
             Due::Load => true,
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
             Due::Break { conn, message } => self.can_break(conn, message),

@@ -99,6 +99,9 @@ pub(crate) struct ElectionConn {
     /// Whether another attempt was asked for during the current one.
     #[serde(skip)]
     pub dials_again: bool,
+    /// When the latest attempt began.
+    #[serde(skip)]
+    pub dialled: Instant,
     #[serde(skip)]
     pub opened: Instant,
     /// When the connection was opened, or last delivered a notification.

@@ -42,6 +42,8 @@ pub(crate) enum Due {
     Load,
     /// The time for the response to an inquiry on an election connection is over.
     InquiryEnds { server: ServerId, conn: u64, asked: Instant },
+    /// A server stops waiting for its peer to connect back.
+    CallEnds { server: ServerId, peer: ServerId, dialled: Instant },
 }
 
 /// The queue.

@@ -165,3 +165,20 @@ fn wrong_deployments_and_faults_are_refused() {
     assert_eq!(world.inject(&Failure::Crash(server(9)).into()), Err(TimedFaultError::Unknown(server(9))));
     assert_eq!(world.inject(&Failure::CutOff(site("A")).into()), Err(TimedFaultError::NoEffect));
 }
+
+#[test]
+fn voters_with_a_round_trip_above_a_second_elect_a_leader() {
+    let mut deployment = Preset::ThreeRegions.deployment();
+    (deployment.leader, deployment.timeouts.tick_ms) = (Some(ServerId(1)), 1000);
+    let seconds = |seed| {
+        let mut world = started(&deployment, seed);
+        inject(&mut world, Failure::SlowNetwork { of: site("C"), delay_ms: 600 }, 600);
+        inject(&mut world, Failure::Crash(server(1)), 600);
+        (1..=60).find(|_| {
+            run(&mut world, 1);
+            world.working_leader().is_some()
+        })
+    };
+    let all: vec::Vec<u32> = (1..=20).map(|seed| seconds(seed).unwrap_or(u32::MAX)).collect();
+    assert!(all.iter().all(|seconds| *seconds <= 10), "{all:?}");
+}

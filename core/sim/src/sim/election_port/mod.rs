@@ -49,11 +49,11 @@ impl World {
     }
 
     fn dial_election_port(&mut self, index: usize, to: ServerId) {
-        let server = self.processes[index].id;
+        let (server, now) = (self.processes[index].id, self.now);
         let election_conn = self.election_conn(index, to);
         election_conn.dials_again = election_conn.dialling;
         if !election_conn.dialling {
-            election_conn.dialling = true;
+            (election_conn.dialling, election_conn.dialled) = (true, now);
             let (from, to) = (Place::Server(server), Place::Server(to));
             self.net.dial(self.now, ConnKind::Election, from, to, &mut self.queue);
         }

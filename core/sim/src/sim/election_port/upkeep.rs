@@ -20,6 +20,9 @@ const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
 /// Without a response in this time, it replaces the connection.
 const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// A server waits this many times as long as its call took for the peer to connect back.
+const CALL_BACK_FACTOR: u32 = 3;
+
 impl World {
     /// The rules apply in a deployment, after the first election, which only installs the deployment's leader. Saved
     /// runs of other worlds must repeat exactly.
@@ -37,7 +40,10 @@ impl World {
         self.close(conn, Place::Server(server), false);
 
         if server < peer {
-            self.end_election_dial(index, peer);
+            let dialled = self.election_conn(index, peer).dialled;
+            let longest = self.net.topology.dial_timeout(Place::Server(server)).unwrap_or(Duration::MAX);
+            let wait = (self.now.since(dialled) * CALL_BACK_FACTOR).min(longest);
+            self.queue.push(self.now + wait, Due::CallEnds { server, peer, dialled });
             return true;
         }
         if let Some(current) = self.election_conn(index, peer).conn.take() {
@@ -45,6 +51,22 @@ impl World {
         }
         self.dial_election_port(index, peer);
         true
+    }
+
+    pub(in crate::sim) fn awaits_call_back(&self, server: ServerId, peer: ServerId, dialled: Instant) -> bool {
+        let conn = self.index(server).and_then(|index| self.processes[index].election_conns.get(&peer));
+        conn.is_some_and(|conn| conn.dialling && conn.dialled == dialled)
+    }
+
+    pub(in crate::sim) fn on_call_ends(
+        &mut self,
+        server: ServerId,
+        peer: ServerId,
+        dialled: Instant,
+    ) -> Option<(Place, bool)> {
+        let index = self.index(server).filter(|_| self.awaits_call_back(server, peer, dialled))?;
+        self.end_election_dial(index, peer);
+        Some((Place::Server(server), true))
     }
 
     /// Probes are no events. Instead, a connection that they would have ended is closed before its next use.

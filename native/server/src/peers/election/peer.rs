@@ -35,6 +35,9 @@ pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this many connections that the peer accepted without connecting back, a warning is logged.
 const MAX_UNANSWERED_CALLS: u32 = 3;
 
+/// Connecting back takes about twice as long as the call that asked for it. The caller waits this many times as long.
+const CALL_BACK_FACTOR: u32 = 3;
+
 /// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
@@ -63,6 +66,8 @@ pub struct Peer {
     slot: Mutex<Slot>,
     /// Signals that there is something to send or a connection to open.
     wake: Notify,
+    /// Signals a new connection.
+    connected: Notify,
     reach: Reach,
 }
 
@@ -129,6 +134,7 @@ impl Peer {
             places: Mutex::new(Places::new(listed)),
             slot: Mutex::default(),
             wake: Notify::new(),
+            connected: Notify::new(),
             reach: Reach::new(id),
         }
     }
@@ -227,6 +233,8 @@ impl Peer {
                     continue;
                 }
             }
+
+            let (began, connected) = (Instant::now(), self.connected.notified());
             match self.call(&rules).await {
                 Ok(channel) if self.id < rules.me => {
                     debug!("election port: connected to server {}", self.id);
@@ -235,14 +243,13 @@ impl Peer {
                 // The peer with the larger id opens the lasting connection. This one only asked for it.
                 Ok(channel) => {
                     tokio::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
-                    let mut slot = self.slot.lock();
-                    slot.calls += 1;
-                    if slot.calls >= MAX_UNANSWERED_CALLS && slot.connection.is_none() {
-                        self.reach.failed(format!(
-                            "it accepts connections but does not connect back. Check that its zoo.cfg lists server {} \
-                             and that no firewall blocks connections to this server's election port",
-                            rules.me
-                        ));
+                    self.count_call(rules.me);
+
+                    // Another call would make the peer replace the connection that it is opening. On a slow link, that
+                    // could go on for ever.
+                    tokio::select! {
+                        () = connected => {}
+                        () = sleep((began.elapsed() * CALL_BACK_FACTOR).min(rules.connect_timeout)) => {}
                     }
                 }
                 Err(why) => {
@@ -253,6 +260,18 @@ impl Peer {
                     }
                 }
             }
+        }
+    }
+
+    /// Counts a connection that the peer has accepted, and warns if it never connects back.
+    fn count_call(&self, me: ServerId) {
+        let mut slot = self.slot.lock();
+        slot.calls += 1;
+        if slot.calls >= MAX_UNANSWERED_CALLS && slot.connection.is_none() {
+            self.reach.failed(format!(
+                "it accepts connections but does not connect back. Check that its zoo.cfg lists server {me} and that \
+                 no firewall blocks connections to this server's election port"
+            ));
         }
     }
 
@@ -336,6 +355,7 @@ impl Peer {
             }
         });
         slot.connection = Some(Connection { number, remote, task: task.abort_handle(), wake });
+        self.connected.notify_waiters();
     }
 
     async fn receive(
