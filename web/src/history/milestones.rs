@@ -55,6 +55,10 @@ impl Milestone {
 
 /// The milestones among the records of one event, in order; `leader` is the leader at that moment.
 pub fn milestones(records: &[TraceRecord], leader: Option<ServerId>) -> Vec<Milestone> {
+    // With weights or groups, the number of ACKs doesn't tell whether they are a quorum.
+    let commits = records
+        .iter()
+        .any(|record| matches!(record.event, TraceEvent::Note { what: ProtocolEvent::Committed { .. }, .. }));
     let of = |record: &TraceRecord| match &record.event {
         TraceEvent::Note { server, what } => match what {
             ProtocolEvent::VoteAdopted { .. } | ProtocolEvent::CandidateGivenUp { .. } => Some(Milestone::VoteChanged),
@@ -62,7 +66,7 @@ pub fn milestones(records: &[TraceRecord], leader: Option<ServerId>) -> Vec<Mile
             ProtocolEvent::EpochAgreed { .. } => Some(Milestone::EpochAgreed),
             ProtocolEvent::SyncPlanned { .. } | ProtocolEvent::SyncsFromDisk { .. } => Some(Milestone::SyncSent),
             ProtocolEvent::Proposed { .. } => Some(Milestone::Proposal),
-            ProtocolEvent::Acked { have, need, .. } if have == need => Some(Milestone::QuorumOfAcks),
+            ProtocolEvent::Acked { have, need, .. } if have >= need && commits => Some(Milestone::QuorumOfAcks),
             ProtocolEvent::Committed { .. } if Some(*server) == leader => Some(Milestone::Commit),
             ProtocolEvent::Committed { .. } => Some(Milestone::Applied),
             _ => None,
