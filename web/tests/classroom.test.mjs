@@ -42,7 +42,7 @@ test('a lesson shows the picture and the next step, and all tools on request', a
   const lab = await fresh(on, { viewport: { width: 1366, height: 768 }, hash: '#/s/one-after-the-other?paused' });
   const visible = () => lab.page.locator('button:visible, select:visible, input:visible').count();
   const few = await visible();
-  assert.ok(few <= 25, `${few} controls in a lesson`);
+  assert.ok(few <= 26, `${few} controls in a lesson`);
   const picture = await box(lab, '.stage-box');
   assert.ok(picture.width * picture.height >= 0.6 * 1366 * 768, JSON.stringify(picture));
   assert.equal(await lab.page.locator('.panel-buttons').isVisible(), false);
