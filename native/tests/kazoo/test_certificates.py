@@ -79,6 +79,12 @@ class Certificates(Secured):
         logged(one, "SHA-512")
         self.assertEqual(shown_name(one.client_port, self.authority), "x")
 
+    def test_a_renewal_that_drops_a_host_is_reported(self):
+        [one] = self.prepare(CLIENT_PORT, size=1)
+        self.ensemble.start()
+        replace(one.folder / "key.pem", self.authority.store("x", hosts=["other.example"]))
+        logged(one, "no longer names 127.0.0.1")
+
     def test_cipher_suites_for_another_type_of_key(self):
         one, _ = self.prepare(TLS | {"ssl.quorum.ciphersuites": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"})
         self.check(one, "enable a cipher suite")

@@ -165,8 +165,14 @@ impl Loader {
     }
 
     fn install(&self, current: &Mutex<Material>, new: &Material, what: &str) {
-        *current.lock() = new.clone();
+        let old = std::mem::replace(&mut *current.lock(), new.clone());
         self.announce(new, what);
+
+        // Only the clients know which hosts they use, so no trial finds this.
+        let (prefix, hosts) = (self.cfg.prefix, &new.identity.certificate.hosts);
+        for host in old.identity.certificate.hosts.iter().filter(|host| !hosts.contains(host)) {
+            warn!("TLS ({prefix}): the certificate no longer names {host}; if clients use that host, add it again");
+        }
     }
 
     fn announce(&self, material: &Material, what: &str) {
