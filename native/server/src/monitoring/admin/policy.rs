@@ -169,7 +169,10 @@ impl Attempt {
 
 fn how_to_log_in(scheme: &str) -> &'static str {
     match scheme {
-        "sasl" => "send `Authorization: sasl USER:PASSWORD` for a user of the JAAS file",
+        "sasl" => {
+            "use the name and password of a user of the JAAS file, as `sasl:USER:PASSWORD` in --auth-file or as \
+             `Authorization: sasl USER:PASSWORD`"
+        }
         "x509" => "set admin.forceHttps=true and admin.needClientAuth=true and use a client certificate",
         _ => "send `Authorization: digest USER:PASSWORD`",
     }
