@@ -11,6 +11,7 @@ use crate::scene::space::Area;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::{Obstacle, SiteClients};
 use zebu_core::sim::timed_fault::Failure;
+use zebu_core::sim::view::DisplayState;
 
 /// With more clients in a site, a dot stands for several.
 const MOST_DOTS: u32 = 8;
@@ -100,8 +101,11 @@ impl Canvas<'_> {
 
     /// A filled dot is a connected client, a hollow one looks for a server.
     fn load(&mut self, site: &mut Group, clients: &SiteClients, mut row: Area) {
-        let (t, size, lost) = (self.scene.texts, self.small_type(), clients.disconnected);
-        let all = lost + clients.connected.values().sum::<u32>();
+        let (t, size) = (self.scene.texts, self.small_type());
+        // The clients of a server without power don't know yet that their connection is gone.
+        let stopped = self.scene.view.servers.iter().filter(|server| server.state == DisplayState::Down);
+        let lost = clients.disconnected + stopped.filter_map(|server| clients.connected.get(&server.id)).sum::<u32>();
+        let all = clients.disconnected + clients.connected.values().sum::<u32>();
         if all == 0 {
             return;
         }

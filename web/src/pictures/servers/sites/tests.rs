@@ -99,3 +99,9 @@ fn one_of_two_voters_is_no_majority() {
     assert!(shown(&state, View::Servers).contains("1 of 2 servers: no majority"));
     assert_eq!(state.words().text, "No writes: without server 0, the others are no quorum.");
 }
+
+#[test]
+fn the_clients_of_a_server_without_power_are_not_shown_as_connected() {
+    let words = shown(&run(Preset::OneSite.deployment(), &["power-off=server:1"]), View::Servers);
+    assert!(words.contains("2 of 6 clients not connected"), "{words}");
+}
