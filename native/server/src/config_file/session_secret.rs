@@ -40,7 +40,7 @@ pub enum SecretFileError {
     Line(usize),
 }
 
-/// The secrets of a server. By default there is none, and passwords are those of Apache's server.
+/// A server's session secrets. Without a secret, it makes the same passwords as Apache's server.
 #[derive(Clone, Debug, Default)]
 pub struct SessionSecrets {
     current: Secret,
