@@ -12,7 +12,7 @@ fuzz_target!(|bytes: &[u8]| {
         while let Ok(Some((record, _))) = decoder.next_record() {
             let Record::Step(step) = record else { continue };
             assert_round_trip(&step);
-            let step = step.with(decoder.take_settings());
+            let step = decoder.extend(step);
             mirror.apply_extended(&step);
             for item in &step.items {
                 flights.apply(step.at, step.server, item);
@@ -21,7 +21,7 @@ fuzz_target!(|bytes: &[u8]| {
     }
 
     assert_eq!(mirror.view(0, Vec::new(), &mut Default::default()).servers.len(), mirror.servers.len());
-    mirror.as_steps().iter().for_each(assert_round_trip);
+    mirror.as_extended_steps().for_each(|extended| assert_round_trip(&extended.step));
 });
 
 fn assert_round_trip(step: &Step) {

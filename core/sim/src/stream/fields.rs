@@ -1,5 +1,6 @@
 //! The layout of each record. Saved captures depend on it: add new variants with new numbers, and change nothing else.
 
+use super::annex::{Annex, Observation, Sample, Unread};
 use super::codec::{Codec, convert, enums, structs};
 use super::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
 use crate::sim::command::ClientId;
@@ -45,6 +46,7 @@ structs! {
     TranscriptEntry { line, answer, failed, event }
     Origin { servers, tick_ms, init_limit, sync_limit }
     OriginServer { id, kind, accepted, current, snapshot, body, entries, is_down }
+    Sample { state, zxid, lag, is_behind, connections, latency_us, znodes, sessions, version }
     Settings { members, timeouts, copied }
     Timeouts {
         tick_ms, init_limit, sync_limit, min_session_ms, max_session_ms, connect_ms, min_notification_ms,
@@ -54,6 +56,9 @@ structs! {
 
 enums! {
     Record { 0 Header(header), 1 Step(step), 2 Origin(origin) }
+    Annex { 0 Observation(observation), 1 AllEphemerals, 2 Incidents(json) }
+    Observation { 0 Sample(sample), 1 NoQuorum, 2 Down, 3 Unread(why) }
+    Unread { 0 NotReached, 1 NoAnswer, 2 Disabled, 3 NotRecorded }
     Source { 0 Demo, 1 Servers, 2 Files }
     Item {
         0 State(state),

@@ -1,7 +1,9 @@
 //! The framing of a stream: a signature, a version, and records with their lengths.
 //!
-//! A record may end with [`Settings`]. Older readers ignore what follows the fields that they know.
+//! A record may end with [`Settings`], and then with an [`Annex`]. Older readers ignore what follows the fields that they
+//! know.
 
+use super::annex::Annex;
 use super::codec::Codec;
 use super::record::{ExtendedStep, Header, Record, Step};
 use crate::sim::origin::{Origin, Settings};
@@ -21,12 +23,15 @@ pub fn begin() -> Vec<u8> {
     out
 }
 
-fn put_record(tag: u8, value: &impl Codec, settings: Option<&Settings>, out: &mut Vec<u8>) {
+fn put_record(tag: u8, value: &impl Codec, settings: Option<&Settings>, annex: Option<&Annex>, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&[0, 0, 0, 0, tag]);
     value.put(out);
-    if let Some(settings) = settings {
-        settings.put(out);
+    if settings.is_some() || annex.is_some() {
+        settings.unwrap_or(&Settings::default()).put(out);
+    }
+    if let Some(annex) = annex {
+        annex.put(out);
     }
     let length = u32::try_from(out.len() - start - 4).unwrap_or(u32::MAX);
     out[start..start + 4].copy_from_slice(&length.to_be_bytes());
@@ -35,33 +40,38 @@ fn put_record(tag: u8, value: &impl Codec, settings: Option<&Settings>, out: &mu
 impl Header {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(0, self, None, out);
+        put_record(0, self, None, None, out);
+    }
+
+    /// Appends it to a stream, with an annex.
+    pub fn encode_with(&self, annex: Option<&Annex>, out: &mut Vec<u8>) {
+        put_record(0, self, None, annex, out);
     }
 }
 
 impl Step {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(1, self, None, out);
+        put_record(1, self, None, None, out);
     }
 }
 
 impl ExtendedStep {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(1, &self.step, self.settings.as_deref(), out);
+        put_record(1, &self.step, self.settings.as_deref(), self.annex.as_ref(), out);
     }
 }
 
 impl Origin {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        put_record(2, self, None, out);
+        put_record(2, self, None, None, out);
     }
 
     /// Appends it to a stream, with the settings of its ensemble.
     pub fn encode_with(&self, settings: &Settings, out: &mut Vec<u8>) {
-        put_record(2, self, Some(settings), out);
+        put_record(2, self, Some(settings), None, out);
     }
 }
 
@@ -95,6 +105,7 @@ pub struct Decoder {
     version: Option<u8>,
     skipped: usize,
     settings: Option<Settings>,
+    annex: Option<Annex>,
 }
 
 impl Decoder {
@@ -129,6 +140,9 @@ impl Decoder {
             let mut fields = Bytes::copy_from_slice(bytes);
             let record = <Record as Codec>::take(&mut fields);
             self.settings = <Settings as Codec>::take(&mut fields);
+            self.annex = <Annex as Codec>::take(&mut fields);
+            // Empty settings only stand before an annex.
+            self.settings.take_if(|settings| self.annex.is_some() && *settings == Settings::default());
             self.buffer.advance(4 + length);
             match record {
                 Some(record) => return Ok(Some((record, length))),
@@ -141,6 +155,16 @@ impl Decoder {
     /// The settings at the end of the record that [`Decoder::next_record`] has just returned.
     pub fn take_settings(&mut self) -> Option<Settings> {
         self.settings.take()
+    }
+
+    /// The annex of that record.
+    pub fn take_annex(&mut self) -> Option<Annex> {
+        self.annex.take()
+    }
+
+    /// The step of that record with its settings and its annex.
+    pub fn extend(&mut self, step: Step) -> ExtendedStep {
+        step.with(self.take_settings()).annexed(self.take_annex())
     }
 
     /// The stream's version, if it differs from [`VERSION`].
@@ -196,6 +220,20 @@ mod tests {
             assert!(matches!(decoder.next_record(), Ok(Some((Record::Step(read), _))) if read == step()));
             assert_eq!(decoder.take_settings(), expected);
         }
+    }
+
+    #[test]
+    fn an_annex_follows_what_older_readers_know() {
+        let extended = step().with(None).annexed(Some(Annex::Observation(crate::stream::Observation::Down)));
+        let mut bytes = begin();
+        extended.encode(&mut bytes);
+        let fields = begin().len() + 4;
+        assert_eq!(bytes[fields..], [&SAVED[fields..], b"\0\0\0\0\x02"].concat());
+
+        let mut decoder = Decoder::default();
+        decoder.push(&bytes);
+        let Ok(Some((Record::Step(read), _))) = decoder.next_record() else { panic!("no step") };
+        assert_eq!(decoder.extend(read), extended);
     }
 
     #[test]

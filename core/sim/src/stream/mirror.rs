@@ -1,6 +1,7 @@
 //! The state of a real ensemble, as far as its streams have reported it. The znodes follow from the reported
 //! transactions, by the same code that applies them in a server.
 
+use super::annex::{Annex, Observation, Presence, Unread};
 use super::links::Links;
 use super::record::{ExtendedStep, Item, Message, ServerState, Step, Summary, Traffic};
 use crate::sim::origin::{Origin, OriginServer, Settings};
@@ -16,7 +17,7 @@ use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
-use zebu_protocol::wire::txn::Txn;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 
 /// The number of transactions that are kept of each log.
 pub const LOG_ENTRIES: usize = 2000;
@@ -51,6 +52,14 @@ pub struct MirroredServer {
     pub(super) sync_us: Option<u64>,
     pub(super) base: Zxid,
     pub(super) log: Arc<VecDeque<(Zxid, Bytes)>>,
+    /// The latest one since its stream has begun, broken off or ended.
+    pub(super) observation: Option<Observation>,
+    /// Why its stream says nothing although it is open.
+    pub(super) interruption: Option<Unread>,
+    /// Since when it has seemed to be down.
+    pub(super) down_since: Option<Instant>,
+    has_all_ephemerals: bool,
+    has_traffic: bool,
 }
 
 /// An ensemble.
@@ -101,6 +110,40 @@ impl Mirror {
             self.extended_settings.clone_from(settings);
         }
         self.apply(step);
+
+        match &step.annex {
+            Some(Annex::Observation(observation)) => self.observe(step, observation),
+            Some(Annex::AllEphemerals) => {
+                self.server_or_new(step.server).into_iter().for_each(|server| server.has_all_ephemerals = true);
+            }
+            Some(Annex::Incidents(_)) | None => {}
+        }
+    }
+
+    fn observe(&mut self, step: &ExtendedStep, observation: &Observation) {
+        if let Some(server) = self.server_or_new(step.server) {
+            server.observe(step.at, observation);
+        }
+
+        // A stream reports its members itself.
+        let Some(settings) = step.settings.as_ref().filter(|_| !self.servers.iter().any(MirroredServer::is_streamed))
+        else {
+            return;
+        };
+        let Some(ensemble) = settings.members.as_ref().and_then(|text| Ensemble::parse(text).ok()) else { return };
+        self.extended_settings.members.clone_from(&settings.members);
+        self.set_members(ensemble.members().map(|(id, member)| (id, member.kind)).collect(), ensemble.quorum_size());
+    }
+
+    fn set_members(&mut self, members: Vec<(ServerId, MemberKind)>, quorum: usize) {
+        let is_member = |server: &MirroredServer| members.iter().any(|(id, _)| *id == server.id);
+        self.servers.retain(|server| server.is_running || server.sample().is_some() || is_member(server));
+        for (id, kind) in &members {
+            if let Some(server) = self.server_or_new(*id) {
+                server.kind = *kind;
+            }
+        }
+        (self.settings.members, self.settings.quorum) = (members, quorum.min(MOST));
     }
 
     /// Takes note of a step.
@@ -110,15 +153,8 @@ impl Mirror {
             match item {
                 // A server that is behind may have an old configuration.
                 Item::State(state) if state.applied >= self.settings.applied => {
-                    self.servers
-                        .retain(|server| server.is_running || state.members.iter().any(|(id, _)| *id == server.id));
-                    for (id, kind) in &state.members {
-                        if let Some(server) = self.server_or_new(*id) {
-                            server.kind = *kind;
-                        }
-                    }
-                    let (members, quorum) = (state.members.clone(), state.quorum.min(MOST));
-                    self.settings = ServerState { members, quorum, tree: Bytes::new(), log: Vec::new(), ..**state };
+                    self.settings = ServerState { members: Vec::new(), tree: Bytes::new(), log: Vec::new(), ..**state };
+                    self.set_members(state.members.clone(), state.quorum);
                 }
                 Item::Links { cut, .. } => self.cut = cut.clone(),
                 Item::Client(client) => match self.clients.iter().position(|known| known.id == client.id) {
@@ -155,7 +191,10 @@ impl Mirror {
                 (server.is_summarising, Item::Summarising(true)),
                 (true, Item::Summary(summary.clone())),
                 (summary.status.serving, Item::Serving(Some(summary.status.epoch))),
-                (server.is_paused, Item::Silent(true)),
+                (server.has_traffic, Item::Traffic(server.traffic.clone())),
+                (server.is_paused && server.interruption.is_none(), Item::Paused(true)),
+                (server.interruption == Some(Unread::NoAnswer), Item::Silent(true)),
+                (server.interruption == Some(Unread::NotRecorded), Item::Gap),
                 (!server.is_running, Item::Stopped),
             ] {
                 if applies {
@@ -172,10 +211,24 @@ impl Mirror {
         steps
     }
 
-    /// Like [`Mirror::as_steps`], with the settings.
+    /// Like [`Mirror::as_steps`], with the settings and the servers that have no stream.
     pub fn as_extended_steps(&self) -> impl Iterator<Item = ExtendedStep> {
         let mut settings = Some(self.extended_settings.clone());
-        self.as_steps().into_iter().map(move |step| step.with(settings.take()))
+        let reported = self.as_steps().into_iter().map(move |step| {
+            let is_complete = self.server(step.server).is_some_and(|server| server.has_all_ephemerals);
+            step.with(settings.take()).annexed(is_complete.then_some(Annex::AllEphemerals))
+        });
+
+        let observed = self.servers.iter().filter_map(|server| {
+            // Nobody can be its witness in the first seconds after these steps.
+            let observation = match self.presence(server.id) {
+                Presence::Unknown(why) => Observation::Unread(why),
+                Presence::Streamed | Presence::Sampled | Presence::Down => server.observation.clone()?,
+            };
+            let step = Step { at: self.now, server: server.id, items: Vec::new() };
+            Some(step.with(Some(self.extended_settings.clone())).annexed(Some(Annex::Observation(observation))))
+        });
+        reported.chain(observed)
     }
 
     /// The state from which a simulation can start. A member that never reported gets a copy of another one's data.
@@ -213,6 +266,28 @@ impl MirroredServer {
         !self.is_summarising && self.summary.as_ref().is_none_or(|(_, summary)| summary.znodes == self.tree.len())
     }
 
+    /// Whether `traffic` was reported. Otherwise its zeros mean nothing.
+    pub fn has_traffic(&self) -> bool {
+        self.has_traffic
+    }
+
+    /// Whether `tree` has all its ephemeral znodes.
+    pub fn has_all_ephemerals(&self) -> bool {
+        self.has_all_ephemerals || self.summary.as_ref().is_some_and(|(_, summary)| summary.znodes == self.tree.len())
+    }
+
+    fn observe(&mut self, at: Instant, observation: &Observation) {
+        match observation {
+            Observation::Down => _ = self.down_since.get_or_insert(at),
+            // What an earlier stream has reported is outdated.
+            Observation::Sample(_) | Observation::NoQuorum if !self.is_running => {
+                *self = MirroredServer { kind: self.kind, ..MirroredServer::new(self.id) };
+            }
+            Observation::Sample(_) | Observation::NoQuorum | Observation::Unread(_) => {}
+        }
+        self.observation = Some(observation.clone());
+    }
+
     /// Whether the arrival of this message would be in its stream.
     fn would_report(&self, message: &Message) -> bool {
         self.is_running && !self.is_paused && (!self.is_summarising || message.kind == "VOTE")
@@ -232,13 +307,21 @@ impl MirroredServer {
             sync_us: None,
             base: Zxid::ZERO,
             log: Arc::default(),
+            observation: None,
+            interruption: None,
+            down_since: None,
+            has_all_ephemerals: false,
+            has_traffic: false,
         }
     }
 
     fn apply(&mut self, at: Instant, item: &Item) {
         match item {
             Item::State(state) => {
-                self.is_running = true;
+                if !self.is_streamed() {
+                    (self.observation, self.interruption, self.down_since) = (None, None, None);
+                }
+                (self.is_running, self.has_all_ephemerals) = (true, false);
                 // After a damaged state, the lab says that it doesn't have all znodes.
                 self.tree = Arc::new(Tree::read_body(state.tree.clone(), state.applied).unwrap_or_default());
                 self.applied = state.applied;
@@ -261,16 +344,23 @@ impl MirroredServer {
             Item::Truncated(to) => self.truncate(*to),
             Item::Stopped | Item::Halted(_) => {
                 (self.is_running, self.is_paused, self.is_summarising) = (false, false, false);
-                self.traffic = Traffic::default();
+                (self.observation, self.interruption, self.down_since) = (None, None, Some(at));
+                (self.traffic, self.has_traffic) = (Traffic::default(), false);
             }
             Item::Paused(is_paused) | Item::Silent(is_paused) => {
-                self.is_paused = *is_paused;
-                self.traffic = Traffic::default();
+                // Only the demo knows that a silent server is paused.
+                let is_unexplained = *item == Item::Silent(true) && (!self.is_paused || self.interruption.is_some());
+                (self.is_paused, self.interruption) = (*is_paused, is_unexplained.then_some(Unread::NoAnswer));
+                self.observation = None;
+                (self.traffic, self.has_traffic) = (Traffic::default(), false);
             }
             Item::Summarising(is_on) => self.is_summarising = *is_on,
-            Item::Gap => self.is_summarising = false,
+            Item::Gap => {
+                (self.is_summarising, self.observation) = (false, None);
+                self.interruption = Some(Unread::NotRecorded);
+            }
             Item::Traffic(traffic) => {
-                self.traffic = traffic.clone();
+                (self.traffic, self.has_traffic) = (traffic.clone(), true);
                 self.sync_us = traffic.sync_us.or(self.sync_us);
             }
             Item::Started
@@ -299,6 +389,7 @@ impl MirroredServer {
             // The log shows a transaction that can't be decoded as `?`.
             if let Ok(txn) = Txn::decode(txn.clone()) {
                 Arc::make_mut(&mut self.tree).apply(&txn);
+                self.has_all_ephemerals &= !misses_ephemeral(&self.tree, &txn.body);
             }
             self.applied = *zxid;
         }
@@ -309,5 +400,14 @@ impl MirroredServer {
                 self.base = zxid;
             }
         }
+    }
+}
+
+/// Whether a transaction has created an ephemeral znode below one that a partial tree lacks.
+fn misses_ephemeral(tree: &Tree, body: &TxnBody) -> bool {
+    match body {
+        TxnBody::Create { path, ephemeral: true, .. } => !tree.exists(path),
+        TxnBody::Multi { txns } => txns.iter().any(|body| misses_ephemeral(tree, body)),
+        _ => false,
     }
 }

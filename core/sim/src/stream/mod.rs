@@ -6,8 +6,9 @@
 //! server 3 ─ steps ─┘
 //! ```
 //!
-//! A server's stream and a capture have the same format, which `docs/live.md` describes.
+//! A server's stream and a capture have the same format, which `docs/event-stream.md` describes.
 
+mod annex;
 mod codec;
 mod fields;
 mod flights;
@@ -15,9 +16,11 @@ mod format;
 mod links;
 mod mirror;
 mod moment;
+mod presence;
 mod record;
 mod view;
 
+pub use annex::{Annex, Observation, Presence, Sample, Unread};
 pub use flights::{Flights, InFlight};
 pub use format::{Decoder, FormatError, VERSION, begin};
 pub use mirror::{LOG_ENTRIES, Mirror, MirroredServer};

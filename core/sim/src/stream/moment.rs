@@ -1,5 +1,6 @@
 //! Makes the moment that a simulation continues from what real servers have reported.
 
+use super::annex::{Observation, Presence, Unread};
 use super::mirror::{Mirror, MirroredServer};
 use crate::sim::deployment::{Location, RoundTrip};
 use crate::sim::origin::{Assumption, Moment, MomentError, OriginError, Role};
@@ -94,10 +95,15 @@ impl Mirror {
     /// A server without a stream runs if the leader has it as a learner. If the leader has no stream, they all run.
     fn add_unreported_servers(&self, moment: &mut Moment, newest: &MirroredServer) {
         let mut missing = self.ids(&|server| server.summary.is_none());
+        let may_serve = |server: &MirroredServer| {
+            let is_out =
+                matches!(server.observation, Some(Observation::NoQuorum | Observation::Unread(Unread::NoAnswer)));
+            server.summary.is_none() && !is_out && self.presence(server.id) != Presence::Down
+        };
         if let Some(Role { leader, epoch, mut learners, .. }) = self.role_of(newest) {
             if missing.contains(&leader) {
                 let follows = |server: &MirroredServer| self.role_of(server).is_some_and(|role| role.leader == leader);
-                learners = self.ids(&|server| server.id != leader && (server.summary.is_none() || follows(server)));
+                learners = self.ids(&|server| server.id != leader && (may_serve(server) || follows(server)));
             }
 
             let running = self.ids(&|s| s.summary.is_none() && (s.id == leader || learners.contains(&s.id)));

@@ -1,5 +1,6 @@
 //! The records of an event stream.
 
+use super::annex::Annex;
 use crate::sim::command::ClientId;
 use crate::sim::label::{self, Described};
 use crate::sim::origin::{Origin, Settings};
@@ -75,16 +76,23 @@ pub struct ExtendedStep {
     pub step: Step,
     /// The server's settings. They come with each [`Item::State`], except from older versions.
     pub settings: Option<Box<Settings>>,
+    /// What follows them.
+    pub annex: Option<Annex>,
 }
 
 impl Step {
     /// The step with the settings of its server.
     pub fn with(self, settings: Option<Settings>) -> ExtendedStep {
-        ExtendedStep { step: self, settings: settings.map(Box::new) }
+        ExtendedStep { step: self, settings: settings.map(Box::new), annex: None }
     }
 }
 
 impl ExtendedStep {
+    /// The same with this annex.
+    pub fn annexed(self, annex: Option<Annex>) -> ExtendedStep {
+        ExtendedStep { annex, ..self }
+    }
+
     /// The same at another time.
     pub fn moved_to(mut self, at: Instant) -> ExtendedStep {
         self.step.at = at;

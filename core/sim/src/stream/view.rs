@@ -1,5 +1,6 @@
 //! The view of a real ensemble, in the same form as that of a simulated one.
 
+use super::annex::Presence;
 use super::mirror::{Mirror, MirroredServer};
 use crate::sim::label::Labels;
 use crate::sim::view::data::{self, ZnodeDetails};
@@ -11,9 +12,9 @@ use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
 
 impl Mirror {
-    /// The established leader of the highest epoch, with its status.
+    /// The established leader of the highest epoch among the servers with a stream, with its status.
     pub fn leader(&self) -> Option<(&MirroredServer, &Status)> {
-        let running = self.servers.iter().filter(|server| server.is_running);
+        let running = self.servers.iter().filter(|server| server.is_streamed());
         running
             .filter_map(|server| Some((server, &server.summary.as_ref()?.1.status)))
             .filter(|(_, status)| status.state == ServerState::Leading && status.serving)
@@ -21,6 +22,8 @@ impl Mirror {
     }
 
     /// The view after `events` steps. No invariants are checked, because streams may have gaps.
+    ///
+    /// A view has no state "unknown". Ask [`Mirror::presence`] before you show a server as down.
     pub fn view(&self, events: u64, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
         WorldView {
             at: self.now,
@@ -49,7 +52,7 @@ impl Mirror {
             id: server.id,
             kind: server.kind,
             state: DisplayState::Down,
-            paused: server.is_paused,
+            paused: server.is_paused && server.is_streamed(),
             phase: None,
             epoch: Epoch(0),
             accepted: Epoch(0),
@@ -73,6 +76,10 @@ impl Mirror {
             protocol: None,
             details: ServerDetails::default(),
         };
+        let presence = self.presence(server.id);
+        if presence == Presence::Sampled {
+            return self.sampled_view(server, view);
+        }
         let Some((at, summary)) = &server.summary else { return view };
         let status = summary.status.clone();
         (view.epoch, view.accepted, view.current) = (status.current, status.accepted, status.current);
@@ -89,15 +96,10 @@ impl Mirror {
                 committed: *zxid <= status.committed,
             });
         }
-        if !server.is_running {
+        if presence != Presence::Streamed {
             return view;
         }
-        view.state = match status.state {
-            ServerState::Looking => DisplayState::Looking,
-            ServerState::Following => DisplayState::Following,
-            ServerState::Leading => DisplayState::Leading,
-            ServerState::Observing => DisplayState::Observing,
-        };
+        view.state = display_state(status.state);
         (view.phase, view.epoch, view.leader) = (Some(status.phase), status.epoch, status.leader);
         (view.serving, view.round, view.vote) = (status.serving, status.round, Some(status.vote));
         (view.ballots, view.outstanding, view.details.learners) = (status.ballots, status.outstanding, status.learners);
@@ -110,5 +112,29 @@ impl Mirror {
             view.sessions.push(SessionView { id: *id, timeout_ms: *timeout_ms, expires: None });
         }
         view
+    }
+
+    /// A sample doesn't name the leader. A server that serves follows the one that there is.
+    fn sampled_view(&self, server: &MirroredServer, blank: ServerView) -> ServerView {
+        let Some(sample) = server.sample() else { return ServerView { state: DisplayState::Looking, ..blank } };
+        let (zxid, serving) = (sample.zxid, sample.state != ServerState::Looking);
+        let leader = match sample.state {
+            ServerState::Leading => Some((server.id, zxid.epoch())),
+            ServerState::Following | ServerState::Observing => self.known_leader().filter(|(id, _)| *id != server.id),
+            ServerState::Looking => None,
+        };
+
+        let epoch = leader.map_or(zxid.epoch(), |(_, epoch)| epoch);
+        let (state, leader) = (display_state(sample.state), leader.map(|(id, _)| id));
+        ServerView { state, epoch, leader, serving, logged: zxid, synced: zxid, committed: zxid, ..blank }
+    }
+}
+
+fn display_state(state: ServerState) -> DisplayState {
+    match state {
+        ServerState::Looking => DisplayState::Looking,
+        ServerState::Following => DisplayState::Following,
+        ServerState::Leading => DisplayState::Leading,
+        ServerState::Observing => DisplayState::Observing,
     }
 }

@@ -1,0 +1,95 @@
+//! The clients of an ensemble, and what they do.
+
+use crate::locks::Lock;
+use crate::unknown::{Gathered, Known};
+use serde::{Deserialize, Serialize};
+use zebu_core::id::{ServerId, SessionId};
+
+/// A session, and its connection as far as that is known.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Client {
+    pub session: SessionId,
+    pub connection: Option<Connection>,
+}
+
+impl From<SessionId> for Client {
+    fn from(session: SessionId) -> Client {
+        Client { session, connection: None }
+    }
+}
+
+/// The latest connection of a session.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Connection {
+    /// The client's address and port.
+    pub address: String,
+    pub server: ServerId,
+    pub is_open: bool,
+}
+
+/// The answer of a server that was asked for the connections of some sessions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clients {
+    pub clients: Vec<Client>,
+}
+
+/// The requests of a client, or for a path.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Busy<T> {
+    pub of: T,
+    pub reads: u64,
+    pub writes: u64,
+}
+
+/// What one server has counted.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Activity {
+    /// The length of the time that was counted.
+    pub counted_ms: u64,
+    pub reads: u64,
+    pub writes: u64,
+    /// The busiest first.
+    pub clients: Vec<Busy<Client>>,
+    /// The busiest first. Sequential znodes count together, as `/parent/*`.
+    pub paths: Vec<Busy<String>>,
+}
+
+/// Requests per second.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Rate<T> {
+    pub of: T,
+    pub reads: f64,
+    pub writes: f64,
+    /// Of a server that counts only packets. They include pings.
+    pub packets: f64,
+}
+
+impl<T> Rate<T> {
+    /// All kinds together.
+    pub fn total(&self) -> f64 {
+        self.reads + self.writes + self.packets
+    }
+}
+
+/// The locks of an ensemble.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Locks {
+    /// Those with the longest queues first.
+    pub locks: Vec<Lock>,
+    /// The number of all.
+    pub count: usize,
+}
+
+/// What the applications of an ensemble do now.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Applications {
+    /// The option `--path`, which limits locks and paths.
+    pub below: Option<String>,
+    pub locks: Known<Locks>,
+    /// Some server has only just begun to count.
+    pub is_counting: bool,
+    /// The busiest first. The gaps also explain missing addresses.
+    pub clients: Gathered<Rate<Client>>,
+    /// The busiest first.
+    pub paths: Gathered<Rate<String>>,
+}

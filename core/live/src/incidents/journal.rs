@@ -1,0 +1,137 @@
+//! What one server remembers. Each kind of event has its own limit, so that none pushes out another.
+
+use super::{Load, Witness};
+use serde::{Deserialize, Serialize};
+use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
+use zebu_core::protocol_event::StandDown;
+
+/// The most entries of one kind.
+const MOST_ENTRIES: usize = 200;
+
+/// The most sessions that an entry names.
+pub(super) const MOST_SESSIONS: usize = 20;
+
+/// Expiries and slow syncs within this many milliseconds share an entry.
+const SHARED_MS: i64 = 10_000;
+
+/// The events of one server process. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    /// Whose it is, and from when to when.
+    pub witness: Witness,
+    /// Oldest first.
+    pub entries: Vec<Entry>,
+    pub load: Load,
+    /// From when to when it led. Only a leader sees sessions expire.
+    pub terms: Vec<(i64, i64)>,
+}
+
+/// One event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    pub at_ms: i64,
+    pub server: ServerId,
+    /// `zebu lab` saw it from outside, a little after it happened.
+    pub is_sampled: bool,
+    pub event: Event,
+}
+
+/// What happened to a server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Event {
+    /// Its process has started.
+    Started,
+    /// It began to serve clients. A sample of a follower has no leader and epoch.
+    Serving {
+        leader: Option<(ServerId, Epoch)>,
+    },
+    /// It stopped to serve clients. Writes had already been waiting for `stalled_ms`.
+    StoppedServing {
+        leader: Option<ServerId>,
+        why: Option<StandDown>,
+        stalled_ms: u32,
+    },
+    /// It no longer answers `zebu lab`.
+    Unreachable {
+        stalled_ms: u32,
+    },
+    /// It leads, and has lost or synchronised another server.
+    LearnerLost(ServerId),
+    LearnerJoined(ServerId),
+    /// The first of the sessions, and the number of all.
+    SessionsExpired {
+        sessions: Vec<SessionId>,
+        count: usize,
+    },
+    SlowSync {
+        took_ms: u32,
+    },
+    Reconfigured {
+        version: Zxid,
+        voters: Vec<ServerId>,
+        observers: Vec<ServerId>,
+    },
+}
+
+impl Journal {
+    /// An empty journal that begins now.
+    pub fn new(server: ServerId, now_ms: i64, is_sampled: bool) -> Journal {
+        let witness = Witness { server, from_ms: now_ms, to_ms: now_ms, is_sampled };
+        Journal { witness, entries: Vec::new(), load: Load::default(), terms: Vec::new() }
+    }
+
+    /// Adds an event, and forgets the oldest of its kind if there are too many.
+    pub fn add(&mut self, at_ms: i64, event: Event) {
+        let kind = std::mem::discriminant(&event);
+        let is_alike = |entry: &Entry| std::mem::discriminant(&entry.event) == kind;
+
+        let recent = self.entries.iter_mut().rev().take_while(|entry| at_ms - entry.at_ms < SHARED_MS);
+        if recent.filter(|entry| is_alike(entry)).any(|entry| entry.event.absorbs(&event)) {
+            return;
+        }
+
+        if self.entries.iter().filter(|entry| is_alike(entry)).count() >= MOST_ENTRIES
+            && let Some(oldest) = self.entries.iter().position(is_alike)
+        {
+            self.entries.remove(oldest);
+        }
+        let Witness { server, is_sampled, .. } = self.witness;
+        self.entries.push(Entry { at_ms, server, is_sampled, event });
+    }
+
+    /// Takes note that it leads now, and has done so since the last call unless `is_new`.
+    pub fn leads(&mut self, at_ms: i64, is_new: bool) {
+        match self.terms.last_mut().filter(|_| !is_new) {
+            Some((_, to_ms)) => *to_ms = at_ms,
+            None => self.terms.push((at_ms, at_ms)),
+        }
+        if self.terms.len() > MOST_ENTRIES {
+            self.terms.remove(0);
+        }
+    }
+
+    /// Converts its times to a clock that is so many milliseconds ahead.
+    pub fn shift(&mut self, ms: i64) {
+        let times = self.entries.iter_mut().map(|entry| &mut entry.at_ms);
+        let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
+        for time in times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms]) {
+            *time = time.saturating_add(ms);
+        }
+        self.load.shift(ms);
+    }
+}
+
+impl Event {
+    fn absorbs(&mut self, later: &Event) -> bool {
+        match (self, later) {
+            (Event::SessionsExpired { sessions, count }, Event::SessionsExpired { sessions: more, count: added }) => {
+                sessions.extend(more.iter().take(MOST_SESSIONS.saturating_sub(sessions.len())));
+                *count += added;
+            }
+            (Event::SlowSync { took_ms }, Event::SlowSync { took_ms: later }) => *took_ms = *later.max(took_ms),
+            _ => return false,
+        }
+        true
+    }
+}

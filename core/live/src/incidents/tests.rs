@@ -1,0 +1,134 @@
+use super::*;
+use zebu_core::id::SessionId;
+use zebu_core::protocol_event::StandDown;
+
+const HOUR: i64 = 3_600_000;
+
+fn serves(leader: i64, epoch: i64) -> Event {
+    Event::Serving { leader: Some((ServerId(leader), Epoch(epoch))) }
+}
+
+fn stops(why: StandDown, stalled_ms: u32) -> Event {
+    Event::StoppedServing { leader: Some(ServerId(3)), why: Some(why), stalled_ms }
+}
+
+fn expires(session: i64) -> Event {
+    Event::SessionsExpired { sessions: vec![SessionId(session)], count: 1 }
+}
+
+fn elected(leader: i64, epoch: i64) -> Kind {
+    Kind::Election { leader: ServerId(leader), epoch: Epoch(epoch) }
+}
+
+/// A server that began to follow server 3 at time 0.
+fn follower(id: i64, events: impl IntoIterator<Item = (i64, Event)>) -> Journal {
+    let mut journal = Journal::new(ServerId(id), 0, false);
+    journal.add(0, serves(3, 1));
+    events.into_iter().for_each(|(at_ms, event)| journal.add(at_ms, event));
+    journal
+}
+
+fn outline(journals: &[Journal]) -> Vec<(Kind, i64, Option<i64>, Writes)> {
+    let incidents = Chronicle::of(journals.iter()).incidents;
+    incidents.into_iter().map(|one| (one.kind, one.from_ms, one.to_ms, one.writes)).collect()
+}
+
+#[test]
+fn the_survivors_tell_one_election_with_its_sessions() {
+    let gone = stops(StandDown::LeaderGone, 0);
+    let journals = [
+        follower(1, [(HOUR + 2, gone.clone()), (HOUR + 250, serves(2, 2))]),
+        follower(2, [(HOUR, gone), (HOUR + 251, serves(2, 2)), (HOUR + 30_000, expires(7))]),
+    ];
+    assert_eq!(outline(&journals), [(elected(2, 2), HOUR, Some(HOUR + 250), Writes::Failed)]);
+
+    let election = &Chronicle::of(journals.iter()).incidents[0];
+    assert_eq!((election.first.server, &election.sessions[..]), (ServerId(2), &[SessionId(7).into()][..]));
+}
+
+#[test]
+fn writes_fail_from_the_moment_when_the_leader_fell_silent() {
+    let events = [(HOUR, stops(StandDown::LeaderSilent, 10_000)), (HOUR + 300, serves(2, 2))];
+    assert_eq!(outline(&[follower(2, events)]), [(elected(2, 2), HOUR - 10_000, Some(HOUR + 300), Writes::Failed)]);
+}
+
+#[test]
+fn a_follower_that_was_cut_off_long_before_does_not_lengthen_the_outage() {
+    let journals = [
+        follower(1, [(HOUR, stops(StandDown::LeaderSilent, 0)), (2 * HOUR + 900, serves(2, 2))]),
+        follower(2, [(2 * HOUR, stops(StandDown::LeaderGone, 0)), (2 * HOUR + 800, serves(2, 2))]),
+    ];
+    let election = (elected(2, 2), 2 * HOUR, Some(2 * HOUR + 800), Writes::Failed);
+    let absence = (Kind::Lost(ServerId(1)), HOUR, Some(2 * HOUR + 900), Writes::LeaderStayed);
+    assert_eq!(outline(&journals), [election, absence]);
+
+    // By itself, it can't know how long the others were without a leader.
+    assert_eq!(outline(&journals[..1]), [(elected(2, 2), HOUR, Some(2 * HOUR + 900), Writes::FailedAtMost)]);
+}
+
+#[test]
+fn a_follower_that_returns_to_its_leader_is_no_election() {
+    let (one, stop) = (ServerId(1), stops(StandDown::LeaderGone, 0));
+    let journals = [
+        follower(1, [(HOUR + 5, stop), (HOUR + 9000, serves(3, 1))]),
+        follower(3, [(HOUR, Event::LearnerLost(one)), (HOUR + 9001, Event::LearnerJoined(one))]),
+    ];
+    let first_election = (elected(3, 1), 0, Some(0), Writes::Unknown);
+    let absence = (Kind::Lost(one), HOUR, Some(HOUR + 9000), Writes::LeaderStayed);
+    assert!(outline(&journals[..1]).len() == 1 && outline(&journals) == [absence, first_election]);
+}
+
+#[test]
+fn a_follower_that_is_lost_just_after_an_election_is_no_part_of_it() {
+    let lost = Event::LearnerLost(ServerId(1));
+    let events = [(HOUR, stops(StandDown::LeaderGone, 0)), (HOUR + 200, serves(2, 2)), (HOUR + 300, lost)];
+    assert_eq!(outline(&[follower(2, events)])[0], (Kind::Lost(ServerId(1)), HOUR + 300, None, Writes::LeaderStayed));
+}
+
+#[test]
+fn an_outage_is_open_while_no_server_serves() {
+    let journals = [follower(1, [(HOUR, stops(StandDown::LeaderGone, 0))]), follower(2, [])];
+    assert_eq!(outline(&journals[..1]), [(Kind::NoLeader, HOUR, None, Writes::FailedAtMost)]);
+    assert_eq!(outline(&journals), [(Kind::Lost(ServerId(1)), HOUR, None, Writes::LeaderStayed)]);
+}
+
+#[test]
+fn samples_show_an_election_between_two_rounds_but_none_at_their_start() {
+    let mut journals = [2, 3].map(|id| Journal::new(ServerId(id), 0, true));
+    journals[0].add(0, Event::Serving { leader: None });
+    journals[1].add(0, serves(3, 1));
+    assert_eq!(outline(&journals), []);
+
+    journals[0].add(HOUR, serves(2, 2));
+    journals[1].add(HOUR, Event::Unreachable { stalled_ms: 1000 });
+    assert_eq!(outline(&journals), [(elected(2, 2), HOUR - 1000, Some(HOUR), Writes::FailedAtMost)]);
+}
+
+#[test]
+fn a_day_of_expiries_and_slow_syncs_does_not_push_out_an_election() {
+    let mut journal = follower(2, [(HOUR, stops(StandDown::LeaderGone, 0)), (HOUR + 200, serves(2, 2))]);
+    for at_ms in (2 * HOUR..26 * HOUR).step_by(7000) {
+        journal.add(at_ms, expires(at_ms));
+        journal.add(at_ms, Event::SlowSync { took_ms: 1500 });
+        journal.load.add_writes(at_ms, 7000);
+    }
+    journal.load.add_writes(27 * HOUR, 0);
+
+    assert!(journal.entries.len() < 500 && journal.load.from_ms == 3 * HOUR + Load::PERIOD_MS);
+    assert_eq!(outline(&[journal]).pop(), Some((elected(2, 2), HOUR, Some(HOUR + 200), Writes::Failed)));
+}
+
+#[test]
+fn load_that_nobody_has_observed_is_not_zero() {
+    let (mut late, mut early) = (Load::default(), Load::default());
+    late.add_writes(HOUR + 31_000, 0);
+    early.add_writes(HOUR, 5);
+    early.add_sync(HOUR + 10_000, 900);
+
+    late.merge(&early);
+    assert_eq!(
+        (late.from_ms, &late.periods[..]),
+        (HOUR, &[(Some(5), None), (None, Some(900)), (None, None), (Some(0), None)][..])
+    );
+    assert_eq!(late.since(HOUR + 39_999).periods, [(Some(0), None)]);
+}

@@ -1,0 +1,17 @@
+//! What the lab can find out about a real ensemble, besides its event stream.
+//!
+//! ```text
+//! AdminServer ─ JSON ─┐
+//!                     ├─► `zebu lab` ─ JSON ─► the page
+//! client port ────────┘
+//! ```
+//!
+//! This crate has the answers that pass along this way, and the rules that give them a meaning. It has no I/O. The field
+//! names of the AdminServer's answers are public, so don't change them.
+
+pub mod applications;
+pub mod incidents;
+pub mod locks;
+pub mod stopping;
+pub mod unknown;
+pub mod znodes;
