@@ -2,6 +2,7 @@
 
 use super::conn_stats::ConnStats;
 use super::events::RunBuilder;
+use super::former::FormerConns;
 use super::memory::{Memory, Pressure, SMALL, Share, Usage};
 use super::message_queue::{MessageQueue, Queued};
 use foldhash::fast::RandomState;
@@ -214,6 +215,7 @@ pub struct ClientConns {
     open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>, RandomState>>,
     /// The connections that [`ClientConns::wake_queued`] has to wake.
     queued: Mutex<Vec<Arc<ConnHandle>>>,
+    former: Mutex<FormerConns>,
     relieving: Mutex<()>,
     next: AtomicU64,
     memory: Arc<Memory>,
@@ -252,7 +254,13 @@ impl ClientConns {
         let link = self.open.lock().remove(&id);
         if let Some(link) = link {
             link.outbox.lock().close(&self.memory, 0);
+            link.session().into_iter().for_each(|session| self.former.lock().add(session, link.remote));
         }
+    }
+
+    /// The sessions and addresses of the latest connections that have ended, oldest first.
+    pub fn former(&self) -> Vec<(SessionId, SocketAddr)> {
+        self.former.lock().list()
     }
 
     /// Queues a message for a connection; false if it has ended. [`ClientConns::wake_queued`] must follow.

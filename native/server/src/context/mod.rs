@@ -3,6 +3,7 @@
 pub mod trace_mask;
 
 use crate::audit::AuditLog;
+use crate::clients::activity::ActivityCounter;
 use crate::clients::client_conns::ClientConns;
 use crate::clients::limits::Limits;
 use crate::config_file::ZooCfg;
@@ -13,7 +14,8 @@ use crate::store::backlog::DiskBacklog;
 use crate::store::request::StoreRequest;
 use crate::store::shared_tree::SharedTree;
 use crate::store::snapshots::LastSnapshot;
-use crate::support::clock::Clock;
+use crate::stream::IncidentLog;
+use crate::support::clock::{Clock, wall_millis};
 use crate::support::mailbox::Mailbox;
 use crate::tls::PortTls;
 use parking_lot::Mutex;
@@ -89,6 +91,10 @@ pub struct ServerContext {
     pub last_snapshot: LastSnapshot,
     /// The members of the ensemble.
     pub members: Mutex<Membership>,
+    /// The requests of each client and for each path, while somebody asks.
+    pub activity: ActivityCounter,
+    /// The recent incidents. Only the owner thread adds some.
+    pub incidents: Mutex<IncidentLog>,
     /// Handshakes with a wrong session password.
     pub(crate) wrong_passwords: Refusals,
 }
@@ -111,6 +117,8 @@ impl ServerContext {
             metrics,
             trace: TraceMask::default(),
             last_snapshot,
+            activity: ActivityCounter::default(),
+            incidents: Mutex::new(IncidentLog::new(cfg.id, wall_millis(), true, cfg.storage.fsync_warning)),
             wrong_passwords: Refusals::default(),
             members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
             cfg,

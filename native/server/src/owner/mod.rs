@@ -69,6 +69,7 @@ pub fn run(
     if server.peer().members().proposed.is_some() {
         outputs.update_transports(server.peer().members());
     }
+    context.incidents.lock().stepped(&server, clock.now(), fx.as_slice());
     let recorder = Recorder::start(&context.cfg, &server, clock.now(), fx.as_slice());
     if cut_links.is_some() {
         readers.await_first(WAIT_FOR_LAB, &server, || clock.now().mono, fx.as_slice());
@@ -166,6 +167,7 @@ impl Owner<'_> {
             recorder.end_batch(server, now, fx.as_slice());
         }
         self.counter_warnings.check(server, now.mono);
+        context.incidents.lock().stepped(server, now, fx.as_slice());
 
         self.carry_out();
         let history = &self.server.peer().state().history;

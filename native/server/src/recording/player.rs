@@ -91,17 +91,19 @@ pub fn play(
     until: Until,
     observe: &mut dyn FnMut(u64, Now, Event<'_>),
 ) -> Result<(State, Report), ReplayError> {
-    play_until_done(path, until, &Cell::new(false), observe)
+    play_until_done(path, None, until, &Cell::new(false), observe)
 }
 
-/// Like [`play`], but `observe` can also end the replay by setting `is_done`.
+/// Like [`play`], but `observe` can also end the replay by setting `is_done`. It begins with the last file that begins
+/// before `from_ms`.
 pub(super) fn play_until_done(
     path: &Path,
+    from_ms: Option<i64>,
     until: Until,
     is_done: &Cell<bool>,
     observe: &mut dyn FnMut(u64, Now, Event<'_>),
 ) -> Result<(State, Report), ReplayError> {
-    let paths = if path.is_dir() {
+    let paths: Vec<PathBuf> = if path.is_dir() {
         format::list(path).map_err(FileError::new("can't read", path))?.into_iter().map(|(_, path)| path).collect()
     } else {
         vec![path.to_path_buf()]
@@ -109,8 +111,13 @@ pub(super) fn play_until_done(
     if paths.is_empty() {
         return Err(ReplayError::Empty(path.into()));
     }
+    // The replay reports a file that can't be read.
+    let begins_ms = |path: &PathBuf| Some(Reader::new(File::open(path).ok()?).ok()?.head().ok()?.position.now.wall_ms);
+    let first =
+        from_ms.and_then(|from_ms| paths.iter().rposition(|path| begins_ms(path).is_some_and(|ms| ms <= from_ms)));
+
     // All are opened first, because a running server deletes the oldest.
-    let files: Vec<_> = paths.into_iter().map(|path| (File::open(&path), path)).collect();
+    let files: Vec<_> = paths.into_iter().skip(first.unwrap_or(0)).map(|path| (File::open(&path), path)).collect();
     let mut player = Player {
         until,
         is_done,

@@ -25,13 +25,14 @@ pub trait Watcher {
     fn is_done(&self) -> bool;
 }
 
-/// Replays one server's file or directory. Returns warnings for the user.
+/// Replays one server's file or directory. Returns warnings for the user. Files that end before `from_ms` on the
+/// server's wall clock are left out.
 ///
 /// # Errors
 /// Nothing can be replayed.
-pub fn watch(path: &Path, watcher: &mut dyn Watcher) -> Result<Vec<String>, ReplayError> {
+pub fn watch(path: &Path, from_ms: Option<i64>, watcher: &mut dyn Watcher) -> Result<Vec<String>, ReplayError> {
     let is_done = Cell::new(false);
-    let (_, report) = play_until_done(path, Until::End, &is_done, &mut |_, now, event| {
+    let (_, report) = play_until_done(path, from_ms, Until::End, &is_done, &mut |_, now, event| {
         match event {
             Event::Begin(server, effects) => watcher.begin(server, now, effects),
             Event::Input(input) => watcher.input(now, input),

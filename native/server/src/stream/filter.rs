@@ -1,12 +1,13 @@
 //! What a reader wants to have in its stream.
 
 use bytes::{Bytes, BytesMut};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use zebu_core::id::Zxid;
 use zebu_core::tree::{Tree, path};
 use zebu_core::wire::record::{Acl, SessionEntry};
 use zebu_core::wire::snapshot_body::{BodyWriter, NodeSink as _, StatPersisted};
 use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_live::znodes::{child, is_within};
 
 /// The limits keep a reader from delaying the owner thread for long.
 const MAX_ZNODES: u32 = 20_000;
@@ -21,7 +22,7 @@ pub struct Filter {
     /// Show only this znode and those below it.
     #[arg(long, value_name = "PATH", default_value_t = Filter::default().path, value_parser = znode_path)]
     pub path: String,
-    /// Show at most this many znodes, starting at the top of the tree.
+    /// Follow at most this many znodes in the event stream: ephemeral ones, and the top of the tree.
     #[arg(long, value_name = "N", default_value_t = Filter::default().znodes, value_parser = number::<MAX_ZNODES>)]
     pub znodes: u32,
     /// Show only this many bytes of each znode's data.
@@ -96,7 +97,7 @@ impl Filter {
 
     /// The data that is shown of a znode. The ancestors of the wanted znode are shown without data.
     fn data(&self, znode: &str, data: Option<&Bytes>) -> Option<Bytes> {
-        data.filter(|_| self.shows(znode)).map(|data| shortened(data, self.data_bytes as usize))
+        data.map(|data| shortened(data, if self.shows(znode) { self.data_bytes as usize } else { 0 }))
     }
 
     /// A transaction without what is filtered out. Empty if it can't be decoded.
@@ -137,26 +138,30 @@ impl Filter {
         true
     }
 
-    /// The wanted znodes as the body of a snapshot. The time that this takes doesn't depend on the size of the tree.
-    pub(super) fn tree(&self, tree: &Tree) -> Bytes {
-        let mut paths: Vec<String> = path::with_ancestors(&self.path).map(String::from).collect();
-        paths.sort();
-        let (mut next, mut bytes) = (paths.len().saturating_sub(1), 0);
-        'levels: while let Some(parent) = paths.get(next).cloned() {
-            for name in tree.children(&parent).into_iter().flatten() {
-                if paths.len() >= self.znodes as usize || bytes > MAX_TREE_BYTES {
-                    break 'levels;
-                }
-                let child = format!("{}/{name}", parent.trim_end_matches('/'));
-                let Some(node) = tree.get(&child) else { continue };
-                let data = node.data_len();
-                let acl: usize =
-                    tree.acl_of(node).map_or(0, |acl| acl.iter().map(|entry| entry.id.id.len() + 20).sum());
-                bytes += child.len() + StatPersisted::SIZE + acl + data.min(self.data_bytes as usize);
-                paths.push(child);
+    /// The paths of the wanted znodes, and whether all ephemeral ones are among them.
+    fn paths(&self, tree: &Tree) -> (BTreeSet<String>, bool) {
+        let mut choice = Choice { filter: self, tree, paths: BTreeSet::new(), bytes: 0 };
+        choice.add_with_ancestors(&self.path);
+
+        // Locks and members are ephemeral, and are what people look for. They get half of the room.
+        let mut ephemerals = tree.ephemerals().values().flatten();
+        let mut has_all = true;
+        for znode in ephemerals.by_ref().take(self.znodes as usize) {
+            let is_added = self.shows(znode) && choice.has_room(2);
+            has_all &= is_added;
+            if is_added {
+                choice.add_with_ancestors(znode);
             }
-            next += 1;
         }
+
+        choice.add_levels();
+        (choice.paths, has_all && ephemerals.next().is_none())
+    }
+
+    /// The wanted znodes as the body of a snapshot, and whether it has all ephemeral ones. The time that this takes
+    /// doesn't depend on the size of the tree.
+    pub(super) fn tree(&self, tree: &Tree) -> (Bytes, bool) {
+        let (paths, has_all_ephemerals) = self.paths(tree);
         let nodes: Vec<_> = paths.iter().filter_map(|znode| Some((znode, tree.get(znode)?))).collect();
         let keys: BTreeSet<i64> = nodes.iter().map(|(_, node)| node.acl_key()).filter(|key| *key >= 0).collect();
         let acls = keys.into_iter().filter_map(|key| Some((key, Filter::without_hashes(tree.acls().get(key)?))));
@@ -169,7 +174,7 @@ impl Filter {
             writer.node(znode.trim_end_matches('/'), data.as_ref(), node.acl_key(), &node.stored_stat());
         }
         writer.finish();
-        out.freeze()
+        (out.freeze(), has_all_ephemerals)
     }
 
     /// An ACL without the hashes of passwords, since people pass captures on.
@@ -182,17 +187,61 @@ impl Filter {
     }
 }
 
-/// Whether `znode` is `top` or below it.
-fn is_within(znode: &str, top: &str) -> bool {
-    znode.strip_prefix(top.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+/// The znodes that are chosen for a state. The order of the paths has parents before their children.
+struct Choice<'a> {
+    filter: &'a Filter,
+    tree: &'a Tree,
+    paths: BTreeSet<String>,
+    bytes: usize,
+}
+
+impl Choice<'_> {
+    /// Whether less than one part in `parts` of the room is used.
+    fn has_room(&self, parts: usize) -> bool {
+        self.paths.len() < self.filter.znodes as usize / parts && self.bytes <= MAX_TREE_BYTES / parts
+    }
+
+    /// Returns whether the path is new.
+    fn add(&mut self, path: &str) -> bool {
+        let Some(node) = self.tree.get(path).filter(|_| self.paths.insert(path.into())) else { return false };
+        let acl: usize = self.tree.acl_of(node).map_or(0, |acl| acl.iter().map(|entry| entry.id.id.len() + 20).sum());
+        self.bytes += path.len() + StatPersisted::SIZE + acl + node.data_len().min(self.filter.data_bytes as usize);
+        true
+    }
+
+    fn add_with_ancestors(&mut self, path: &str) {
+        for path in path::with_ancestors(path).skip_while(|path| !self.tree.exists(path)) {
+            if !self.add(path) {
+                return;
+            }
+        }
+    }
+
+    /// Fills the rest of the room, from the top.
+    fn add_levels(&mut self) {
+        let mut parents = VecDeque::from([self.filter.path.clone()]);
+        while let Some(parent) = parents.pop_front() {
+            for name in self.tree.children(&parent).into_iter().flatten() {
+                if !self.has_room(1) {
+                    return;
+                }
+                let path = child(&parent, name);
+                self.add(&path);
+                parents.push_back(path);
+            }
+        }
+    }
 }
 
 /// At most `most` bytes of the data. Shortened data ends with an ellipsis, so that nobody takes it for the whole value.
+/// The ellipsis is there even if it has no room.
 fn shortened(data: &Bytes, most: usize) -> Bytes {
     const ELLIPSIS: &[u8] = "…".as_bytes();
-    let Some(room) = most.checked_sub(ELLIPSIS.len()).filter(|_| data.len() > most) else {
-        return data.slice(..data.len().min(most));
-    };
+    if data.len() <= most {
+        return data.clone();
+    }
+
+    let room = most.saturating_sub(ELLIPSIS.len());
     let end = match std::str::from_utf8(&data[..room]) {
         // The cut is in the middle of a character.
         Err(error) if error.error_len().is_none() => error.valid_up_to(),
@@ -235,15 +284,16 @@ mod tests {
 
     #[test]
     fn states_and_transactions_show_the_same_part_of_the_tree() {
-        let filter = Filter { path: "/a/b".into(), data_bytes: 2, ..Filter::default() };
-        let expected = ["/a=", "/a/b=se", "/a/b/c=se"];
-        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())), Zxid(5)).unwrap()), expected);
+        let filter = Filter { path: "/a/b".into(), data_bytes: 5, ..Filter::default() };
+        let expected = ["/a=…", "/a/b=se…", "/a/b/c=se…"];
+        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())).0, Zxid(5)).unwrap()), expected);
         assert_eq!(listing(&tree_of(creates().map(|txn| Txn::decode(filter.txn(&txn.encode())).unwrap()))), expected);
     }
 
     #[test]
-    fn shortened_data_ends_with_an_ellipsis_and_stays_within_the_limit() {
-        for (data, most, shown) in [("abcdef", 6, "abcdef"), ("abcdefg", 6, "abc…"), ("a锁锁", 6, "a…"), ("abc", 0, "")]
+    fn shortened_data_ends_with_an_ellipsis_() {
+        for (data, most, shown) in
+            [("abcdef", 6, "abcdef"), ("abcdefg", 6, "abc…"), ("a锁锁", 6, "a…"), ("abc", 0, "…")]
         {
             assert_eq!(shortened(&Bytes::from(data), most), shown);
         }
@@ -252,7 +302,21 @@ mod tests {
     #[test]
     fn the_top_of_a_large_tree_is_kept() {
         let filter = Filter { znodes: 4, data_bytes: 0, ..Filter::default() };
-        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())), Zxid(5)).unwrap()), ["/a=", "/d="]);
+        assert_eq!(listing(&Tree::read_body(filter.tree(&tree_of(creates())).0, Zxid(5)).unwrap()), ["/a=…", "/d=…"]);
+    }
+
+    #[test]
+    fn ephemeral_znodes_come_before_the_top() {
+        let mut tree = tree_of(creates());
+        let header = TxnHeader { session: SessionId(1), cxid: 0, zxid: Zxid(6), time_ms: 0 };
+        let (path, acl) = ("/a/b/c/lock".into(), Acl::open());
+        let body = TxnBody::Create { v2: false, path, data: None, acl, ephemeral: true, parent_cversion: -1 };
+        tree.apply(&Txn { header, body, digest: None });
+
+        for (path, znodes, has_it) in [("/", 5, true), ("/", 2, false), ("/d", 5, false)] {
+            let (body, has_all) = Filter { path: path.into(), znodes, ..Filter::default() }.tree(&tree);
+            assert_eq!((Tree::read_body(body, Zxid(6)).unwrap().exists("/a/b/c/lock"), has_all), (has_it, has_it));
+        }
     }
 
     #[test]

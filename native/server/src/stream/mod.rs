@@ -1,7 +1,8 @@
-//! The server's end of the event stream ([`zebu_core::stream`]).
+//! The server's end of the event stream ([`zebu_core::stream`]), and its journal of incidents.
 
 mod filter;
 mod guard;
+mod incidents;
 mod observer;
 mod peer_conns;
 mod readers;
@@ -10,6 +11,7 @@ mod traffic;
 
 pub use filter::Filter;
 pub use guard::AclCheck;
+pub use incidents::IncidentLog;
 pub use observer::Observer;
 pub use peer_conns::PeerConns;
 pub use readers::{Readers, Refused, Subscription, Subscriptions};

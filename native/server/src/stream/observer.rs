@@ -17,7 +17,7 @@ use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::server::{ReadStore, Server};
 use zebu_core::sim::origin::Settings;
 use zebu_core::status::{Status, Timer};
-use zebu_core::stream::{Item, LOG_ENTRIES, Message, ServerState, Step, Summary};
+use zebu_core::stream::{Annex, Item, LOG_ENTRIES, Message, ServerState, Step, Summary};
 use zebu_core::time::Instant;
 use zebu_core::wire::peer::{Forwarded, PeerMsg};
 use zebu_core::zab::Role;
@@ -55,6 +55,8 @@ pub struct Observer {
     events: u64,
     is_summarising: bool,
     needs_state: bool,
+    /// Whether the state among `items` has all ephemeral znodes.
+    has_all_ephemerals: bool,
     schedule: StateSchedule,
     logged_since_state: usize,
     synced: Lsn,
@@ -81,6 +83,7 @@ impl Observer {
             events: 0,
             is_summarising: false,
             needs_state: true,
+            has_all_ephemerals: false,
             schedule: StateSchedule::default(),
             logged_since_state: 0,
             synced: server.peer().state().synced,
@@ -302,7 +305,8 @@ impl Observer {
         let state = server.peer().state();
         let has_state = items.iter().any(|item| matches!(item, Item::State(_)));
         let settings = has_state.then(|| Settings::of(&state.config, &state.members.committed));
-        Step { at: now, server: id, items }.with(settings).encode(out);
+        let annex = (has_state && self.has_all_ephemerals).then_some(Annex::AllEphemerals);
+        Step { at: now, server: id, items }.with(settings).annexed(annex).encode(out);
     }
 
     /// Adds the znodes, and the log up to `upto`.
@@ -314,6 +318,9 @@ impl Observer {
         let later = state.history.entries().rev().take_while(|entry| entry.zxid > upto).count();
         let skipped = state.history.entries().len() - later - length;
         let before = skipped.checked_sub(1).and_then(|index| state.history.entries().nth(index));
+        let tree;
+        (tree, self.has_all_ephemerals) = server.store().read(|store| self.filter.tree(&store.tree));
+
         self.items.push(Item::State(Box::new(ServerState {
             members: state.members.committed.members().map(|(id, member)| (id, member.kind)).collect(),
             quorum: state.members.quorum_size(),
@@ -321,7 +328,7 @@ impl Observer {
             init_limit: state.config.init_limit,
             sync_limit: state.config.sync_limit,
             applied: state.history.committed(),
-            tree: server.store().read(|store| self.filter.tree(&store.tree)),
+            tree,
             base: before.map_or(state.history.base(), |entry| entry.zxid),
             log: state
                 .history

@@ -7,6 +7,7 @@ mod clients;
 mod commands;
 mod events;
 mod json;
+mod live;
 mod login;
 mod policy;
 mod quorum;
@@ -93,6 +94,9 @@ async fn respond(routes: &Routes, request: Request) -> Response<Body> {
     let caller = Caller::of(&request, &context.cfg);
     if name == events::NAME {
         return events.respond(&query, caller).await;
+    }
+    if let Some(call) = live::Call::named(&name) {
+        return call.respond(context, &query, caller).await;
     }
     commands.run(Call { name, is_post, query, caller, body: request.into_body() }).await
 }

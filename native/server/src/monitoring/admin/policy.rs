@@ -23,6 +23,7 @@ pub enum Action {
     ListPaths,
     ShedConnections,
     Events,
+    Inspect,
     Snapshot,
     Restore,
 }
@@ -138,7 +139,7 @@ impl Attempt {
         let mut acls = tree.acls().iter().map(|(_, acl)| acl);
         match self.action {
             Action::ShedConnections => true,
-            Action::ListPaths | Action::Events => acls.all(|acl| self.may(perms::READ, acl)),
+            Action::ListPaths | Action::Events | Action::Inspect => acls.all(|acl| self.may(perms::READ, acl)),
             Action::Snapshot => acls.all(|acl| self.may(perms::READ, acl) && self.may_see_hashes(acl)),
             Action::Restore => self.may_replace(tree),
         }

@@ -24,6 +24,12 @@ pub(super) static SPACE: Queue = Queue(Mutex::const_new(()));
 /// For lists of watches and ephemerals, which may take seconds.
 pub static SLOW: Queue = Queue(Mutex::const_new(()));
 
+/// For single znodes, which somebody waits for.
+pub static TREE: Queue = Queue(Mutex::const_new(()));
+
+/// For searches in the tree and in the log.
+pub static SCAN: Queue = Queue(Mutex::const_new(()));
+
 impl Queue {
     /// Runs `job` when it is its turn.
     pub async fn run<T: Send + 'static>(

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use zebu_core::id::{ClientConnId, SessionId};
+use zebu_live::applications::{self, Client};
 
 /// The details of one connection.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +32,23 @@ pub struct Connection {
 }
 
 impl ServerContext {
+    /// These sessions, each with its latest connection to this server.
+    pub fn clients(&self, sessions: &[SessionId]) -> Vec<Client> {
+        let former = self.conns.former().into_iter().map(|(session, remote)| (session, (remote, false)));
+        let open = self.conns.all().into_iter().filter_map(|conn| Some((conn.session()?, (conn.remote, true))));
+        let latest: BTreeMap<_, _> = former.chain(open).filter(|(session, _)| sessions.contains(session)).collect();
+
+        let client = |session: &SessionId| {
+            latest.get(session).map_or((*session).into(), |(remote, is_open)| self.client(*session, *remote, *is_open))
+        };
+        sessions.iter().map(client).collect()
+    }
+
+    pub(super) fn client(&self, session: SessionId, remote: SocketAddr, is_open: bool) -> Client {
+        let address = SocketAddr::new(remote.ip().to_canonical(), remote.port()).to_string();
+        Client { session, connection: Some(applications::Connection { address, server: self.cfg.id, is_open }) }
+    }
+
     /// The number of local and of remote connections without a client certificate.
     pub fn connections_by_place(&self) -> (usize, usize) {
         let mut all = self.conns.all();

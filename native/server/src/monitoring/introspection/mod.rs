@@ -2,6 +2,7 @@
 //! its own file.
 
 pub mod background;
+mod changes;
 pub mod configuration;
 pub mod connections;
 mod disk_space;
@@ -12,6 +13,7 @@ pub mod sessions;
 pub mod statistics;
 pub mod version;
 pub mod watches;
+pub mod znodes;
 
 /// The response while no clients are served.
 pub const NOT_SERVING: &str = "This ZooKeeper instance is not currently serving requests";

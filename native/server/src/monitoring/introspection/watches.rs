@@ -1,4 +1,4 @@
-//! Data watches. As in Apache's server, watches on children are not included.
+//! Watches. As in Apache's server, the lists of all watches don't include those on children.
 
 use super::background::{STEP, in_steps};
 use crate::context::ServerContext;
@@ -6,6 +6,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use zebu_core::id::SessionId;
 use zebu_core::server::ReadStore as _;
+use zebu_core::tree::path;
+use zebu_core::wire::client::WatchType;
+use zebu_live::znodes::{WatchKind, Watcher, Watchers};
+
+/// The most watchers of a path that are listed.
+const MOST_WATCHERS: usize = 50;
+
+const KINDS: [(WatchType, WatchKind); 4] = [
+    (WatchType::Data, WatchKind::Data),
+    (WatchType::Children, WatchKind::Children),
+    (WatchType::Persistent, WatchKind::Persistent),
+    (WatchType::PersistentRecursive, WatchKind::Recursive),
+];
 
 /// The number of watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +60,30 @@ impl ServerContext {
 
         by_session.retain(|_, paths| !paths.is_empty());
         by_session
+    }
+
+    /// The watches of all kinds that a change of this path can fire.
+    pub fn watchers(&self, path: &str) -> Watchers {
+        let own = KINDS.into_iter().map(|kinds| (path, kinds));
+        let above = path::with_ancestors(path).skip(1).map(|above| (above, KINDS[3]));
+        let mut wanted: Vec<_> = own.chain(above).collect();
+        self.tree.read(|state| wanted.retain(|(path, _)| state.watches.count(path) > 0));
+
+        let mut found = Watchers::default();
+        for conn in self.conns.all() {
+            let Some(session) = conn.session() else { continue };
+            for (path, (watch, kind)) in &wanted {
+                if !self.tree.read(|state| state.watches.has(conn.id, path, *watch)) {
+                    continue;
+                }
+                found.watches += 1;
+                if found.watchers.len() < MOST_WATCHERS {
+                    let client = self.client(session, conn.remote, true);
+                    found.watchers.push(Watcher { client, kind: *kind, path: (*path).into() });
+                }
+            }
+        }
+        found
     }
 
     /// All watches, in order of path and session.

@@ -444,6 +444,11 @@ impl Connection {
     fn on_frame(&mut self, frame: Bytes, arrived: Instant) {
         let op = self.metrics.frame(&frame);
         self.expect_after(op);
+        if self.context.activity.is_on()
+            && let Some((session, op)) = self.link.session().zip(op)
+        {
+            self.context.activity.count(session, op, &frame, arrived);
+        }
         if self.context.limits.throttles() {
             self.metrics.throttled(arrived);
         }

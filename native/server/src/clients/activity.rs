@@ -1,0 +1,256 @@
+//! Counts the requests of each client and for each path, but only while somebody asks for the result.
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::borrow::Borrow;
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+use zebu_core::id::SessionId;
+use zebu_core::tree::path;
+use zebu_core::wire::client::Request;
+use zebu_core::wire::op::{CreateMode, OpCode};
+use zebu_live::applications::{Activity, Busy};
+use zebu_live::znodes::{child, sequence};
+
+/// Counting ends so long after the last question.
+const LINGER: Duration = Duration::from_secs(15);
+
+/// An answer covers between one and two of these.
+const WINDOW: Duration = Duration::from_secs(5);
+
+/// The most clients or paths that a window counts at a time.
+const MOST_COUNTED: usize = 1024;
+
+/// The most clients or paths in an answer.
+const MOST_LISTED: usize = 30;
+
+/// Longer paths count by their start.
+const LONGEST_PATH: usize = 256;
+
+/// The counts of one server.
+#[derive(Debug, Default)]
+pub struct ActivityCounter {
+    /// Whether there are `windows`. This is all that a request reads while nobody asks.
+    is_on: AtomicBool,
+    windows: Mutex<Option<Windows>>,
+}
+
+#[derive(Debug)]
+struct Windows {
+    asked_at: Instant,
+    previous: Window,
+    current: Window,
+}
+
+#[derive(Clone, Debug)]
+struct Window {
+    since: Instant,
+    all: Counts,
+    clients: Top<SessionId>,
+    paths: Top<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Counts {
+    reads: u64,
+    writes: u64,
+}
+
+/// The most frequent keys. When it is full, the rarer half is forgotten, so counts can be too low but never too high.
+#[derive(Clone, Debug)]
+struct Top<K>(HashMap<K, Counts>);
+
+impl ActivityCounter {
+    /// Whether requests are counted.
+    #[inline]
+    pub fn is_on(&self) -> bool {
+        self.is_on.load(Relaxed)
+    }
+
+    /// Counts the request in a client's frame.
+    pub fn count(&self, session: SessionId, op: OpCode, frame: &Bytes, now: Instant) {
+        let Some(counts) = Counts::of(op) else { return };
+        // The connection itself answers a request that can't be decoded.
+        let request = frame.get(8..).and_then(|body| Request::decode(op, frame.slice_ref(body)).ok());
+        let paths = match &request {
+            Some(Request::Multi { ops } | Request::MultiRead { ops }) => ops.iter().filter_map(counted_path).collect(),
+            other => Vec::from_iter(other.as_ref().and_then(counted_path)),
+        };
+
+        let mut guard = self.windows.lock();
+        guard.take_if(|windows| now > windows.asked_at + LINGER);
+        let Some(Windows { current, .. }) = &mut *guard else { return self.is_on.store(false, Relaxed) };
+        current.all.add(counts);
+        current.clients.add(&session, counts);
+        paths.iter().for_each(|path| current.paths.add(path.as_str(), counts));
+    }
+
+    /// The counts of the last seconds. The first question starts the counting.
+    pub fn report(&self, now: Instant) -> Activity {
+        let mut guard = self.windows.lock();
+        guard.take_if(|windows| now > windows.asked_at + LINGER);
+        let windows = guard.get_or_insert_with(|| Windows {
+            asked_at: now,
+            previous: Window::new(now),
+            current: Window::new(now),
+        });
+        self.is_on.store(true, Relaxed);
+
+        windows.asked_at = now;
+        if now >= windows.current.since + WINDOW {
+            windows.previous = std::mem::replace(&mut windows.current, Window::new(now));
+        }
+        let (mut both, current) = (windows.previous.clone(), windows.current.clone());
+        drop(guard);
+
+        both.all.add(current.all);
+        Activity {
+            counted_ms: u64::try_from(now.duration_since(both.since).as_millis()).unwrap_or(u64::MAX),
+            reads: both.all.reads,
+            writes: both.all.writes,
+            clients: both.clients.busiest_with(current.clients),
+            paths: both.paths.busiest_with(current.paths),
+        }
+    }
+}
+
+impl Window {
+    fn new(since: Instant) -> Window {
+        Window { since, all: Counts::default(), clients: Top(HashMap::new()), paths: Top(HashMap::new()) }
+    }
+}
+
+impl Counts {
+    /// One read or one write. `None` for requests that are neither.
+    fn of(op: OpCode) -> Option<Counts> {
+        match op {
+            OpCode::Exists
+            | OpCode::GetData
+            | OpCode::GetAcl
+            | OpCode::GetChildren
+            | OpCode::GetChildren2
+            | OpCode::MultiRead
+            | OpCode::GetEphemerals
+            | OpCode::GetAllChildrenNumber => Some(Counts { reads: 1, writes: 0 }),
+            OpCode::Create
+            | OpCode::Create2
+            | OpCode::CreateContainer
+            | OpCode::CreateTtl
+            | OpCode::Delete
+            | OpCode::SetData
+            | OpCode::SetAcl
+            | OpCode::Multi
+            | OpCode::Reconfig => Some(Counts { reads: 0, writes: 1 }),
+            _ => None,
+        }
+    }
+
+    fn add(&mut self, more: Counts) {
+        self.reads += more.reads;
+        self.writes += more.writes;
+    }
+
+    fn total(&self) -> u64 {
+        self.reads + self.writes
+    }
+}
+
+impl<K: Hash + Ord> Top<K> {
+    fn add<Q: Hash + Eq + ToOwned<Owned = K> + ?Sized>(&mut self, key: &Q, counts: Counts)
+    where
+        K: Borrow<Q>,
+    {
+        if let Some(known) = self.0.get_mut(key) {
+            return known.add(counts);
+        }
+
+        if self.0.len() >= MOST_COUNTED {
+            let mut ranked: Vec<(K, Counts)> = self.0.drain().collect();
+            ranked.select_nth_unstable_by_key(MOST_COUNTED / 2, |(_, counts)| counts.total());
+            self.0.extend(ranked.drain(MOST_COUNTED / 2..));
+        }
+        self.0.insert(key.to_owned(), counts);
+    }
+
+    fn busiest_with<T: From<K>>(mut self, other: Top<K>) -> Vec<Busy<T>> {
+        other.0.into_iter().for_each(|(key, counts)| self.0.entry(key).or_default().add(counts));
+        let mut ranked: Vec<(K, Counts)> = self.0.into_iter().collect();
+        ranked.sort_by(|(one, its), (other, others)| others.total().cmp(&its.total()).then(one.cmp(other)));
+
+        let busy = |(key, Counts { reads, writes }): (K, Counts)| Busy { of: key.into(), reads, writes };
+        ranked.into_iter().take(MOST_LISTED).map(busy).collect()
+    }
+}
+
+/// Each sequential znode has another name, so they count together.
+fn counted_path(request: &Request) -> Option<String> {
+    let (full, is_sequential) = match request {
+        Request::Create { path, flags, .. } | Request::CreateTtl { path, flags, .. } => {
+            (path, CreateMode::from_flags(*flags).is_some_and(CreateMode::is_sequential))
+        }
+        Request::Delete { path, .. }
+        | Request::Exists { path, .. }
+        | Request::GetData { path, .. }
+        | Request::SetData { path, .. }
+        | Request::GetAcl { path }
+        | Request::SetAcl { path, .. }
+        | Request::GetChildren { path, .. }
+        | Request::GetChildren2 { path, .. }
+        | Request::GetAllChildrenNumber { path } => (path, sequence(path).is_some()),
+        _ => return None,
+    };
+
+    let start = |path: &str| path[..path.floor_char_boundary(LONGEST_PATH)].to_owned();
+    Some(match path::split(full) {
+        Some((parent, _)) if is_sequential => child(&start(parent), "*"),
+        _ => start(full),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::BytesMut;
+
+    fn send(counter: &ActivityCounter, session: i64, request: &Request, now: Instant) {
+        let mut frame = BytesMut::from(&[0; 8][..]);
+        request.encode(&mut frame);
+        if counter.is_on() {
+            counter.count(SessionId(session), request.op(), &frame.freeze(), now);
+        }
+    }
+
+    fn read(path: &str) -> Request {
+        Request::GetData { path: path.into(), watch: false }
+    }
+
+    #[test]
+    fn the_busiest_are_found_among_many_in_bounded_memory() {
+        let (counter, now) = (ActivityCounter::default(), Instant::now());
+        counter.report(now);
+        for n in 0..20_000 {
+            send(&counter, 100 + n, &read(&format!("/rare/{n}")), now);
+            if n % 10 == 0 {
+                send(&counter, 1, &Request::Delete { path: format!("/queue/item-{n:010}"), version: -1 }, now);
+            }
+        }
+
+        let activity = counter.report(now + WINDOW);
+        assert_eq!((activity.counted_ms, activity.reads, activity.writes), (5000, 20_000, 2000));
+        assert_eq!(activity.clients[0], Busy { of: SessionId(1).into(), reads: 0, writes: 2000 });
+        assert_eq!(activity.paths[0], Busy { of: "/queue/*".into(), reads: 0, writes: 2000 });
+        assert!(counter.windows.lock().as_ref().unwrap().previous.paths.0.len() <= MOST_COUNTED);
+    }
+
+    #[test]
+    fn nothing_is_counted_while_nobody_asks() {
+        let (counter, now) = (ActivityCounter::default(), Instant::now());
+        send(&counter, 1, &read("/a"), now);
+        assert_eq!(counter.report(now), Activity::default());
+
+        send(&counter, 1, &read("/a"), now + 2 * LINGER);
+        assert!(!counter.is_on() && counter.windows.lock().is_none());
+    }
+}

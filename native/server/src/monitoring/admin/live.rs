@@ -1,0 +1,208 @@
+//! The commands for the lab's Live view, besides `events`. They have its access rules, and heed the ACL of each znode.
+
+use super::login::Caller;
+use super::policy::{Action, Attempt};
+use super::response::{failure, success};
+use crate::context::ServerContext;
+use crate::monitoring::introspection::NOT_SERVING;
+use crate::monitoring::introspection::background::{QUICK, SCAN, TREE};
+use crate::monitoring::introspection::znodes::Extent;
+use crate::support::clock::wall_millis;
+use axum::body::Body;
+use axum::http::{Response, StatusCode};
+use std::collections::HashMap;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Instant;
+use zebu_core::id::SessionId;
+use zebu_core::tree::path;
+use zebu_live::applications::{Activity, Clients};
+use zebu_live::incidents::Journal;
+
+/// The most children in one answer, and the most bytes of their data.
+const MOST_CHILDREN: usize = 200;
+const MOST_CHILD_BYTES: usize = 4096;
+
+/// The longest text of a search, in bytes.
+const LONGEST_TEXT: usize = 1024;
+
+/// A command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    Activity,
+    Incidents,
+    SessionClients,
+    Znode,
+    ZnodeChanges,
+    ZnodeSearch,
+    ZnodeWatchers,
+}
+
+const NAMES: [(&str, Command); 7] = [
+    ("activity", Command::Activity),
+    ("incidents", Command::Incidents),
+    ("session_clients", Command::SessionClients),
+    ("znode", Command::Znode),
+    ("znode_changes", Command::ZnodeChanges),
+    ("znode_search", Command::ZnodeSearch),
+    ("znode_watchers", Command::ZnodeWatchers),
+];
+
+/// Why a command has no result.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error("invalid parameter {0}: expected {1}")]
+    Parameter(&'static str, &'static str),
+    #[error("Not authorized: the ACL of this znode doesn't let you read it")]
+    Acl,
+    #[error("the command is disabled by admin.snapshot.enabled=false")]
+    Disabled,
+    #[error("{NOT_SERVING}")]
+    NotServing,
+    #[error(transparent)]
+    File(#[from] crate::support::files::FileError),
+}
+
+impl Failure {
+    fn status(&self) -> StatusCode {
+        match self {
+            Failure::Parameter(..) => StatusCode::BAD_REQUEST,
+            Failure::Acl => StatusCode::FORBIDDEN,
+            Failure::Disabled | Failure::NotServing => StatusCode::SERVICE_UNAVAILABLE,
+            Failure::File(_) => StatusCode::INTERNAL_SERVER_ERROR,
+        }
+    }
+}
+
+/// A request for one of the commands.
+pub struct Call {
+    name: &'static str,
+    command: Command,
+}
+
+impl Call {
+    /// `None` if no command has this name.
+    pub fn named(name: &str) -> Option<Call> {
+        NAMES.into_iter().find(|(known, _)| *known == name).map(|(name, command)| Call { name, command })
+    }
+
+    /// Runs it.
+    pub async fn respond(
+        self,
+        context: &Arc<ServerContext>,
+        query: &HashMap<String, String>,
+        caller: Caller,
+    ) -> Response<Body> {
+        let attempt = Attempt { context: context.clone(), caller, command: self.name, action: Action::Inspect };
+        if let Err(refusal) = attempt.check() {
+            return refusal.response(self.name);
+        }
+
+        let result = self.run(context, Parameters(query), attempt.caller).await;
+        result.unwrap_or_else(|why| failure(self.name, why.status(), &why.to_string()))
+    }
+
+    async fn run(
+        &self,
+        context: &Arc<ServerContext>,
+        query: Parameters<'_>,
+        caller: Caller,
+    ) -> Result<Response<Body>, Failure> {
+        if !context.cfg.admin.as_ref().is_some_and(|admin| admin.snapshots) {
+            return Err(Failure::Disabled);
+        }
+        // Without a leader, the tree may be outdated.
+        if context.serving().is_none() && !matches!(self.command, Command::Incidents | Command::SessionClients) {
+            return Err(Failure::NotServing);
+        }
+
+        let (name, ids, path) = (self.name, caller.ids, query.path()?);
+        Ok(match self.command {
+            Command::Activity => QUICK.run(context, move |context| success(name, &activity(context))).await,
+            Command::Incidents => {
+                let since_ms = query.number("load_since_ms", 0)?;
+                QUICK.run(context, move |context| success(name, &journal(context, since_ms))).await
+            }
+            Command::SessionClients => {
+                let sessions = query.sessions()?;
+                QUICK.run(context, move |context| success(name, &Clients { clients: context.clients(&sessions) })).await
+            }
+            Command::Znode => {
+                let extent = query.extent()?;
+                TREE.run(context, move |context| success(name, &context.listing(&path, extent, &ids))).await
+            }
+            Command::ZnodeSearch => {
+                let text = query.text()?;
+                SCAN.run(context, move |context| success(name, &context.search(&path, &text, &ids))).await
+            }
+            Command::ZnodeChanges | Command::ZnodeWatchers if !context.may_read(&path, &ids) => {
+                return Err(Failure::Acl);
+            }
+            Command::ZnodeChanges => success(name, &SCAN.run(context, move |context| context.history(&path)).await?),
+            Command::ZnodeWatchers => TREE.run(context, move |context| success(name, &context.watchers(&path))).await,
+        })
+    }
+}
+
+fn activity(context: &ServerContext) -> Activity {
+    let mut activity = context.activity.report(Instant::now());
+    let sessions: Vec<SessionId> = activity.clients.iter().map(|busy| busy.of.session).collect();
+    for (busy, client) in activity.clients.iter_mut().zip(context.clients(&sessions)) {
+        busy.of = client;
+    }
+    activity
+}
+
+fn journal(context: &ServerContext, load_since_ms: i64) -> Journal {
+    let log = context.incidents.lock();
+    let Journal { witness, entries, load, terms } = log.journal();
+    let mut journal =
+        Journal { witness: *witness, entries: entries.clone(), load: load.since(load_since_ms), terms: terms.clone() };
+    drop(log);
+
+    // The reader compares its clock with this one.
+    let (stepped_ms, now_ms) = (journal.witness.to_ms, wall_millis());
+    journal.witness.to_ms = now_ms;
+    if let Some((_, to_ms)) = journal.terms.last_mut().filter(|(_, to_ms)| *to_ms == stepped_ms) {
+        *to_ms = now_ms;
+    }
+    journal
+}
+
+struct Parameters<'a>(&'a HashMap<String, String>);
+
+impl Parameters<'_> {
+    fn path(&self) -> Result<String, Failure> {
+        let path = self.0.get("path").map_or(path::ROOT, String::as_str);
+        path::validate(path).map(|()| path.into()).map_err(|_| Failure::Parameter("path", "a path such as /app/locks"))
+    }
+
+    fn number<T: FromStr>(&self, name: &'static str, default: T) -> Result<T, Failure> {
+        self.0
+            .get(name)
+            .map_or(Ok(default), |text| text.parse().map_err(|_| Failure::Parameter(name, "a whole number")))
+    }
+
+    fn extent(&self) -> Result<Extent, Failure> {
+        let children = self.number("children", 0)?;
+        let data_bytes = self.number("data_bytes", if children == 0 { usize::MAX } else { 0 })?;
+        if children > MOST_CHILDREN {
+            return Err(Failure::Parameter("children", "a number from 0 to 200"));
+        }
+        if children > 0 && data_bytes > MOST_CHILD_BYTES {
+            return Err(Failure::Parameter("data_bytes", "a number from 0 to 4096, because children are listed"));
+        }
+        Ok(Extent { from: self.number("from", 0)?, children, data_bytes })
+    }
+
+    fn text(&self) -> Result<String, Failure> {
+        let text = self.0.get("text").filter(|text| (1..=LONGEST_TEXT).contains(&text.len()));
+        text.cloned().ok_or(Failure::Parameter("text", "from 1 to 1024 bytes"))
+    }
+
+    fn sessions(&self) -> Result<Vec<SessionId>, Failure> {
+        let ids = self.0.get("sessions").into_iter().flat_map(|list| list.split(','));
+        let parsed: Result<_, _> = ids.map(|id| id.parse().map(SessionId)).collect();
+        parsed.map_err(|_| Failure::Parameter("sessions", "decimal session ids, separated by commas"))
+    }
+}

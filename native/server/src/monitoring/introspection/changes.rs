@@ -1,0 +1,134 @@
+//! The recent changes of a path. They are read from the transaction log, so they cost nothing until somebody asks.
+
+use crate::context::ServerContext;
+use crate::store::log::source;
+use crate::support::files::{self, FileError, ReadAhead};
+use std::collections::VecDeque;
+use std::path::Path;
+use zebu_core::id::{SessionId, Zxid};
+use zebu_core::server::ReadStore as _;
+use zebu_core::tree::path;
+use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_live::znodes::{Change, ChangeKind, History};
+
+/// The most changes of the znode itself, and the most of its children.
+const MOST_CHANGES: usize = 8;
+
+/// No older file is begun after so many bytes.
+const MOST_BYTES: usize = 32 << 20;
+
+/// The changes in some files.
+#[derive(Default)]
+struct Scan {
+    /// Oldest first.
+    own: VecDeque<Change>,
+    of_children: VecDeque<Change>,
+    since_ms: Option<i64>,
+    /// The first and the last transaction.
+    span: Option<(Zxid, Zxid)>,
+    bytes: usize,
+}
+
+impl ServerContext {
+    /// The newest changes of a path and of its list of children.
+    ///
+    /// # Errors
+    /// A log file can't be read.
+    pub fn history(&self, path: &str) -> Result<History, FileError> {
+        let (applied, stat) = self.tree.read(|state| (state.tree.applied(), state.tree.stat(path)));
+        let mut logs = files::logs(&self.cfg.data_log_dir.join("version-2"))?;
+
+        let mut all = Scan::default();
+        while all.own.len() < MOST_CHANGES && all.bytes < MOST_BYTES {
+            let Some((_, file)) = logs.pop() else { break };
+            let older = Scan::of(&file, path, applied)?;
+            if older.is_apart_from(&all) {
+                all.prepend(Scan { since_ms: None, ..older });
+                break;
+            }
+            all.prepend(older);
+        }
+
+        // The last change of the data matters most, however old it is.
+        let last = stat.map(|stat| stat.mzxid).filter(|zxid| all.own.iter().all(|change| change.zxid > *zxid));
+        if let Some((_, file)) = last.and_then(|zxid| logs.iter().rfind(|(first, _)| *first <= zxid)) {
+            all.prepend(Scan { since_ms: None, of_children: VecDeque::new(), ..Scan::of(file, path, applied)? });
+        }
+        Ok(all.into_history())
+    }
+}
+
+impl Scan {
+    fn of(file: &Path, path: &str, upto: Zxid) -> Result<Scan, FileError> {
+        let (mut scan, mut records) = (Scan::default(), source::scan(file, ReadAhead::Off)?);
+        while let Some(record) = records.next_record()?.filter(|record| record.zxid <= upto) {
+            scan.bytes = record.end;
+            scan.span.get_or_insert((record.zxid, record.zxid)).1 = record.zxid;
+            // A server can't have applied a transaction that it can't decode.
+            let Ok(txn) = Txn::decode(record.entry) else { continue };
+            scan.since_ms.get_or_insert(txn.header.time_ms);
+            scan.add(&txn.header, &txn.body, path);
+        }
+        Ok(scan)
+    }
+
+    fn add(&mut self, header: &TxnHeader, body: &TxnBody, wanted: &str) {
+        match body {
+            TxnBody::Create { path, .. } | TxnBody::CreateContainer { path, .. } | TxnBody::CreateTtl { path, .. } => {
+                self.add_one(header, ChangeKind::Created, path, wanted);
+            }
+            TxnBody::Delete { path, .. } => self.add_one(header, ChangeKind::Deleted, path, wanted),
+            TxnBody::SetData { path, .. } if path == wanted => self.add_one(header, ChangeKind::DataSet, path, wanted),
+            TxnBody::SetAcl { path, .. } if path == wanted => self.add_one(header, ChangeKind::AclSet, path, wanted),
+            TxnBody::CloseSession { paths } => {
+                paths.iter().flatten().for_each(|path| self.add_one(header, ChangeKind::SessionEnded, path, wanted));
+            }
+            TxnBody::Multi { txns } => txns.iter().for_each(|body| self.add(header, body, wanted)),
+            TxnBody::SetData { .. }
+            | TxnBody::SetAcl { .. }
+            | TxnBody::Check { .. }
+            | TxnBody::CreateSession { .. }
+            | TxnBody::Error { .. } => {}
+        }
+    }
+
+    fn add_one(&mut self, header: &TxnHeader, kind: ChangeKind, changed: &str, wanted: &str) {
+        let (list, child) = match path::split(changed) {
+            _ if changed == wanted => (&mut self.own, None),
+            Some((parent, name)) if parent == wanted => (&mut self.of_children, Some(name.to_owned())),
+            _ => return,
+        };
+
+        let client = Some(header.session).filter(|session| *session != SessionId(0)).map(Into::into);
+        list.push_back(Change { zxid: header.zxid, at_ms: header.time_ms, kind, child, client });
+        if list.len() > MOST_CHANGES {
+            list.pop_front();
+        }
+    }
+
+    /// A server that has copied a snapshot from its leader lacks the transactions in it.
+    fn is_apart_from(&self, later: &Scan) -> bool {
+        let ends = self.span.zip(later.span);
+        ends.is_some_and(|((_, last), (next, _))| next.counter() > 1 && next.0 != last.0 + 1)
+    }
+
+    fn prepend(&mut self, older: Scan) {
+        for (list, older) in [(&mut self.own, older.own), (&mut self.of_children, older.of_children)] {
+            let room = MOST_CHANGES - list.len();
+            older.into_iter().rev().take(room).for_each(|change| list.push_front(change));
+        }
+        self.since_ms = older.since_ms.or(self.since_ms);
+        self.span = older.span.or(self.span);
+        self.bytes += older.bytes;
+    }
+
+    fn into_history(self) -> History {
+        let full = [&self.own, &self.of_children].into_iter().filter(|list| list.len() == MOST_CHANGES);
+        let since_ms = full.filter_map(|list| Some(list.front()?.at_ms)).chain(self.since_ms).max();
+
+        let mut changes: Vec<Change> = self.own.into_iter().chain(self.of_children).collect();
+        changes.sort_by_key(|change| change.zxid);
+        changes.reverse();
+        History { changes, since_ms }
+    }
+}

@@ -1,0 +1,93 @@
+//! Single znodes, their children, and a search for paths. Each shows only what its reader's identities permit.
+
+use crate::context::ServerContext;
+use crate::stream::Filter;
+use std::time::{Duration, Instant};
+use zebu_core::server::ReadStore as _;
+use zebu_core::tree::{Node, NodeKind, Tree, path};
+use zebu_core::wire::record::{Id, perms};
+use zebu_live::znodes::{Data, Found, Listing, Znode, child, page};
+
+/// The longest time of a search.
+const SEARCH_TIME: Duration = Duration::from_secs(3);
+
+/// What a listing is to have.
+#[derive(Clone, Copy, Debug)]
+pub struct Extent {
+    /// The position of the first child, and the most children.
+    pub from: usize,
+    pub children: usize,
+    /// The most bytes of each znode's data.
+    pub data_bytes: usize,
+}
+
+impl ServerContext {
+    /// A znode with some of its children.
+    pub fn listing(&self, path: &str, extent: Extent, ids: &[Id]) -> Listing {
+        let found = self.tree.read(|state| {
+            let node = state.tree.get(path)?;
+            let names = state.tree.permits(node, perms::READ, ids).then(|| node.children_now());
+            Some((describe(&state.tree, path, node, extent.data_bytes, ids), names))
+        });
+        let Some((znode, names)) = found else { return Listing::default() };
+
+        // There may be a million names, so they are ordered without the lock.
+        let names = names.filter(|_| extent.children > 0);
+        let paths = names.iter().flat_map(|names| page(names.iter(), extent.from, extent.children));
+        let paths: Vec<String> = paths.map(|name| child(path, name)).collect();
+
+        let children = self.tree.read(|state| {
+            let nodes = paths.iter().filter_map(|path| Some((path, state.tree.get(path)?)));
+            nodes.map(|(path, node)| describe(&state.tree, path, node, extent.data_bytes, ids)).collect()
+        });
+        Listing { znode: Some(znode), children }
+    }
+
+    /// The paths below `top` that have `text`. The lock is held for one block of names at a time.
+    pub fn search(&self, top: &str, text: &str, ids: &[Id]) -> Found {
+        let (mut found, begun) = (Found { is_complete: true, ..Found::default() }, Instant::now());
+        let mut parents = std::collections::VecDeque::from([top.to_owned()]);
+
+        while let Some(parent) = parents.pop_front() {
+            let readable = |tree: &Tree, node: &Node| tree.permits(node, perms::READ, ids).then(|| node.children_now());
+            let Some(names) = self.tree.read(|state| Some(readable(&state.tree, state.tree.get(&parent)?))) else {
+                continue;
+            };
+            found.is_complete &= names.is_some();
+
+            for block in names.iter().flat_map(|names| (0..).map_while(|number| names.block(number))) {
+                if begun.elapsed() > SEARCH_TIME {
+                    return Found { is_complete: false, ..found };
+                }
+                let paths: Vec<String> = block.map(|name| child(&parent, name)).collect();
+                paths.iter().for_each(|path| found.look_at(path, text));
+
+                let has_children =
+                    |tree: &Tree, path: &str| tree.get(path).is_some_and(|node| !node.children().is_empty());
+                self.tree
+                    .read(|state| parents.extend(paths.into_iter().filter(|path| has_children(&state.tree, path))));
+            }
+        }
+        found
+    }
+
+    /// Whether a reader may read a path. For a znode that is gone, its nearest ancestor decides.
+    pub fn may_read(&self, path: &str, ids: &[Id]) -> bool {
+        self.tree.read(|state| {
+            let nearest = path::with_ancestors(path).find_map(|path| state.tree.get(path));
+            nearest.is_some_and(|node| state.tree.permits(node, perms::READ, ids))
+        })
+    }
+}
+
+fn describe(tree: &Tree, path: &str, node: &Node, data_bytes: usize, ids: &[Id]) -> Znode {
+    let may = |permissions| tree.permits(node, permissions, ids);
+    Znode {
+        path: path.into(),
+        stat: node.stat(),
+        is_container: node.kind() == NodeKind::Container,
+        ttl_ms: if let NodeKind::Ttl(ttl_ms) = node.kind() { Some(ttl_ms) } else { None },
+        acl: tree.acl_of(node).filter(|_| may(perms::READ | perms::ADMIN)).map(|acl| Filter::without_hashes(acl)),
+        data: may(perms::READ).then(|| Data::start_of(node.data_slice().unwrap_or_default(), data_bytes)),
+    }
+}
