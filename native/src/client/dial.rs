@@ -14,6 +14,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest accepted response to a four-letter word.
 const WORD_RESPONSE_MAX: u64 = 1 << 20;
 
+/// The same for the words that list all connections, ephemeral znodes or watches.
+const LONG_RESPONSE_MAX: u64 = 64 << 20;
+
+const REFUSED: &str = "connection refused; is the server running?";
+
 /// A TCP connection with or without TLS.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -38,12 +43,17 @@ pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stre
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
-                last = ConnectError::Unreachable("connection refused; is the server running?".into());
+                last = ConnectError::Unreachable(REFUSED.into());
             }
             Err(error) => last = ConnectError::Broken(error.to_string()),
         }
     }
     Err(last)
+}
+
+/// Whether the machine has answered that nothing listens on the port.
+pub fn is_refusal(error: &ConnectError) -> bool {
+    matches!(error, ConnectError::Unreachable(why) if why == REFUSED)
 }
 
 /// Classifies a connection error. A failed TLS handshake would fail again.
@@ -73,12 +83,31 @@ pub async fn probe(host: HostPort, tls: Option<ClientTls>) -> (HostPort, bool) {
 /// # Errors
 /// The server can't be reached, or the connection breaks before a response.
 pub async fn four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
+    ask_word(host, tls, word, WORD_RESPONSE_MAX).await
+}
+
+/// Like [`four_letter_word`], for a long list that is of no use unless it is whole.
+///
+/// # Errors
+/// Also if the response is too long.
+pub async fn long_four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
+    let response = ask_word(host, tls, word, LONG_RESPONSE_MAX).await?;
+    if response.len() as u64 >= LONG_RESPONSE_MAX {
+        return Err(ConnectError::Broken(format!(
+            "the response to {word} is longer than {} MiB",
+            LONG_RESPONSE_MAX >> 20
+        )));
+    }
+    Ok(response)
+}
+
+async fn ask_word(host: HostPort, tls: Option<ClientTls>, word: &str, most: u64) -> Result<String, ConnectError> {
     let mut stream = dial(host, tls).await?;
     let mut response = Vec::new();
     let ask = async {
         stream.write_all(word.as_bytes()).await?;
         stream.flush().await?;
-        stream.take(WORD_RESPONSE_MAX).read_to_end(&mut response).await
+        stream.take(most).read_to_end(&mut response).await
     };
     match ask.await {
         // Some servers close the connection without the end that TCP or TLS expects.

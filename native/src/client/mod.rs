@@ -6,15 +6,18 @@
 //! let (zxid, response) = client.request(Request::GetData { path: "/a".into(), watch: true }).await?;
 //! ```
 
+pub mod admin;
 pub mod auth_file;
 mod dial;
 mod handle;
 pub mod http;
+pub mod identity;
 mod run;
+pub mod server_status;
 mod status;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use dial::{Stream, dial, four_letter_word};
+pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
 pub use handle::{Events, Handle, start};
 pub use status::{Incoming, Options};

@@ -26,6 +26,14 @@ pub struct Options {
     pub tls: Option<ClientTls>,
 }
 
+impl Options {
+    /// For a session at exactly this server, without credentials.
+    pub fn to(address: &HostPort, tls: Option<ClientTls>) -> Options {
+        let to = ConnectString { hosts: vec![address.clone()], chroot: Default::default() };
+        Options { to, timeout: Duration::from_secs(10), read_only: false, credentials: Vec::new(), sasl: None, tls }
+    }
+}
+
 /// The current state of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {

@@ -7,7 +7,7 @@ use crate::lab::collector::Collector;
 use crate::lab::data_folder;
 use crate::lab::files::LabFiles;
 use crate::lab::routes::{self, Live};
-use crate::lab::source::Source;
+use crate::lab::servers::{Access, Servers};
 use crate::output::{say, say_error};
 use axum::http::HeaderValue;
 use std::error::Error;
@@ -29,7 +29,8 @@ pub struct Args {
     /// Open a file that was saved in the lab or written by `zebu sim`.
     #[arg(group = "source")]
     file: Option<PathBuf>,
-    /// Watch running servers. Give the AdminServer address of each one; the port defaults to 8080.
+    /// Watch running servers, of Zebu or of Apache. Give AdminServer or client addresses; the port defaults to 8080. One
+    /// is enough if the other members use the same port.
     #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
     servers: Vec<HostPort>,
     /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat the option for
@@ -53,8 +54,8 @@ pub struct Args {
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// File with the credentials for the AdminServers, for example digest:user:password. The user needs all permissions
-    /// on the root znode.
+    /// File with the credentials for the servers, for example digest:user:password. For the event stream, the user needs
+    /// all permissions on the root znode.
     #[arg(long, value_name = "FILE", conflicts_with = "auth")]
     auth_file: Option<PathBuf>,
     /// The credentials themselves. Other users of this machine can see them, so prefer --auth-file.
@@ -115,7 +116,7 @@ async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
     } else if !args.data.is_empty() {
         Live::File(read_data(&args)?.into())
     } else if !args.recording.is_empty() {
-        Live::File(read_recordings(&args)?.into())
+        read_recordings(&args)?
     } else if !args.servers.is_empty() {
         watch(args)?
     } else {
@@ -138,27 +139,15 @@ fn access_key(args: &Args) -> Result<Option<String>, String> {
     Ok(Some(format!("{:032x}", u128::from_be_bytes(bytes))))
 }
 
-fn watch(mut args: Args) -> Result<Live, Box<dyn Error>> {
+fn watch(args: Args) -> Result<Live, Box<dyn Error>> {
     let authorization = match &args.auth_file {
         Some(file) => auth_file::read(file)?,
         None => HeaderValue::from_str(&args.auth.replacen(':', " ", 1))?,
     };
 
-    let (collector, tls) = (Collector::start(), args.access.tls()?);
-    args.servers.sort();
-    args.servers.dedup();
-    for address in args.servers {
-        let source = Source {
-            address,
-            command_url: args.command_url.clone(),
-            authorization: authorization.clone(),
-            tls: tls.clone(),
-            filter: args.filter.clone(),
-            is_in_demo: false,
-        };
-        tokio::spawn(source.follow(collector.clone()));
-    }
-    Ok(Live::Servers { capture: collector.capture(), orders: None })
+    let (command_url, tls, filter) = (args.command_url, args.access.tls()?, args.filter);
+    let access = Access { command_url, authorization, tls, filter, is_in_demo: false };
+    Ok(Live::of(Servers::watch(args.servers, access, Collector::start()), None))
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
@@ -201,17 +190,14 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 }
 
 #[cfg(feature = "recording")]
-fn read_recordings(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+fn read_recordings(args: &Args) -> Result<Live, Box<dyn Error>> {
     let at = args.at.map(|at| zebu_core::time::Instant(at.as_microsecond().max(0).unsigned_abs()));
-    let capture = crate::lab::recordings::capture(&args.recording, &args.filter, at)?;
-    for (subject, problem) in &capture.warnings {
-        say_error!("{subject}: {problem}");
-    }
-    Ok(capture.read(0, stream::Source::Files))
+    let recordings = crate::lab::recordings::Recordings::open(&args.recording, &args.filter, at)?;
+    Ok(Live::Recordings(recordings.into()))
 }
 
 #[cfg(not(feature = "recording"))]
-fn read_recordings(_: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
+fn read_recordings(_: &Args) -> Result<Live, Box<dyn Error>> {
     Err("this program was built without the feature `recording`; use a default build".into())
 }
 

@@ -1,6 +1,6 @@
 //! `zebu probe`: a health check that finds the server by its configuration.
 
-use super::status::server::{Role, ServerStatus, StatusError};
+use crate::client::server_status::{Role, ServerStatus, StatusError};
 use crate::output::say_error;
 use std::io;
 use std::path::PathBuf;

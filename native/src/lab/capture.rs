@@ -1,7 +1,7 @@
 //! The latest steps of an ensemble in their common order. Older steps are replaced by the state that they led to.
 
 use std::collections::{BTreeMap, VecDeque};
-use zebu_core::stream::{self, Decoder, ExtendedStep, Header, Mirror, Record, Source};
+use zebu_core::stream::{self, Annex, Decoder, ExtendedStep, Header, Mirror, Record, Source};
 use zebu_core::time::Instant;
 
 /// The limits of a capture. The lab can hold twice as much.
@@ -22,6 +22,8 @@ pub struct Capture {
     pub open_at: Option<Instant>,
     /// The current problems, by their subject.
     pub warnings: BTreeMap<String, String>,
+    /// What follows its header.
+    pub annex: Option<Annex>,
 }
 
 impl Capture {
@@ -37,17 +39,13 @@ impl Capture {
             first,
             open_at: None,
             warnings: BTreeMap::new(),
+            annex: None,
         }
     }
 
     /// The position after the last step.
     pub fn end(&self) -> u64 {
         self.first + self.steps.len() as u64
-    }
-
-    /// Whether steps were dropped.
-    pub fn is_shortened(&self) -> bool {
-        self.before.is_some()
     }
 
     /// Adds the next step. Returns the share of the capture that it takes.
@@ -75,7 +73,7 @@ impl Capture {
         let warnings = self.warnings.iter().map(|(subject, problem)| format!("{subject}: {problem}")).collect();
         let mut out = stream::begin();
         Header { source, is_continued, next: self.end(), began_ms: self.began_ms, open_at: self.open_at, warnings }
-            .encode(&mut out);
+            .encode_with(self.annex.as_ref(), &mut out);
         if let Some(before) = self.before.as_ref().filter(|_| !is_continued) {
             before.as_extended_steps().for_each(|step| step.encode(&mut out));
         }
@@ -92,7 +90,7 @@ pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = ExtendedStep> {
     std::iter::from_fn(move || {
         loop {
             match decoder.next_record().ok()? {
-                Some((Record::Step(step), _)) => return Some(step.with(decoder.take_settings())),
+                Some((Record::Step(step), _)) => return Some(decoder.extend(step)),
                 Some(_) => {}
                 None => decoder.push(pieces.next()?),
             }
@@ -140,7 +138,7 @@ mod tests {
             capture.push(&step);
             assert!(capture.steps.len() <= MAX_STEPS && capture.bytes <= MAX_BYTES);
         }
-        assert!(capture.is_shortened());
+        assert!(capture.before.is_some());
         assert_eq!(capture.bytes, capture.steps.iter().map(|step| step.len()).sum::<usize>());
         let newest = capture.read(start + 49_999, Source::Demo);
         let times: Vec<_> = steps_in(&newest[stream::begin().len()..]).map(|step| step.at).collect();

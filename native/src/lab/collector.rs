@@ -3,11 +3,9 @@
 use super::capture::Capture;
 use super::merge::Merger;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use zebu_core::client::HostPort;
 use zebu_core::id::ServerId;
 use zebu_core::stream::{ExtendedStep, Item, Step};
 use zebu_core::time::Instant;
@@ -25,7 +23,6 @@ pub struct Collector {
     clock: Clock,
     began: Instant,
     merger: Arc<Mutex<Merger>>,
-    addresses: Arc<Mutex<BTreeMap<ServerId, HostPort>>>,
     capture: watch::Sender<Capture>,
 }
 
@@ -35,8 +32,7 @@ impl Collector {
         let clock = Clock::new();
         let now = clock.now();
         let capture = watch::Sender::new(Capture::new(now.wall_ms));
-        let collector =
-            Collector { clock, began: now.mono, merger: Arc::default(), addresses: Arc::default(), capture };
+        let collector = Collector { clock, began: now.mono, merger: Arc::default(), capture };
         tokio::spawn(collector.clone().run());
         collector
     }
@@ -66,11 +62,6 @@ impl Collector {
     pub(super) fn add(&self, step: ExtendedStep) {
         let at = self.in_capture(step.at);
         self.merger.lock().push(step.moved_to(at));
-    }
-
-    /// The first address that has reported steps of this server.
-    pub(super) fn first_address(&self, server: ServerId, address: &HostPort) -> HostPort {
-        self.addresses.lock().entry(server).or_insert_with(|| address.clone()).clone()
     }
 
     /// Adds something that happens now.

@@ -40,7 +40,10 @@ impl Merger {
                 _ => {}
             }
         }
-        lane.reported_upto = (goes_on && !lane.is_summarising).then_some(step.at);
+        // A sample says nothing about the stream.
+        if !step.items.is_empty() {
+            lane.reported_upto = (goes_on && !lane.is_summarising).then_some(step.at);
+        }
         lane.steps.push_back(step);
     }
 

@@ -1,4 +1,4 @@
-//! The web server of the lab: its files, and the events of real servers for its live mode.
+//! The web server of the lab: its files, and what its live mode shows of real servers.
 
 pub mod capture;
 pub mod collector;
@@ -7,7 +7,8 @@ pub mod files;
 #[cfg(feature = "tools")]
 pub mod link;
 mod merge;
+pub mod questions;
 #[cfg(feature = "recording")]
 pub mod recordings;
 pub mod routes;
-pub mod source;
+pub mod servers;

@@ -2,13 +2,18 @@
 
 use super::capture::Capture;
 use super::files::{self, LabFiles};
+use super::questions::Questions;
+#[cfg(feature = "recording")]
+use super::recordings::Recordings;
+use super::servers::Servers;
 use axum::Router;
-use axum::extract::{ConnectInfo, Request, State};
+use axum::extract::{ConnectInfo, Query, Request, State};
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
 use axum::serve::ListenerExt as _;
 use bytes::Bytes;
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use subtle::ConstantTimeEq as _;
@@ -27,14 +32,24 @@ const MAX_COMMAND: usize = 4096;
 pub type Order = (Command, oneshot::Sender<Result<(), String>>);
 
 /// What the live mode shows.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub enum Live {
     /// Nothing.
     Off,
     /// A file, or what was made from files.
     File(Bytes),
+    /// Recordings, of which the page can ask for any part.
+    #[cfg(feature = "recording")]
+    Recordings(std::sync::Arc<Recordings>),
     /// Running servers. Those of the demo take commands.
-    Servers { capture: watch::Receiver<Capture>, orders: Option<mpsc::Sender<Order>> },
+    Servers { capture: watch::Receiver<Capture>, questions: Questions, orders: Option<mpsc::Sender<Order>> },
+}
+
+impl Live {
+    /// Running servers.
+    pub fn of(servers: Servers, orders: Option<mpsc::Sender<Order>>) -> Live {
+        Live::Servers { capture: servers.collector().capture(), questions: Questions::new(servers), orders }
+    }
 }
 
 /// Serves the lab forever. With a `key`, the live mode answers only requests that have it.
@@ -61,14 +76,25 @@ async fn respond(
 }
 
 async fn answer(live: Live, is_local: bool, request: Request) -> Result<Bytes, (StatusCode, String)> {
+    let Query(query) = Query::<HashMap<String, String>>::try_from_uri(request.uri()).unwrap_or_default();
+    let not_found = || (StatusCode::NOT_FOUND, "not found".into());
     match (request.method(), request.uri().path(), live) {
         (&Method::GET, "/live/events", Live::File(bytes)) => Ok(bytes),
-        (&Method::GET, "/live/events", Live::Servers { mut capture, orders }) => {
-            let from = request.uri().query().and_then(|query| query.strip_prefix("from=")?.parse().ok()).unwrap_or(0);
+        #[cfg(feature = "recording")]
+        (&Method::GET, "/live/events", Live::Recordings(recordings)) => {
+            let part = recordings.part(query.get("at").and_then(|ms| ms.parse().ok())).await;
+            part.map_err(|why| (StatusCode::CONFLICT, why))
+        }
+        (&Method::GET, "/live/events", Live::Servers { mut capture, orders, .. }) => {
+            let from = query.get("from").and_then(|from| from.parse().ok()).unwrap_or(0);
             // After the timeout, the response has only the header.
             drop(tokio::time::timeout(POLL, capture.wait_for(|capture| capture.end() != from)).await);
             let source = if is_local && orders.is_some() { Source::Demo } else { Source::Servers };
             Ok(capture.borrow().read(from, source).into())
+        }
+        (&Method::GET, path, Live::Servers { questions, .. }) => {
+            let answer = questions.answer(path.trim_start_matches("/live/"), &query).await;
+            answer.map_err(|invalid| (StatusCode::BAD_REQUEST, invalid.to_string()))?.ok_or_else(not_found)
         }
         (&Method::POST, "/live/command", Live::Servers { orders: Some(orders), .. }) if is_local => {
             let invalid = |why: String| (StatusCode::BAD_REQUEST, format!("invalid command: {why}"));
@@ -85,7 +111,7 @@ async fn answer(live: Live, is_local: bool, request: Request) -> Result<Bytes, (
             StatusCode::FORBIDDEN,
             "the lab can control only the servers of `zebu demo`, and only from the machine that runs them".into(),
         )),
-        _ => Err((StatusCode::NOT_FOUND, "not found".into())),
+        _ => Err(not_found()),
     }
 }
 
@@ -118,6 +144,8 @@ fn check_key(headers: &HeaderMap, key: Option<&str>) -> Result<(), &'static str>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lab::collector::Collector;
+    use crate::lab::servers::Access;
 
     #[test]
     fn only_the_lab_itself_is_served() {
@@ -142,7 +170,7 @@ mod tests {
     #[tokio::test]
     async fn other_machines_cannot_give_commands() {
         let (orders, mut given) = mpsc::channel(1);
-        let live = Live::Servers { capture: watch::channel(Capture::new(0)).1, orders: Some(orders) };
+        let live = Live::of(Servers::watch(Vec::new(), Access::of_demo(), Collector::start()), Some(orders));
         let request = Request::post("/live/command").body("\"heal-all\"".into()).unwrap();
         assert_eq!(answer(live, false, request).await.unwrap_err().0, StatusCode::FORBIDDEN);
         assert!(given.try_recv().is_err());

@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::processes::Processes;
 use super::template;
-use crate::cmd::status::server::{Role, ServerStatus};
+use crate::client::server_status::{Role, ServerStatus};
 use bytes::{Bytes, BytesMut};
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};

@@ -18,9 +18,8 @@ use tokio::sync::mpsc;
 use crate::lab::collector::Collector;
 use crate::lab::files::LabFiles;
 use crate::lab::routes::{self, Live, Order};
-use crate::lab::source::Source;
+use crate::lab::servers::{Access, Servers};
 use crate::output::say_error;
-use axum::http::HeaderValue;
 use children::Children;
 use controls::Controls;
 pub use plan::explain_port;
@@ -28,7 +27,6 @@ use plan::{FirstPorts, Plan, PortRange};
 use watch::{Change, Leader};
 use zebu_server::platform::signals::{Stop, StopSignals};
 use zebu_server::platform::user::KILL_COMMAND;
-use zebu_server::stream::Filter;
 
 /// How long the servers may take to stop before they are killed.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
@@ -106,9 +104,9 @@ async fn start(args: Args) -> Result<Demo, String> {
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
     let signals = StopSignals::with_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
 
-    let collector = collect_events(&plan);
+    let collector = Collector::start();
     let (sender, orders) = mpsc::channel(16);
-    let live = Live::Servers { capture: collector.capture(), orders: Some(sender) };
+    let live = Live::of(watch_servers(&plan, collector.clone()), Some(sender));
     tokio::spawn(async move {
         if let Err(error) = routes::serve(listener, files, live, None).await {
             say_error!("the web server of the lab failed: {error}");
@@ -127,31 +125,19 @@ async fn start(args: Args) -> Result<Demo, String> {
 }
 
 /// Starts to read the event streams of the servers, before they run.
-fn collect_events(plan: &Plan) -> Collector {
-    let collector = Collector::start();
+fn watch_servers(plan: &Plan, collector: Collector) -> Servers {
+    let mut addresses = Vec::new();
     for server in &plan.servers {
         match server.free_admin_address() {
-            Ok(address) => {
-                let (command_url, authorization) = ("/commands".into(), HeaderValue::from_static("ip"));
-                let source = Source {
-                    address,
-                    command_url,
-                    authorization,
-                    tls: None,
-                    filter: Filter::default(),
-                    is_in_demo: true,
-                };
-                tokio::spawn(source.follow(collector.clone()));
-            }
+            Ok(address) => addresses.push(address),
             Err(why) => {
-                collector.set_warning(
-                    &format!("Server {} can't be shown because its AdminServer port is unavailable", server.id),
-                    Some(&why),
-                );
+                let subject =
+                    format!("Server {} can't be shown because its AdminServer port is unavailable", server.id);
+                collector.set_warning(&subject, Some(&why));
             }
         }
     }
-    collector
+    Servers::watch(addresses, Access::of_demo(), collector)
 }
 
 /// What to try while the demo runs.

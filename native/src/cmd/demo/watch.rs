@@ -8,7 +8,7 @@ use zebu_core::client::HostPort;
 use zebu_core::id::Epoch;
 
 use super::plan::Plan;
-use crate::cmd::status::server::{Role, ServerStatus};
+use crate::client::server_status::{Role, ServerStatus};
 
 /// The user waits for the first leader, so ask more often before there is one.
 const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(100);

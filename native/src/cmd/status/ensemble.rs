@@ -1,6 +1,6 @@
 //! The status of several servers together, as a table and as JSON.
 
-use super::server::{Role, ServerStatus, StatusError};
+use crate::client::server_status::{Role, ServerStatus, StatusError};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 use zebu_core::client::HostPort;
@@ -43,9 +43,7 @@ impl EnsembleStatus {
     /// How many transactions the server has yet to apply. Unknown without a leader, and between two epochs.
     fn lag(&self, status: &ServerStatus) -> Option<u32> {
         let (_, leader) = *self.leaders().first()?;
-        let same_epoch = leader.zxid.epoch() == status.zxid.epoch();
-        // The servers are not asked at the same instant, so a follower can seem to be ahead.
-        same_epoch.then(|| leader.zxid.counter().saturating_sub(status.zxid.counter()))
+        status.lag(leader.zxid)
     }
 
     /// One object for all servers.
@@ -127,8 +125,8 @@ impl EnsembleStatus {
 
 #[cfg(test)]
 mod tests {
-    use super::super::server::Latency;
     use super::*;
+    use crate::client::server_status::Latency;
     use zebu_core::id::Zxid;
 
     fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {

@@ -1,17 +1,19 @@
 //! `zebu status`: the servers of an ensemble at a glance. Works with Apache's servers too.
 
+mod can_stop;
 mod ensemble;
-pub mod server;
 
+use crate::client::server_status::{ServerStatus, StatusError};
 use crate::cmd::cli::access::TlsAccess;
 use crate::output::say_error;
+use can_stop::{CanStop, Inquiry, Target};
 use ensemble::EnsembleStatus;
-use server::{ServerStatus, StatusError};
 use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use zebu_core::client::{ConnectString, HostPort};
+use zebu_live::stopping::Answer;
 use zebu_server::platform::user;
 
 /// Show the role and state of each server of an ensemble.
@@ -31,6 +33,11 @@ pub struct Args {
     /// Exit with 0 if all servers answer, even without a quorum. For liveness probes.
     #[arg(long)]
     alive: bool,
+    /// Tell whether the ensemble keeps its quorum if this server stops now: an id, or one of the addresses (default: the
+    /// first). For rolling restarts.
+    #[arg(long, value_name = "SERVER", num_args = 0..=1, require_equals = true, default_missing_value = "",
+          conflicts_with = "alive")]
+    can_stop: Option<Target>,
     /// How long to wait for a server, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
@@ -46,7 +53,11 @@ Columns:
   CONNECTIONS   client connections of this server
   AVG/MAX MS    average and maximum response time since the server started, in milliseconds
 
-The exit code is 0 if all servers serve clients and agree on the leader, otherwise 1.";
+The exit code is 0 if all servers serve clients and agree on the leader, otherwise 1.
+With --can-stop it is 0 for yes, 1 for no, and 3 if the answer is unknown.";
+
+/// The exit code if `--can-stop` has no answer. 2 is for mistakes in the command.
+const UNKNOWN: u8 = 3;
 
 /// Clears a terminal.
 const CLEAR: &str = "\x1b[H\x1b[2J";
@@ -54,8 +65,9 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 /// Runs it.
 pub fn run(args: Args) -> ExitCode {
     match execute(&args) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
+        Ok(Answer::Yes) => ExitCode::SUCCESS,
+        Ok(Answer::No) => ExitCode::FAILURE,
+        Ok(Answer::Unknown) => ExitCode::from(UNKNOWN),
         Err(why) => {
             say_error!("zebu status: {why}");
             ExitCode::from(2)
@@ -63,16 +75,17 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-/// Prints the status, once or repeatedly. Returns whether the ensemble is healthy.
-fn execute(args: &Args) -> Result<bool, String> {
+/// Prints the status, once or repeatedly. Returns the answer that the exit code gives.
+fn execute(args: &Args) -> Result<Answer, String> {
     let tls = args.access.tls()?;
+    let inquiry = Inquiry { tls: tls.clone(), limit: Duration::from_millis(args.timeout) };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;
     runtime.block_on(async {
         loop {
             let asked: Vec<(HostPort, JoinHandle<Result<ServerStatus, StatusError>>)> = (args.servers.hosts.iter())
                 .map(|host| {
-                    let ask = ServerStatus::ask(host.clone(), tls.clone(), Duration::from_millis(args.timeout));
+                    let ask = ServerStatus::ask(host.clone(), tls.clone(), inquiry.limit);
                     (host.clone(), tokio::spawn(ask))
                 })
                 .collect();
@@ -81,24 +94,40 @@ fn execute(args: &Args) -> Result<bool, String> {
                 servers.push((host, status.await.map_err(|error| error.to_string())?));
             }
             let status = EnsembleStatus { servers };
-            let is_open = print(&status, args).map_err(|error| format!("can't write the status: {error}"))?;
+            let can_stop = match &args.can_stop {
+                Some(target) => Some(inquiry.can_stop(target, &status).await?),
+                None => None,
+            };
+
+            let is_open =
+                print(&status, can_stop.as_ref(), args).map_err(|error| format!("can't write the status: {error}"))?;
             match args.watch {
                 Some(seconds) if is_open => tokio::time::sleep(Duration::from_secs(seconds)).await,
-                _ if args.alive => return Ok(status.is_alive()),
-                _ => return Ok(status.is_healthy()),
+                _ => return Ok(answer(&status, can_stop, args)),
             }
         }
     })
 }
 
+fn answer(status: &EnsembleStatus, can_stop: Option<CanStop>, args: &Args) -> Answer {
+    let is_well = if args.alive { status.is_alive() } else { status.is_healthy() };
+    can_stop.map_or(if is_well { Answer::Yes } else { Answer::No }, |can_stop| can_stop.verdict.answer())
+}
+
 /// Returns false if the reader has closed the pipe.
-fn print(status: &EnsembleStatus, args: &Args) -> io::Result<bool> {
+fn print(status: &EnsembleStatus, can_stop: Option<&CanStop>, args: &Args) -> io::Result<bool> {
+    let (mut json, mut table) = (status.json(), status.text());
+    if let Some(can_stop) = can_stop {
+        json["canStop"] = can_stop.json();
+        table.push_str(&format!("{can_stop}\n"));
+    }
+
     let mut out = io::stdout().lock();
     let text = match (args.json, args.watch) {
-        (true, _) => format!("{}\n", status.json()),
-        (false, None) => status.text(),
-        (false, Some(_)) if user::enable_ansi(&out) => format!("{CLEAR}{}", status.text()),
-        (false, Some(_)) => format!("{}\n", status.text()),
+        (true, _) => format!("{json}\n"),
+        (false, None) => table,
+        (false, Some(_)) if user::enable_ansi(&out) => format!("{CLEAR}{table}"),
+        (false, Some(_)) => format!("{table}\n"),
     };
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),

@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use crate::client::four_letter_word;
+use super::four_letter_word;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -67,12 +67,30 @@ impl ServerStatus {
     /// # Errors
     /// There is no valid answer in time.
     pub async fn ask(host: HostPort, tls: Option<ClientTls>, limit: Duration) -> Result<ServerStatus, StatusError> {
-        let mut status = ServerStatus::ask_briefly(host.clone(), tls.clone(), limit).await?;
-        // Many servers only allow `srvr`, so a failure of `mntr` is no error.
-        let mntr =
-            timeout(limit, four_letter_word(host, tls, "mntr")).await.ok().and_then(Result::ok).unwrap_or_default();
-        status.sessions = mntr.lines().find_map(|line| line.strip_prefix("zk_global_sessions")?.trim().parse().ok());
-        Ok(status)
+        let status = ServerStatus::ask_briefly(host.clone(), tls.clone(), limit).await?;
+        Ok(ServerStatus { sessions: ServerStatus::ask_sessions(host, tls, limit).await, ..status })
+    }
+
+    /// The number of sessions. Many servers only allow `srvr`, so a failure of `mntr` is no error.
+    pub async fn ask_sessions(host: HostPort, tls: Option<ClientTls>, limit: Duration) -> Option<u64> {
+        let mntr = timeout(limit, four_letter_word(host, tls, "mntr")).await.ok()?.ok()?;
+        mntr.lines().find_map(|line| line.strip_prefix("zk_global_sessions")?.trim().parse().ok())
+    }
+
+    /// How many transactions it has yet to apply. Unknown between two epochs.
+    pub fn lag(&self, leader: Zxid) -> Option<u32> {
+        // The servers are not asked at the same instant, so a follower can seem to be ahead.
+        (leader.epoch() == self.zxid.epoch()).then(|| leader.counter().saturating_sub(self.zxid.counter()))
+    }
+
+    /// Whether a server at `zxid` lacks transactions of its leader. The start of an epoch is no transaction.
+    pub fn lacks(zxid: Zxid, leader: Zxid) -> bool {
+        zxid < leader && leader.counter() > 0
+    }
+
+    /// A version without its date. The text goes to a terminal.
+    pub(super) fn short_version(text: &str) -> String {
+        text.chars().take_while(|letter| *letter != ',').filter(char::is_ascii_graphic).take(60).collect()
     }
 
     /// Asks a server, but not for the number of sessions.
@@ -109,16 +127,8 @@ impl FromStr for ServerStatus {
 
 fn fields(text: &str) -> Option<ServerStatus> {
     let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    let role = match field("Mode:")? {
-        "leader" => Role::Leader,
-        "follower" => Role::Follower,
-        "observer" => Role::Observer,
-        "standalone" => Role::Standalone,
-        "read-only" => Role::ReadOnly,
-        _ => return None,
-    };
+    let role = field("Mode:")?.parse().ok()?;
     let mut latency = field("Latency min/avg/max:")?.split('/');
-    let version = field("Zookeeper version:")?.split(',').next()?;
     Some(ServerStatus {
         role,
         zxid: Zxid(i64::from_str_radix(field("Zxid:")?.strip_prefix("0x")?, 16).ok()?),
@@ -130,9 +140,24 @@ fn fields(text: &str) -> Option<ServerStatus> {
             max: latency.next()?.parse().ok()?,
         },
         znodes: field("Node count:")?.parse().ok()?,
-        // The text goes to a terminal.
-        version: version.chars().filter(char::is_ascii_graphic).take(60).collect(),
+        version: ServerStatus::short_version(field("Zookeeper version:")?),
     })
+}
+
+impl Role {
+    /// Whether it orders the writes.
+    pub fn leads(self) -> bool {
+        matches!(self, Role::Leader | Role::Standalone)
+    }
+}
+
+impl FromStr for Role {
+    type Err = StatusError;
+
+    fn from_str(text: &str) -> Result<Role, StatusError> {
+        let all = [Role::Leader, Role::Follower, Role::Observer, Role::Standalone, Role::ReadOnly];
+        all.into_iter().find(|role| role.to_string() == text).ok_or(StatusError::Unexpected)
+    }
 }
 
 impl fmt::Display for Role {

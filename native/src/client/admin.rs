@@ -1,0 +1,133 @@
+//! The commands of an AdminServer that answer with JSON. Works with Apache's servers too.
+
+use super::server_status::{Latency, ServerStatus, StatusError};
+use super::{dial, http};
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderValue, Request, StatusCode, header};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use std::time::Duration;
+use zebu_core::client::{ConnectError, HostPort};
+use zebu_core::id::Zxid;
+use zebu_server::tls::ClientTls;
+
+/// The longest answer, bytes.
+const MAX_ANSWER: usize = 64 << 20;
+
+/// An AdminServer, and how to ask it.
+#[derive(Clone, Debug)]
+pub struct Admin {
+    pub address: HostPort,
+    /// Its `admin.commandURL`.
+    pub command_url: String,
+    /// The header `Authorization`.
+    pub authorization: Option<HeaderValue>,
+    pub tls: Option<ClientTls>,
+}
+
+/// Why a command has no result.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum AdminError {
+    #[error("{0}")]
+    Connect(ConnectError),
+    #[error("no answer in time")]
+    Timeout,
+    #[error("the answer is not that of an AdminServer")]
+    Unexpected,
+    #[error("the server doesn't have this command")]
+    UnknownCommand,
+    #[error("the server has no quorum")]
+    NotServing,
+    #[error("access denied")]
+    Denied,
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl Admin {
+    /// Runs a command, which may have a query.
+    ///
+    /// # Errors
+    /// There is no valid answer in time.
+    pub async fn ask<T: DeserializeOwned>(&self, command: &str, limit: Duration) -> Result<T, AdminError> {
+        #[derive(Deserialize)]
+        struct Outcome {
+            error: Option<String>,
+        }
+        let (status, body) =
+            tokio::time::timeout(limit, self.get(command)).await.map_err(|_| AdminError::Timeout)??;
+
+        // Apache's older commands report errors with the status 200.
+        match (status, serde_json::from_slice(&body).ok().and_then(|outcome: Outcome| outcome.error)) {
+            (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => Err(AdminError::Denied),
+            (_, Some(error)) if error.starts_with("Unknown command") => Err(AdminError::UnknownCommand),
+            (_, Some(error)) if error.contains("not currently serving") => Err(AdminError::NotServing),
+            (_, Some(error)) => Err(AdminError::Refused(error)),
+            (StatusCode::NOT_FOUND, None) => Err(AdminError::UnknownCommand),
+            (_, None) => serde_json::from_slice(&body).map_err(|_| AdminError::Unexpected),
+        }
+    }
+
+    async fn get(&self, command: &str) -> Result<(StatusCode, bytes::Bytes), AdminError> {
+        let mut request = Request::get(format!("{}/{command}", self.command_url.trim_end_matches('/')))
+            .header(header::HOST, self.address.to_string())
+            .header(header::CONNECTION, "close");
+        if let Some(authorization) = &self.authorization {
+            request = request.header(header::AUTHORIZATION, authorization);
+        }
+        let request = request.body(Body::empty()).map_err(|error| AdminError::Refused(error.to_string()))?;
+
+        let stream = dial(self.address.clone(), self.tls.clone()).await.map_err(AdminError::Connect)?;
+        let response = http::send(stream, request).await.map_err(|_| AdminError::Unexpected)?;
+        let status = response.status();
+        let body = to_bytes(response.into_body(), MAX_ANSWER).await;
+        Ok((status, body.map_err(|error| AdminError::Refused(format!("can't read the answer: {error}")))?))
+    }
+
+    /// What `srvr` tells on the client port.
+    ///
+    /// # Errors
+    /// There is no valid answer in time.
+    pub async fn status(&self, limit: Duration) -> Result<ServerStatus, StatusError> {
+        let answer: Stats = self.ask("server_stats", limit).await.map_err(|error| match error {
+            AdminError::Connect(error) => StatusError::Connect(error),
+            AdminError::Timeout => StatusError::Timeout,
+            AdminError::NotServing => StatusError::NotServing,
+            _ => StatusError::Unexpected,
+        })?;
+
+        let stats = answer.server_stats;
+        Ok(ServerStatus {
+            role: stats.server_state.parse()?,
+            zxid: stats.last_processed_zxid,
+            connections: stats.num_alive_client_connections,
+            sessions: None,
+            latency: Latency { min: stats.min_latency, average: stats.avg_latency, max: stats.max_latency },
+            znodes: answer.node_count,
+            version: ServerStatus::short_version(&answer.version),
+        })
+    }
+
+    /// The number of sessions in the ensemble, if the server tells it.
+    pub async fn sessions(&self, limit: Duration) -> Option<u64> {
+        let monitor: serde_json::Value = self.ask("monitor", limit).await.ok()?;
+        monitor["global_sessions"].as_u64()
+    }
+}
+
+#[derive(Deserialize)]
+struct Stats {
+    version: String,
+    node_count: u64,
+    server_stats: ServerStats,
+}
+
+#[derive(Deserialize)]
+struct ServerStats {
+    server_state: String,
+    last_processed_zxid: Zxid,
+    num_alive_client_connections: u64,
+    min_latency: u64,
+    avg_latency: f64,
+    max_latency: u64,
+}

@@ -1,0 +1,215 @@
+//! Finds out which member of which ensemble answers at an address, and where the other members may be.
+
+use super::admin::{Admin, AdminError};
+use super::server_status::{ServerStatus, StatusError};
+use super::{Options, four_letter_word, start};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::timeout;
+use zebu_core::client::HostPort;
+use zebu_core::config::{Ensemble, Member, MemberKind};
+use zebu_core::id::{ServerId, SessionId};
+use zebu_core::tree::path;
+use zebu_core::wire::client::{Request, Response};
+use zebu_server::tls::ClientTls;
+
+/// Who a server is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Identity {
+    pub id: ServerId,
+    /// The members of its ensemble, if it tells them.
+    pub members: Option<Ensemble>,
+    /// Its client port, if it was asked at another one.
+    pub client_port: Option<u16>,
+}
+
+/// Why a client port doesn't tell who it is.
+#[derive(Debug, thiserror::Error)]
+pub enum IdentityError {
+    #[error("{0}")]
+    Status(StatusError),
+    #[error("can't find out its server id; add conf to the server's 4lw.commands.whitelist")]
+    Hidden,
+}
+
+impl Identity {
+    /// Asks a client port. If `conf` is disabled, this opens a session for a moment.
+    ///
+    /// # Errors
+    /// The server doesn't serve clients, or tells nothing.
+    pub async fn at_client_port(
+        address: &HostPort,
+        options: Options,
+        limit: Duration,
+    ) -> Result<Identity, IdentityError> {
+        match ServerStatus::ask_briefly(address.clone(), options.tls.clone(), limit).await {
+            Ok(_) | Err(StatusError::NotAllowed) => {}
+            Err(error) => return Err(IdentityError::Status(error)),
+        }
+
+        match Identity::by_conf(address, options.tls.clone(), limit).await {
+            Some(identity) => Ok(identity),
+            None => Identity::by_session(address, options, limit).await.ok_or(IdentityError::Hidden),
+        }
+    }
+
+    /// Asks a client port with `conf` only.
+    pub async fn by_conf(address: &HostPort, tls: Option<ClientTls>, limit: Duration) -> Option<Identity> {
+        let conf = timeout(limit, four_letter_word(address.clone(), tls, "conf")).await.ok()?.ok()?;
+        Identity::of_conf(&conf, address)
+    }
+
+    fn of_conf(conf: &str, address: &HostPort) -> Option<Identity> {
+        let id = ServerId(conf.lines().find_map(|line| line.strip_prefix("serverId=")?.trim().parse().ok())?);
+        let members = match conf.split_once("membership:") {
+            Some((_, lines)) => Ensemble::parse(lines).ok(),
+            None => Some(alone(id, address)),
+        };
+        Some(Identity { id, members, client_port: None })
+    }
+
+    async fn by_session(address: &HostPort, options: Options, limit: Duration) -> Option<Identity> {
+        let (client, _events) = start(options);
+        let answer = timeout(limit, client.request(Request::GetData { path: path::CONFIG.into(), watch: false })).await;
+        let session = client.status().session;
+        client.close(limit).await;
+
+        let (_, Response::Data(config, _)) = answer.ok()?.ok()? else { return None };
+        Identity::of_session(session?, str::from_utf8(&config.unwrap_or_default()).ok()?, address)
+    }
+
+    /// The first byte of a session id is the last byte of its server's id.
+    fn of_session(session: SessionId, config: &str, address: &HostPort) -> Option<Identity> {
+        let byte = i64::from(session.0.to_be_bytes()[0]);
+        if config.trim().is_empty() {
+            return Some(Identity {
+                id: ServerId(byte),
+                members: Some(alone(ServerId(byte), address)),
+                client_port: None,
+            });
+        }
+
+        let members = Ensemble::parse(config).ok()?;
+        let ids: Vec<ServerId> = members.members().map(|(id, _)| id).filter(|id| id.0 & 0xff == byte).collect();
+        let [id] = ids[..] else { return None };
+        Some(Identity { id, members: Some(members), client_port: None })
+    }
+
+    /// Asks an AdminServer. These commands need no login.
+    ///
+    /// # Errors
+    /// The server doesn't serve clients, or is no AdminServer.
+    pub async fn at_admin_port(admin: &Admin, limit: Duration) -> Result<Identity, AdminError> {
+        #[derive(Deserialize)]
+        struct Configuration {
+            server_id: ServerId,
+            client_port: i32,
+        }
+        let Configuration { server_id: id, client_port } = admin.ask("configuration", limit).await?;
+
+        // Versions before 3.6 have neither command.
+        let view: Value = admin.ask("voting_view", limit).await.unwrap_or_default();
+        let file: Value = admin.ask("initial_configuration", limit).await.unwrap_or_default();
+        let members = match view["current_config"].as_object() {
+            Some(voters) if voters.is_empty() => Some(alone(id, &admin.address)),
+            Some(voters) => members_of(voters, file["initial_configuration"].as_str().unwrap_or_default()),
+            None => None,
+        };
+        Ok(Identity { id, members, client_port: client_port.try_into().ok().filter(|port| *port > 0) })
+    }
+}
+
+/// The current voters, with the observers, groups and weights of the configuration file.
+fn members_of(voters: &serde_json::Map<String, Value>, file: &str) -> Option<Ensemble> {
+    let mut lines = Vec::new();
+    for (id, voter) in voters {
+        let field = |camel: &str, snake: &str| voter.get(camel).or(voter.get(snake));
+        let quorum = field("serverAddresses", "server_addresses")?[0].as_str()?;
+        let (_, election) = field("electionAddresses", "election_addresses")?[0].as_str()?.rsplit_once(':')?;
+        let client =
+            field("clientAddress", "client_address").and_then(Value::as_str).filter(|client| !client.is_empty());
+        let client = client.map(|client| format!(";{}", without_lookup(client))).unwrap_or_default();
+        lines.push(format!("server.{id}={}:{election}{client}", without_lookup(quorum)));
+    }
+
+    let is_wanted =
+        |line: &&str| match line.split_once('=').and_then(|(key, value)| Some((key.trim().split_once('.')?, value))) {
+            Some((("server", id), value)) => value.contains(":observer") && !voters.contains_key(id),
+            Some((("group" | "weight", _), _)) => true,
+            _ => false,
+        };
+    lines.extend(file.lines().filter(is_wanted).map(String::from));
+    Ensemble::parse(&lines.join("\n")).ok()
+}
+
+/// Java writes an address as `name/10.0.0.1:2888`, or without the name.
+fn without_lookup(address: &str) -> String {
+    match (address.split_once('/'), address.rsplit_once(':')) {
+        (Some(("", rest)), _) => rest.into(),
+        (Some((name, _)), Some((_, port))) => format!("{name}:{port}"),
+        _ => address.into(),
+    }
+}
+
+/// The ensemble of a standalone server. Its ports for other servers are not used.
+fn alone(id: ServerId, address: &HostPort) -> Ensemble {
+    let quorum = HostPort { port: 2888, ..address.clone() };
+    Ensemble::new(BTreeMap::from([(id, Member::new(MemberKind::Participant, format!("{quorum}:3888")))]))
+}
+
+/// The host that the other servers use for a member.
+pub fn host(member: &Member) -> Option<String> {
+    let (quorum, _) = member.address.rsplit_once(':')?;
+    // Each server may have this for itself in its own file.
+    quorum.parse::<HostPort>().ok().map(|quorum| quorum.host).filter(|host| !is_wildcard(host))
+}
+
+/// The address for clients that a member's line has.
+pub fn client_address(member: &Member, has_tls: bool) -> Option<HostPort> {
+    let address: HostPort = member.client.as_ref()?.split(';').nth(usize::from(has_tls))?.parse().ok()?;
+    if is_wildcard(&address.host) { Some(HostPort { host: host(member)?, ..address }) } else { Some(address) }
+}
+
+fn is_wildcard(host: &str) -> bool {
+    host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_unspecified())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LINES: &str =
+        "server.11=zk1:2888:3888:participant;0.0.0.0:2181\nserver.278=[::1]:2888:3888:observer\nversion=0";
+
+    fn address() -> HostPort {
+        "zk:2181".parse().unwrap()
+    }
+
+    #[test]
+    fn conf_and_a_session_tell_the_same() {
+        let conf = Identity::of_conf(&format!("clientPort=2181\nserverId=278\nmembership: \n{LINES}"), &address());
+        assert_eq!(conf.as_ref().map(|identity| identity.id), Some(ServerId(278)));
+        assert_eq!(Identity::of_session(SessionId(22 << 56 | 5), LINES, &address()), conf);
+        assert_eq!(Identity::of_conf("conf is not executed because it is not in the whitelist.", &address()), None);
+    }
+
+    #[test]
+    fn a_wildcard_stands_for_the_members_host() {
+        let members = Ensemble::parse(LINES).unwrap();
+        let places: Vec<_> =
+            members.members().map(|(_, member)| (host(member), client_address(member, false))).collect();
+        assert_eq!(places, [(Some("zk1".into()), "zk1:2181".parse().ok()), (Some("::1".into()), None)]);
+    }
+
+    #[test]
+    fn the_voting_view_gets_observers_and_weights_from_the_file() {
+        let voter = |host: &str| serde_json::json!({ "serverAddresses": [format!("{host}:2888")], "electionAddresses": [":3888"] });
+        let view = serde_json::json!({ "1": voter("zk1/10.0.0.1"), "2": voter("/10.0.0.2") });
+        let file = "server.1=old:1:2\nserver.3=zk3:2888:3888:observer\r\ngroup.1=1:2\nweight.1=2\ntickTime=2000";
+
+        let expected = "server.1=zk1:2888:3888\nserver.2=10.0.0.2:2888:3888\nserver.3=zk3:2888:3888:observer\ngroup.1=1:2\nweight.1=2";
+        assert_eq!(members_of(view.as_object().unwrap(), file), Ensemble::parse(expected).ok());
+    }
+}

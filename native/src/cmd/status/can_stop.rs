@@ -1,0 +1,222 @@
+//! `zebu status --can-stop`: whether the ensemble keeps its quorum without one of its servers.
+
+use super::ensemble::EnsembleStatus;
+use crate::client::identity::{self, Identity};
+use crate::client::server_status::{Role, ServerStatus, StatusError};
+use crate::client::{Options, is_refusal};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+use zebu_core::client::HostPort;
+use zebu_core::config::Ensemble;
+use zebu_core::id::{ServerId, Zxid};
+use zebu_live::stopping::{Health, Verdict};
+use zebu_server::tls::ClientTls;
+
+/// The time between two questions to a follower that is behind.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// The server to stop, as the user has named it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// The first one of the list.
+    First,
+    Id(ServerId),
+    Address(HostPort),
+}
+
+/// The answer.
+pub struct CanStop {
+    server: String,
+    pub verdict: Verdict,
+}
+
+/// The servers that are asked.
+pub struct Inquiry {
+    pub tls: Option<ClientTls>,
+    pub limit: Duration,
+}
+
+type Found = BTreeMap<ServerId, (HostPort, Result<ServerStatus, StatusError>)>;
+
+impl std::str::FromStr for Target {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Target, String> {
+        match (text.trim(), text.trim().parse()) {
+            ("", _) => Ok(Target::First),
+            (_, Ok(id)) => Ok(Target::Id(ServerId(id))),
+            (address, Err(_)) => address.parse().map(Target::Address).map_err(|error| format!("{error}")),
+        }
+    }
+}
+
+impl Inquiry {
+    /// Finds the members, also those that are not listed, and judges.
+    ///
+    /// # Errors
+    /// The target is no member, or the servers belong to different ensembles.
+    pub async fn can_stop(&self, target: &Target, listed: &EnsembleStatus) -> Result<CanStop, String> {
+        let name = match (target, listed.servers.first()) {
+            (Target::Id(id), _) => format!("server {id}"),
+            (Target::Address(address), _) | (Target::First, Some((address, _))) => address.to_string(),
+            (Target::First, None) => return Err("no server is listed".into()),
+        };
+        let (mut found, members) = self.identify(listed).await?;
+        let Some(members) = members else { return Ok(CanStop { server: name, verdict: Verdict::NoMembers }) };
+
+        place_by_configuration(&mut found, &members, listed, self.tls.is_some());
+        self.find_unlisted(&mut found, &members, listed).await;
+        place_the_rest(&mut found, &members, listed);
+
+        let id = match target {
+            Target::Id(id) if members.member(*id).is_none() => {
+                return Err(format!("{name} is no member of this ensemble"));
+            }
+            Target::Id(id) => *id,
+            Target::First | Target::Address(_) => {
+                let mut matches = found.iter().filter(|(_, (address, _))| address.to_string() == name);
+                *matches.next().ok_or(format!("can't tell which member {name} is; give its id, as in --can-stop=2"))?.0
+            }
+        };
+
+        let healths = self.healths(&found).await;
+        let verdict = Verdict::of(id, Some(&members), &|id| healths.get(&id).copied().unwrap_or(Health::Unknown));
+        let place = found.get(&id).map(|(address, _)| format!(" ({address})")).unwrap_or_default();
+        Ok(CanStop { server: format!("server {id}{place}"), verdict })
+    }
+
+    async fn identity(&self, address: &HostPort) -> Option<Identity> {
+        // The table already says why a server doesn't answer.
+        Identity::at_client_port(address, Options::to(address, self.tls.clone()), self.limit).await.ok()
+    }
+
+    async fn identify(&self, listed: &EnsembleStatus) -> Result<(Found, Option<Ensemble>), String> {
+        let (mut found, mut newest) = (Found::new(), None::<Ensemble>);
+        for (address, status) in
+            listed.servers.iter().filter(|(_, status)| matches!(status, Ok(_) | Err(StatusError::NotAllowed)))
+        {
+            let Some(Identity { id, members, .. }) = self.identity(address).await else { continue };
+            if let Some((other, _)) = found.insert(id, (address.clone(), status.clone())) {
+                return Err(format!(
+                    "{other} and {address} both have the id {id}; list each server of one ensemble once"
+                ));
+            }
+            newest = [newest, members].into_iter().flatten().max_by_key(Ensemble::version);
+        }
+        Ok((found, newest))
+    }
+
+    /// Tries the address in a member's line, and its host with the ports of the listed servers.
+    async fn find_unlisted(&self, found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) {
+        for (id, member) in members.members() {
+            let configured = identity::client_address(member, self.tls.is_some());
+            let guessed = listed
+                .servers
+                .iter()
+                .filter_map(|(known, _)| Some(HostPort { host: identity::host(member)?, port: known.port }));
+
+            for address in configured.clone().into_iter().chain(guessed) {
+                if found.contains_key(&id) || listed.servers.iter().any(|(known, _)| *known == address) {
+                    continue;
+                }
+                let status = ServerStatus::ask_briefly(address.clone(), self.tls.clone(), self.limit).await;
+                let is_it = match &status {
+                    Ok(_) => self.identity(&address).await.is_some_and(|identity| identity.id == id),
+                    Err(_) => Some(&address) == configured.as_ref(),
+                };
+                found.extend(is_it.then_some((id, (address, status))));
+            }
+        }
+    }
+
+    async fn healths(&self, found: &Found) -> BTreeMap<ServerId, Health> {
+        let leaders =
+            found.values().filter_map(|(_, status)| status.as_ref().ok().filter(|status| status.role.leads()));
+        let newest = leaders.map(|leader| leader.zxid).max();
+
+        let mut healths = BTreeMap::new();
+        for (id, (address, status)) in found {
+            let health = match status {
+                Ok(status) if status.role.leads() && Some(status.zxid) == newest => Health::Leads,
+                Ok(status) if matches!(status.role, Role::Follower | Role::Observer) => {
+                    self.follows(address, status.zxid, newest).await
+                }
+                Ok(_) => Health::Out,
+                Err(error) if is_out(error) => Health::Out,
+                Err(_) => Health::Unknown,
+            };
+            healths.insert(*id, health);
+        }
+        healths
+    }
+
+    /// A follower that is cut off from its leader keeps its role until `syncLimit`. It counts only if it keeps up.
+    async fn follows(&self, address: &HostPort, mut zxid: Zxid, leader: Option<Zxid>) -> Health {
+        let deadline = Instant::now() + self.limit;
+        while leader.is_some_and(|leader| ServerStatus::lacks(zxid, leader)) {
+            sleep(RETRY).await;
+            match ServerStatus::ask_briefly(address.clone(), self.tls.clone(), self.limit).await {
+                Ok(status) if Instant::now() < deadline => zxid = status.zxid,
+                Ok(_) | Err(_) => return Health::Out,
+            }
+        }
+        Health::Follows
+    }
+}
+
+fn is_out(error: &StatusError) -> bool {
+    matches!(error, StatusError::NotServing) || matches!(error, StatusError::Connect(error) if is_refusal(error))
+}
+
+fn unplaced<'a>(found: &Found, listed: &'a EnsembleStatus) -> Vec<&'a (HostPort, Result<ServerStatus, StatusError>)> {
+    listed.servers.iter().filter(|(address, _)| found.values().all(|(known, _)| known != address)).collect()
+}
+
+/// A server that doesn't serve can't tell its id, but the configuration may have its address, or only one such host.
+fn place_by_configuration(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus, has_tls: bool) {
+    for server in unplaced(found, listed) {
+        let has_address = members
+            .members()
+            .filter(|(_, member)| identity::client_address(member, has_tls).as_ref() == Some(&server.0));
+        let has_host = members.members().filter(|(_, member)| identity::host(member).as_ref() == Some(&server.0.host));
+        for matches in [has_address.collect::<Vec<_>>(), has_host.collect()] {
+            if let [(id, _)] = matches[..] {
+                found.entry(id).or_insert_with(|| server.clone());
+            }
+        }
+    }
+}
+
+/// If all members are listed, the servers that are left are the members that are left.
+fn place_the_rest(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) {
+    let ids: Vec<ServerId> = members.members().map(|(id, _)| id).filter(|id| !found.contains_key(id)).collect();
+    let rest = unplaced(found, listed);
+
+    // Among several, it must not matter which is which.
+    let are_alike =
+        rest.iter().all(|(_, status)| status.as_ref().is_err_and(is_out)) && ids.iter().all(|id| members.is_voter(*id));
+    if ids.len() == rest.len() && (ids.len() == 1 || are_alike) {
+        found.extend(ids.into_iter().zip(rest.into_iter().cloned()));
+    }
+}
+
+impl CanStop {
+    /// The field `canStop`.
+    pub fn json(&self) -> Value {
+        json!({ "server": self.server, "answer": self.verdict.answer().name(), "reason": self.verdict.to_string() })
+    }
+}
+
+impl fmt::Display for CanStop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)?;
+        match self.verdict {
+            Verdict::Unread(_) => f.write_str(". List the client address of each server, and allow srvr on it"),
+            Verdict::NoMembers => f.write_str(". A listed server must serve clients, and allow conf or a session"),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Finds the locks of an ensemble, and its busiest clients and paths.
+
+use super::{Questions, together};
+use crate::lab::servers::Remote;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::time::Duration;
+use tokio::time::Instant;
+use zebu_core::id::{ServerId, SessionId};
+use zebu_live::applications::{Activity, Applications, Busy, Client, Locks, Rate};
+use zebu_live::locks::{self, Contender};
+use zebu_live::unknown::{Gathered, Known, Unknown};
+
+/// The most clients or paths that are listed.
+const MOST_LISTED: usize = 10;
+
+/// The most contenders whose names are read, and the bytes of a name.
+const MOST_NAMES: usize = 40;
+const NAME_BYTES: usize = 80;
+
+/// A rate needs counts of at least this time, and takes none that are older than that one.
+const SHORTEST_COUNT: Duration = Duration::from_millis(900);
+const LONGEST_COUNT: Duration = Duration::from_secs(10);
+
+/// The packets of each session at some recent times, for servers that count nothing else.
+#[derive(Default)]
+pub(super) struct PacketCounts(Mutex<HashMap<ServerId, VecDeque<Packets>>>);
+
+type Packets = (Instant, HashMap<SessionId, u64>);
+
+/// The rates of one server.
+struct Rates {
+    clients: Vec<Rate<Client>>,
+    paths: Known<Vec<Rate<String>>>,
+}
+
+impl Questions {
+    pub(super) async fn applications(&self) -> Applications {
+        let rates = self.ask_all(|questions, remote| async move { questions.rates(&remote).await });
+        let (locks, rates) = tokio::join!(self.locks(), rates);
+
+        let below = Some(self.servers.access.filter.path.clone()).filter(|path| path != zebu_core::tree::path::ROOT);
+        let mut all =
+            Applications { below, locks, is_counting: false, clients: Gathered::default(), paths: Gathered::default() };
+        for (server, rates) in rates {
+            match rates {
+                Ok(Some(Rates { clients, paths })) => {
+                    all.clients.entries.extend(clients);
+                    match paths {
+                        Ok(_) if self.check_znodes().is_err() => {
+                            all.paths.gaps.push((server, Unknown::Filtered("--znodes".into())))
+                        }
+                        Ok(paths) => all.paths.entries.extend(paths.into_iter().filter(|rate| self.shows(&rate.of))),
+                        Err(why) => all.paths.gaps.push((server, why)),
+                    }
+                }
+                Ok(None) => all.is_counting = true,
+                Err(why) => {
+                    all.clients.gaps.push((server, why.clone()));
+                    all.paths.gaps.push((server, why));
+                }
+            }
+        }
+        all.clients.entries = busiest(all.clients.entries, |client| client.session);
+        all.paths.entries = busiest(all.paths.entries, String::clone);
+        all
+    }
+
+    async fn locks(&self) -> Known<Locks> {
+        self.check_znodes()?;
+        let mut ephemerals = Err(Unknown::NoAddress);
+        for remote in self.readable(None) {
+            ephemerals = self.reports.ephemerals(&remote).await;
+            if ephemerals.is_ok() {
+                break;
+            }
+        }
+        let ephemerals = ephemerals?;
+        let shown = ephemerals.iter().map(|(owner, path)| (*owner, path.as_str())).filter(|(_, path)| self.shows(path));
+        let mut locks = locks::listed(locks::find(shown));
+
+        let mut contenders: Vec<&mut Contender> =
+            locks.locks.iter_mut().flat_map(|lock| &mut lock.contenders).collect();
+        let sessions: Vec<SessionId> = contenders.iter().map(|contender| contender.client.session).collect();
+        let addresses = self.clients(&sessions).await;
+        contenders.iter_mut().for_each(|contender| addresses.complete(&mut contender.client));
+
+        contenders.sort_by_key(|contender| !contender.holds);
+        contenders.truncate(MOST_NAMES);
+        self.add_names(contenders).await;
+        Ok(locks)
+    }
+
+    /// A contender whose znode can't be read stays without a name.
+    async fn add_names(&self, contenders: Vec<&mut Contender>) {
+        let bytes = self.servers.access.value_limit().map_or(NAME_BYTES, |(limit, _)| limit.min(NAME_BYTES));
+        let Some(Ok(reader)) = (bytes > 0 && !contenders.is_empty()).then(|| self.reader(None)) else { return };
+
+        let paths: Vec<String> = contenders.iter().map(|contender| contender.path.clone()).collect();
+        let listings = together(paths.into_iter().map(|path| {
+            let reader = reader.clone();
+            async move { reader.listing(&path, 0, 0, bytes).await }
+        }));
+        for (contender, listing) in contenders.into_iter().zip(listings.await) {
+            let znode = listing.ok().and_then(|listing| listing.znode).filter(|znode| znode.has_whole_data());
+            let name = znode.and_then(|znode| String::from_utf8(znode.data?.0).ok());
+            contender.name = name.filter(|name| !name.is_empty() && !name.contains(char::is_control));
+        }
+    }
+
+    /// `None` if counting has only just begun.
+    async fn rates(&self, remote: &Remote) -> Known<Option<Rates>> {
+        if !remote.has_live_commands() {
+            let clients = self.packet_rates(remote).await?;
+            return Ok(clients.map(|clients| Rates { clients, paths: Err(Unknown::NeedsZebu) }));
+        }
+
+        let Activity { counted_ms, clients, paths, .. } = remote.command("activity", &[]).await?;
+        let counted = Duration::from_millis(counted_ms);
+        Ok((counted >= SHORTEST_COUNT)
+            .then(|| Rates { clients: per_second(clients, counted), paths: Ok(per_second(paths, counted)) }))
+    }
+
+    async fn packet_rates(&self, remote: &Remote) -> Known<Option<Vec<Rate<Client>>>> {
+        let (now, conns) = self.reports.connections(remote).await?;
+        let mut counts = self.packets.0.lock();
+        let counts = counts.entry(remote.id).or_default();
+        if counts.back().is_none_or(|(at, _)| *at < now) {
+            counts.push_back((now, conns.iter().map(|conn| (conn.session, conn.received)).collect()));
+        }
+        // A large server is asked rarely, so two counts stay unless nobody has asked for a long time.
+        while counts.front().is_some_and(|(at, _)| now - *at > LONGEST_COUNT * if counts.len() > 2 { 1 } else { 6 }) {
+            counts.pop_front();
+        }
+
+        let Some((then, before)) = counts.front().filter(|(then, _)| now - *then >= SHORTEST_COUNT) else {
+            return Ok(None);
+        };
+        let rates = conns.into_iter().map(|conn| {
+            // A new connection counts from zero.
+            let sent = before
+                .get(&conn.session)
+                .and_then(|before| conn.received.checked_sub(*before))
+                .unwrap_or(conn.received);
+            Rate {
+                of: conn.client(remote.id),
+                reads: 0.0,
+                writes: 0.0,
+                packets: sent as f64 / (now - *then).as_secs_f64(),
+            }
+        });
+        Ok(Some(rates.collect()))
+    }
+}
+
+fn per_second<T>(counts: Vec<Busy<T>>, counted: Duration) -> Vec<Rate<T>> {
+    let rate = |count: u64| count as f64 / counted.as_secs_f64();
+    counts
+        .into_iter()
+        .map(|busy| Rate { of: busy.of, reads: rate(busy.reads), writes: rate(busy.writes), packets: 0.0 })
+        .collect()
+}
+
+/// Adds up what several servers have counted for the same client or path.
+fn busiest<T, K: Ord>(rates: Vec<Rate<T>>, key: impl Fn(&T) -> K) -> Vec<Rate<T>> {
+    let mut sums: BTreeMap<K, Rate<T>> = BTreeMap::new();
+    for rate in rates.into_iter().filter(|rate| rate.total() > 0.0) {
+        let (reads, writes, packets) = (rate.reads, rate.writes, rate.packets);
+        let sum = sums.entry(key(&rate.of)).or_insert(Rate { of: rate.of, reads: 0.0, writes: 0.0, packets: 0.0 });
+        (sum.reads, sum.writes, sum.packets) = (sum.reads + reads, sum.writes + writes, sum.packets + packets);
+    }
+
+    let mut ranked: Vec<Rate<T>> = sums.into_values().collect();
+    ranked.sort_by(|one, other| other.total().total_cmp(&one.total()));
+    ranked.truncate(MOST_LISTED);
+    ranked
+}

@@ -1,0 +1,118 @@
+//! Reads the part of the tree that the page draws. The work doesn't depend on the size of the tree.
+
+use super::reader::Reader;
+use super::{Questions, together};
+use std::collections::{BTreeMap, BTreeSet};
+use zebu_core::id::{ServerId, SessionId};
+use zebu_core::tree::path;
+use zebu_live::locks;
+use zebu_live::unknown::{Known, Unknown};
+use zebu_live::znodes::{Data, Excerpt, Found, Listing, Znode, is_within};
+
+/// The children of the open znode that are read.
+const PAGE: usize = 24;
+
+/// So many of them are read with so many of their own children.
+const BRANCHES: usize = 8;
+const TWIGS: usize = 3;
+
+/// The bytes of each value. A znode in the picture has room for fewer.
+const PREVIEW_BYTES: usize = 164;
+
+/// What the page shows.
+pub(super) struct Wanted {
+    /// The znode whose children are shown, from this position on.
+    pub open: Option<String>,
+    pub from: usize,
+    pub search: Option<String>,
+}
+
+/// An excerpt while it is read.
+struct Reading {
+    reader: Reader,
+    data_bytes: usize,
+    znodes: BTreeMap<String, Znode>,
+    held: Vec<String>,
+}
+
+impl Questions {
+    pub(super) async fn excerpt(&self, server: Option<ServerId>, wanted: Wanted) -> Known<Excerpt> {
+        self.check_znodes()?;
+        let (access, reader) = (&self.servers.access, self.reader(server)?);
+        let data_bytes = access.value_limit().map_or(PREVIEW_BYTES, |(limit, _)| limit.min(PREVIEW_BYTES));
+        let mut reading = Reading { reader, data_bytes, znodes: BTreeMap::new(), held: Vec::new() };
+
+        let top = &access.filter.path;
+        let (open, from) =
+            wanted.open.filter(|open| self.shows(open)).map_or((top.clone(), 0), |open| (open, wanted.from));
+        let found = match &wanted.search {
+            Some(text) => Some(reading.search(top, text).await?),
+            None => None,
+        };
+        if found.is_none() {
+            reading.add_branch(&open, from).await?;
+        }
+
+        let single = found.iter().flat_map(|found| &found.paths);
+        reading.add_with_ancestors(single.chain([&open]).cloned().collect()).await?;
+
+        let Reading { reader, mut znodes, held, .. } = reading;
+        for znode in znodes.values_mut().filter(|znode| !self.shows(&znode.path)) {
+            znode.data = znode.data.as_ref().map(|_| Data::default());
+        }
+        Ok(Excerpt { server: reader.remote.id, znodes: znodes.into_values().collect(), held, found })
+    }
+}
+
+impl Reading {
+    /// A path that was typed in full comes first. It is found even if the search runs out of time.
+    async fn search(&self, top: &str, text: &str) -> Known<Found> {
+        let mut found = self.reader.search(top, text).await?;
+        let is_path = path::validate(text).is_ok() && is_within(text, top);
+        if is_path && self.reader.listing(text, 0, 0, 0).await?.znode.is_some() {
+            found.paths.retain(|path| path != text);
+            found.paths.insert(0, text.into());
+            found.matches = found.matches.max(found.paths.len());
+        }
+        Ok(found)
+    }
+
+    async fn add_branch(&mut self, open: &str, from: usize) -> Known<()> {
+        let listing = self.reader.listing(open, from, PAGE, self.data_bytes).await?;
+        let parents =
+            listing.children.iter().filter(|child| child.stat.num_children > 0 && child.path != path::ZOOKEEPER);
+        let twigs = self.read_all(parents.take(BRANCHES).map(|child| child.path.clone()).collect(), TWIGS).await?;
+
+        self.add(listing, from == 0);
+        twigs.into_iter().for_each(|listing| self.add(listing, true));
+        Ok(())
+    }
+
+    async fn add_with_ancestors(&mut self, paths: Vec<String>) -> Known<()> {
+        let all: BTreeSet<&str> = paths.iter().flat_map(|path| path::with_ancestors(path)).collect();
+        let missing = all.into_iter().filter(|path| !self.znodes.contains_key(*path)).map(String::from).collect();
+        self.read_all(missing, 0).await?.into_iter().for_each(|listing| self.add(listing, false));
+        Ok(())
+    }
+
+    async fn read_all(&self, paths: Vec<String>, children: usize) -> Result<Vec<Listing>, Unknown> {
+        let read = |path: String| {
+            let (reader, data_bytes) = (self.reader.clone(), self.data_bytes);
+            async move { reader.listing(&path, 0, children, data_bytes).await }
+        };
+        together(paths.into_iter().map(read)).await.into_iter().collect()
+    }
+
+    /// Only the first page of children shows who holds a lock.
+    fn add(&mut self, Listing { znode, children }: Listing, is_first_page: bool) {
+        // Whether a semaphore is held depends on two lists of children.
+        let is_semaphore =
+            znode.as_ref().is_some_and(|znode| znode.path.ends_with("/leases") || znode.path.ends_with("/locks"));
+        if is_first_page && !(is_semaphore && children.iter().any(|child| child.path.contains("/_c_"))) {
+            let ephemerals = children.iter().filter(|child| child.stat.ephemeral_owner != 0);
+            let owned = ephemerals.map(|child| (SessionId(child.stat.ephemeral_owner), child.path.as_str()));
+            self.held.extend(locks::held(locks::find(owned)));
+        }
+        self.znodes.extend(znode.into_iter().chain(children).map(|znode| (znode.path.clone(), znode)));
+    }
+}

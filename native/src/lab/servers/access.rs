@@ -1,0 +1,73 @@
+//! How the lab reads all servers.
+
+use crate::client::Options;
+use crate::client::admin::Admin;
+use axum::http::HeaderValue;
+use zebu_core::client::{Credential, HostPort, SaslUser};
+use zebu_core::config::Secret;
+use zebu_server::stream::Filter;
+use zebu_server::tls::ClientTls;
+
+/// The user's credentials and options.
+#[derive(Clone, Debug)]
+pub struct Access {
+    /// The servers' `admin.commandURL`.
+    pub command_url: String,
+    /// The header `Authorization`.
+    pub authorization: HeaderValue,
+    pub tls: Option<ClientTls>,
+    pub filter: Filter,
+    /// Whether the demo runs the servers. Then it is no problem if one is down or paused.
+    pub is_in_demo: bool,
+}
+
+impl Access {
+    /// How the demo reads its own servers.
+    pub fn of_demo() -> Access {
+        let (command_url, authorization) = ("/commands".into(), HeaderValue::from_static("ip"));
+        Access { command_url, authorization, tls: None, filter: Filter::default(), is_in_demo: true }
+    }
+
+    /// The AdminServer at an address, with the user's credentials.
+    pub fn admin(&self, address: &HostPort) -> Admin {
+        Admin { authorization: Some(self.authorization.clone()), ..self.anonymous(address) }
+    }
+
+    /// The same without them, for an address that may belong to somebody else.
+    pub(super) fn anonymous(&self, address: &HostPort) -> Admin {
+        Admin {
+            address: address.clone(),
+            command_url: self.command_url.clone(),
+            authorization: None,
+            tls: self.tls.clone(),
+        }
+    }
+
+    /// The options of a session with the user's credentials.
+    pub(super) fn session(&self, address: &HostPort) -> Options {
+        let options = Options::to(address, self.tls.clone());
+        let login = String::from_utf8_lossy(self.authorization.as_bytes());
+        match login.split_once(' ') {
+            Some(("sasl", login)) => {
+                let user =
+                    |(user, password): (&str, &str)| SaslUser { user: user.into(), password: Secret::new(password) };
+                Options { sasl: login.split_once(':').map(user), ..options }
+            }
+            Some((scheme, auth)) => {
+                let credential = Credential { scheme: scheme.into(), auth: Some(auth.to_owned().into()) };
+                Options { credentials: vec![credential], ..options }
+            }
+            // Every connection has its address and its certificate as identities.
+            None => options,
+        }
+    }
+
+    /// The most bytes of a value that the user wants to be shown, and the option that says so.
+    pub fn value_limit(&self) -> Option<(usize, &'static str)> {
+        match self.filter.data_bytes {
+            0 => Some((0, "--no-contents")),
+            bytes if bytes == Filter::default().data_bytes => None,
+            bytes => Some((bytes as usize, "--data-bytes")),
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The running servers that the lab watches.
+//!
+//! ```text
+//! each given address ─► source ──┐ steps
+//!                         │ id   ├─► collector
+//! each member ─► sampler ◄┘──────┘ samples
+//!                  ├─ discovery: finds its ports
+//!                  └─ journals: its incidents
+//! ```
+
+mod access;
+mod discovery;
+mod journals;
+mod remote;
+mod sampler;
+mod source;
+
+pub use access::Access;
+pub use remote::{PATIENCE, Remote, Report, Seen, late};
+
+use super::collector::Collector;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::time::Instant;
+use zebu_core::client::HostPort;
+use zebu_core::config::Ensemble;
+use zebu_core::id::{ServerId, Zxid};
+use zebu_live::incidents::Chronicle;
+
+/// The most servers that are watched. A configuration could name any number.
+const MOST_SERVERS: usize = 32;
+
+/// All servers. Clones refer to the same ones.
+#[derive(Clone)]
+pub struct Servers {
+    pub access: Arc<Access>,
+    collector: Collector,
+    /// All samplers count their rounds from here, so they ask at the same time.
+    began: Instant,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    members: Option<Ensemble>,
+    remotes: BTreeMap<ServerId, Arc<Remote>>,
+    /// The addresses that the user gave.
+    given: BTreeSet<HostPort>,
+    /// The ports that some server has. The others often have the same.
+    admin_ports: BTreeSet<u16>,
+    client_ports: BTreeSet<u16>,
+    /// The leader's zxid in the last rounds of samples.
+    leader_zxids: BTreeMap<u64, Zxid>,
+}
+
+impl Servers {
+    /// Starts to watch the servers at these addresses, and the other members of their ensemble.
+    pub fn watch(addresses: Vec<HostPort>, access: Access, collector: Collector) -> Servers {
+        let given: BTreeSet<HostPort> = addresses.into_iter().collect();
+        let state = Arc::new(Mutex::new(State { given: given.clone(), ..State::default() }));
+        let servers = Servers { access: Arc::new(access), collector, began: Instant::now(), state };
+
+        for address in given {
+            tokio::spawn(source::Source { servers: servers.clone(), address, guess: None }.follow());
+        }
+        servers
+    }
+
+    /// Where their steps go.
+    pub fn collector(&self) -> &Collector {
+        &self.collector
+    }
+
+    /// The members, and other servers that answer, in order of id.
+    pub fn remotes(&self) -> Vec<Arc<Remote>> {
+        let all: Vec<_> = self.state.lock().remotes.values().cloned().collect();
+        all.into_iter().filter(|remote| self.is_member(remote.id) || remote.seen() == Seen::Serving).collect()
+    }
+
+    /// The incidents that all servers have told, also those that are gone.
+    pub fn chronicle(&self) -> Chronicle {
+        let remotes: Vec<_> = self.state.lock().remotes.values().cloned().collect();
+        let journals: Vec<_> = remotes.iter().flat_map(|remote| remote.journals.lock().all()).collect();
+
+        let mut chronicle = Chronicle::of(journals.iter());
+        chronicle.witnesses.retain(|witness| witness.from_ms < witness.to_ms);
+        chronicle
+    }
+
+    fn is_member(&self, id: ServerId) -> bool {
+        self.state.lock().members.as_ref().is_none_or(|members| members.member(id).is_some())
+    }
+
+    /// The server with this id. From now on it is sampled. `None` if there are too many.
+    fn remote(&self, id: ServerId) -> Option<Arc<Remote>> {
+        let mut state = self.state.lock();
+        if !state.remotes.contains_key(&id) && state.remotes.len() < MOST_SERVERS {
+            let remote = Arc::new(Remote::new(id, self.access.clone()));
+            state.remotes.insert(id, remote.clone());
+            tokio::spawn(sampler::run(self.clone(), remote.clone()));
+            tokio::spawn(discovery::run(self.clone(), remote));
+        }
+        state.remotes.get(&id).cloned()
+    }
+
+    /// Takes the members that a server has told. A server that is behind may have an old list. Only `conf` and
+    /// `/zookeeper/config` tell its version.
+    fn learn(&self, members: Ensemble) {
+        let ids: Vec<ServerId> = members.members().map(|(id, _)| id).collect();
+        let mut state = self.state.lock();
+        if state.members.as_ref().is_some_and(|known| (1..known.version()).contains(&members.version())) {
+            return;
+        }
+        state.members = Some(members);
+        drop(state);
+
+        ids.into_iter().for_each(|id| drop(self.remote(id)));
+    }
+}

@@ -1,0 +1,186 @@
+//! One server: its ports as far as they are known, and the ways to ask it.
+
+use super::access::Access;
+use super::journals::Journals;
+use crate::client::admin::{Admin, AdminError};
+use crate::client::{self, Handle, long_four_letter_word};
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{Instant, timeout};
+use zebu_core::client::{ClientState, HostPort};
+use zebu_core::id::ServerId;
+use zebu_live::unknown::{Known, Unknown};
+
+/// How long a server may take for a question of the page.
+pub const PATIENCE: Duration = Duration::from_secs(8);
+
+/// A session is closed when it wasn't needed for so long.
+const SESSION_IDLE: Duration = Duration::from_secs(15);
+
+/// The most requests to one AdminServer at a time.
+const MOST_REQUESTS: usize = 4;
+
+/// One server.
+pub struct Remote {
+    pub id: ServerId,
+    pub(super) access: Arc<Access>,
+    pub(super) facts: Mutex<Facts>,
+    pub(super) journals: Mutex<Journals>,
+    /// Asks for a sample at once.
+    pub(super) wake: Notify,
+    session: Mutex<Option<(Handle, Instant)>>,
+    requests: Semaphore,
+}
+
+/// What is known about it.
+#[derive(Clone, Default)]
+pub(super) struct Facts {
+    pub admin: Option<Port>,
+    pub client: Option<Port>,
+    /// Changes whenever its stream begins or ends.
+    pub stream_changes: u64,
+    pub is_streaming: bool,
+    /// Whether its AdminServer has answered a command for Live; `None` until it was asked.
+    pub has_live_commands: Option<bool>,
+    pub seen: Seen,
+    pub leads: bool,
+}
+
+/// An address at which the server has answered.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Port {
+    pub address: HostPort,
+    /// Whether the user gave it.
+    pub is_given: bool,
+}
+
+/// What the last sample found.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Seen {
+    #[default]
+    Nothing,
+    Serving,
+    /// It runs, but doesn't tell its role.
+    Running,
+    NoQuorum,
+    Down,
+    Silent,
+}
+
+/// A list that a server gives at both ports, in different forms.
+pub enum Report {
+    Json(serde_json::Value),
+    Text(String),
+}
+
+impl Remote {
+    pub(super) fn new(id: ServerId, access: Arc<Access>) -> Remote {
+        let (journals, requests) = (Mutex::new(Journals::new(id)), Semaphore::new(MOST_REQUESTS));
+        Remote {
+            id,
+            access,
+            facts: Mutex::default(),
+            journals,
+            wake: Notify::new(),
+            session: Mutex::default(),
+            requests,
+        }
+    }
+
+    /// What the last sample found.
+    pub fn seen(&self) -> Seen {
+        self.facts.lock().seen
+    }
+
+    /// Whether it was the leader then.
+    pub fn leads(&self) -> bool {
+        self.facts.lock().leads
+    }
+
+    /// Whether [`Remote::command`] works. Otherwise it is an Apache server or an old one, or refuses the user.
+    pub fn has_live_commands(&self) -> bool {
+        self.facts.lock().has_live_commands == Some(true)
+    }
+
+    pub(super) fn set_streaming(&self, is_streaming: bool) {
+        let mut facts = self.facts.lock();
+        if std::mem::replace(&mut facts.is_streaming, is_streaming) != is_streaming {
+            facts.stream_changes += 1;
+            self.wake.notify_one();
+        }
+    }
+
+    pub(super) fn admin(&self) -> Option<Admin> {
+        self.facts.lock().admin.as_ref().map(|port| self.access.admin(&port.address))
+    }
+
+    pub(super) fn client_address(&self) -> Option<HostPort> {
+        self.facts.lock().client.as_ref().map(|port| port.address.clone())
+    }
+
+    /// Runs a command of its AdminServer.
+    ///
+    /// # Errors
+    /// There is no valid answer.
+    pub async fn command<T: DeserializeOwned>(&self, name: &str, query: &[(&str, &str)]) -> Known<T> {
+        let admin = self.admin().ok_or(Unknown::NeedsZebu)?;
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(query).finish();
+
+        // The semaphore is never closed.
+        let _turn = self.requests.acquire().await;
+        admin.ask(&format!("{name}?{query}"), PATIENCE).await.map_err(|error| match error {
+            AdminError::UnknownCommand => Unknown::NeedsZebu,
+            AdminError::Denied => Unknown::Denied,
+            other => Unknown::Failed(other.to_string()),
+        })
+    }
+
+    /// Asks for a four-letter word at its AdminServer, or else at its client port.
+    ///
+    /// # Errors
+    /// Neither gives a whole answer.
+    pub async fn report(&self, word: &str) -> Known<Report> {
+        let refusal = match self.command(word, &[]).await {
+            Ok(json) => return Ok(Report::Json(json)),
+            Err(Unknown::NeedsZebu) => Unknown::NoAddress,
+            Err(why) => why,
+        };
+
+        let address = self.client_address().ok_or(refusal)?;
+        let text = timeout(PATIENCE, long_four_letter_word(address, self.access.tls.clone(), word)).await;
+        match text.map_err(|_| late())?.map_err(|error| Unknown::Failed(error.to_string()))? {
+            text if text.starts_with(&format!("{word} is not executed")) => Err(Unknown::Disabled(word.into())),
+            text if text.starts_with("This ZooKeeper instance is not") => Err(Unknown::Failed(text.trim().into())),
+            text => Ok(Report::Text(text)),
+        }
+    }
+
+    /// A session with the user's credentials. It stays open while it is used.
+    ///
+    /// # Errors
+    /// The client port is not known.
+    pub fn session(&self) -> Known<Handle> {
+        let address = self.client_address().ok_or(Unknown::NoAddress)?;
+        let mut session = self.session.lock();
+        session.take_if(|(handle, _)| matches!(handle.status().state, ClientState::Closed | ClientState::AuthFailed));
+
+        let (handle, used) =
+            session.get_or_insert_with(|| (client::start(self.access.session(&address)).0, Instant::now()));
+        *used = Instant::now();
+        Ok(handle.clone())
+    }
+
+    pub(super) fn close_idle_session(&self) {
+        if let Some((handle, _)) = self.session.lock().take_if(|(_, used)| used.elapsed() > SESSION_IDLE) {
+            tokio::spawn(async move { handle.close(PATIENCE).await });
+        }
+    }
+}
+
+/// The reason after [`PATIENCE`] has run out.
+pub fn late() -> Unknown {
+    Unknown::Failed(AdminError::Timeout.to_string())
+}

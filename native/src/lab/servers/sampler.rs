@@ -1,0 +1,160 @@
+//! Asks one server for its state every second, as `zebu status` does.
+
+use super::Servers;
+use super::remote::{Remote, Seen};
+use crate::client::is_refusal;
+use crate::client::server_status::{Role, ServerStatus, StatusError};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, sleep_until};
+use zebu_core::config::Ensemble;
+use zebu_core::sim::origin::Settings;
+use zebu_core::stream::{Annex, Observation, Sample, Step, Unread};
+use zebu_core::wire::notification::ServerState;
+use zebu_server::support::clock::wall_millis;
+
+/// The time between two rounds.
+pub(super) const PERIOD: Duration = Duration::from_secs(1);
+
+/// How long a server may take to answer.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a follower's sample waits for that of the leader.
+const WAIT_FOR_LEADER: Duration = Duration::from_millis(100);
+
+/// A follower is behind if it lacks what the leader had so many rounds ago.
+const ROUNDS_TO_CATCH_UP: u64 = 3;
+
+/// `None` if no port of the server is known.
+pub(super) type Asked = Option<Result<ServerStatus, StatusError>>;
+
+/// Runs forever.
+pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
+    let mut last = None;
+    loop {
+        let round = servers.began.elapsed().as_secs();
+        let (at_ms, stream_changes) = (wall_millis(), remote.facts.lock().stream_changes);
+        let asked = ask(&remote).await;
+
+        let observation = observe(&servers, &asked, round).await;
+        let (seen, leads) = (seen(&asked), matches!(&asked, Some(Ok(status)) if status.role.leads()));
+        let is_current = {
+            let mut facts = remote.facts.lock();
+            (facts.seen, facts.leads) = (seen, leads);
+            // A sample from before the end of a stream would bring its server back to life.
+            facts.stream_changes == stream_changes
+        };
+
+        let members = servers.state.lock().members.as_ref().map(Ensemble::lines);
+        let news = Some((observation.clone(), members.clone(), stream_changes));
+        // Equal samples are repeated, so that the page's clock goes on.
+        let is_due = seen == Seen::Serving || (news != last && servers.is_member(remote.id));
+        if is_current && is_due {
+            last = news;
+            report(&servers, &remote, observation, members);
+        }
+
+        super::journals::update(&remote, &asked, at_ms).await;
+        remote.close_idle_session();
+        let next = servers.began + PERIOD * (u32::try_from(servers.began.elapsed().as_secs()).unwrap_or(0) + 1);
+        tokio::select! {
+            () = sleep_until(next) => {}
+            () = remote.wake.notified() => {}
+        }
+    }
+}
+
+fn report(servers: &Servers, remote: &Remote, observation: Observation, members: Option<String>) {
+    let mut settings = Settings::default();
+    settings.members = members;
+
+    let step = Step { at: servers.collector.now(), server: remote.id, items: Vec::new() };
+    servers.collector.add(step.with(Some(settings)).annexed(Some(Annex::Observation(observation))));
+}
+
+/// Tries both ports, and takes the answer that says most.
+async fn ask(remote: &Remote) -> Asked {
+    let mut failures = Vec::new();
+    if let Some(address) = remote.client_address() {
+        match ServerStatus::ask_briefly(address.clone(), remote.access.tls.clone(), TIMEOUT).await {
+            Ok(status) if status.role.leads() => {
+                let sessions = ServerStatus::ask_sessions(address, remote.access.tls.clone(), TIMEOUT).await;
+                return Some(Ok(ServerStatus { sessions, ..status }));
+            }
+            Ok(status) => return Some(Ok(status)),
+            Err(error) => failures.push(error),
+        }
+    }
+
+    if let Some(admin) = remote.admin() {
+        let is_streaming = remote.facts.lock().is_streaming;
+        match admin.status(TIMEOUT).await {
+            Ok(status) if status.role.leads() && !is_streaming => {
+                return Some(Ok(ServerStatus { sessions: admin.sessions(TIMEOUT).await, ..status }));
+            }
+            Ok(status) => return Some(Ok(status)),
+            Err(error) => failures.push(error),
+        }
+    }
+
+    let worth = |error: &StatusError| match seen(&Some(Err(error.clone()))) {
+        Seen::NoQuorum => 3,
+        Seen::Running => 2,
+        Seen::Silent => 1,
+        Seen::Nothing | Seen::Serving | Seen::Down => 0,
+    };
+    failures.into_iter().max_by_key(worth).map(Err)
+}
+
+pub(super) fn seen(asked: &Asked) -> Seen {
+    match asked {
+        None => Seen::Nothing,
+        Some(Ok(ServerStatus { role: Role::ReadOnly, .. }) | Err(StatusError::NotServing)) => Seen::NoQuorum,
+        Some(Ok(_)) => Seen::Serving,
+        Some(Err(StatusError::NotAllowed)) => Seen::Running,
+        Some(Err(StatusError::Connect(error))) if is_refusal(error) => Seen::Down,
+        Some(Err(_)) => Seen::Silent,
+    }
+}
+
+async fn observe(servers: &Servers, asked: &Asked, round: u64) -> Observation {
+    match (asked, seen(asked)) {
+        (Some(Ok(status)), _) => Observation::Sample(Box::new(sample(servers, status, round).await)),
+        (_, Seen::NoQuorum) => Observation::NoQuorum,
+        (_, Seen::Down) => Observation::Down,
+        (_, Seen::Running) => Observation::Unread(Unread::Disabled),
+        (_, Seen::Silent | Seen::Serving) => Observation::Unread(Unread::NoAnswer),
+        (_, Seen::Nothing) => Observation::Unread(Unread::NotReached),
+    }
+}
+
+async fn sample(servers: &Servers, status: &ServerStatus, round: u64) -> Sample {
+    let oldest = round.saturating_sub(ROUNDS_TO_CATCH_UP);
+    if status.role.leads() {
+        let zxids = &mut servers.state.lock().leader_zxids;
+        zxids.retain(|earlier, _| *earlier >= oldest);
+        zxids.entry(round).and_modify(|zxid| *zxid = status.zxid.max(*zxid)).or_insert(status.zxid);
+    } else if !servers.state.lock().leader_zxids.contains_key(&round) {
+        sleep(WAIT_FOR_LEADER).await;
+    }
+
+    let zxids = &servers.state.lock().leader_zxids;
+    let microseconds = |ms: f64| (ms * 1000.0) as u64;
+    Sample {
+        state: match status.role {
+            Role::Leader | Role::Standalone => ServerState::Leading,
+            Role::Follower => ServerState::Following,
+            Role::Observer => ServerState::Observing,
+            Role::ReadOnly => ServerState::Looking,
+        },
+        zxid: status.zxid,
+        lag: zxids.get(&round).and_then(|leader| status.lag(*leader)),
+        is_behind: oldest < round && zxids.get(&oldest).is_some_and(|leader| ServerStatus::lacks(status.zxid, *leader)),
+        connections: status.connections,
+        latency_us: (microseconds(status.latency.average), status.latency.max.saturating_mul(1000)),
+        // `srvr` counts the root twice.
+        znodes: status.znodes.saturating_sub(1),
+        sessions: status.sessions,
+        version: status.version.clone(),
+    }
+}

@@ -1,0 +1,346 @@
+//! Finds out what answers at an address. If it has an event stream, reads it and converts its times to this machine's
+//! clock.
+
+use super::remote::{Port, Remote};
+use super::{Access, Servers, discovery};
+use crate::client::identity::{Identity, IdentityError};
+use crate::client::server_status::StatusError;
+use crate::client::{self, http};
+use crate::lab::collector::{Collector, DELAY};
+use crate::output::say_error;
+use axum::body::{Body, Bytes};
+use axum::http::{Request, StatusCode, Version, header};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+use zebu_core::client::{ConnectError, HostPort};
+use zebu_core::config::Ensemble;
+use zebu_core::id::ServerId;
+use zebu_core::stream::{Annex, Decoder, ExtendedStep, FormatError, Item, Observation, Record, Step, Unread, VERSION};
+use zebu_core::time::Instant;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// After this time without a step, a server is shown as silent.
+const SILENCE: Duration = Duration::from_secs(3);
+
+/// After this time without a step, a new connection is tried. The server's machine may have been restarted.
+const DEAD: Duration = Duration::from_secs(30);
+
+/// Why there is no stream.
+#[derive(Debug, thiserror::Error)]
+enum SourceError {
+    #[error("{0}; check that the server is running and that this is its AdminServer port or its client port")]
+    Connect(ConnectError),
+    #[error("no response; the server may be paused or unreachable")]
+    Silent,
+    #[error("the connection was lost: {0}")]
+    Io(#[from] axum::Error),
+    #[error("can't create the HTTP request: {0}; check --command-url")]
+    Request(#[from] axum::http::Error),
+    #[error("the server closed the event stream")]
+    Closed,
+    #[error(
+        "this is neither an AdminServer nor a client port that answers. If the port uses TLS, add --ca (and --cert if \
+         it requires a client certificate)"
+    )]
+    NotHttp,
+    #[error(
+        "this AdminServer has no event stream, and tells no status yet. Its server may have no quorum. If the server \
+         sets admin.commandURL, pass that path to --command-url"
+    )]
+    NotFound,
+    #[error("{0}")]
+    ClientPort(IdentityError),
+    #[error("the user gave another address of this server")]
+    Replaced,
+    #[error("access denied ({0}); use `zebu lab --auth-file` with a user that has all permissions on /")]
+    Denied(String),
+    #[error(
+        "this server is ignored, because {1} has the same server id ({0}); list each server only once, and don't mix \
+         ensembles"
+    )]
+    SameId(ServerId, HostPort),
+    #[error("{0}")]
+    Refused(String),
+    #[error(transparent)]
+    Format(#[from] FormatError),
+}
+
+/// An address.
+pub(super) struct Source {
+    pub servers: Servers,
+    pub address: HostPort,
+    /// The server that is expected there, if the user didn't give the address.
+    pub guess: Option<Arc<Remote>>,
+}
+
+/// The two ports of a server that the lab can use.
+#[derive(Clone, Copy)]
+enum Kind {
+    Admin,
+    Client,
+}
+
+/// What is known about the server.
+#[derive(Default)]
+struct Known {
+    running: Option<Arc<Remote>>,
+    is_silent: bool,
+    /// It has told its id, so its sampler says from now on whether it is down.
+    is_identified: bool,
+    members: Option<String>,
+}
+
+impl Source {
+    /// Passes the server's steps to the collector forever, and reconnects when necessary. Ends if the address is a client
+    /// port.
+    pub async fn follow(self) {
+        let mut known = Known { is_identified: self.guess.is_some(), ..Known::default() };
+        loop {
+            let Err(error) = self.read(&mut known).await;
+            if !matches!(error, SourceError::Silent | SourceError::Replaced) {
+                self.end_stream(&mut known);
+            }
+
+            let is_down = matches!(
+                error,
+                SourceError::Connect(_) | SourceError::Silent | SourceError::Io(_) | SourceError::Closed
+            );
+            let problem = match error {
+                SourceError::Replaced => return self.warn(None),
+                SourceError::NotHttp if !known.is_identified => match self.take_as_client_port().await {
+                    Ok(()) => return self.warn(None),
+                    Err(problem) => Some(problem),
+                },
+                SourceError::NotFound | SourceError::Denied(_) | SourceError::Refused(_) => {
+                    self.take_without_stream(&mut known, error).await
+                }
+                // The picture shows it.
+                SourceError::NotHttp => None,
+                _ if is_down && (known.is_identified || self.servers.access.is_in_demo || self.is_client_port()) => {
+                    None
+                }
+                _ => Some(error),
+            };
+            self.warn(problem.map(|problem| problem.to_string()));
+            sleep(Duration::from_millis(if is_down { 100 } else { 2000 })).await;
+        }
+    }
+
+    fn collector(&self) -> &Collector {
+        &self.servers.collector
+    }
+
+    fn warn(&self, problem: Option<String>) {
+        if self.collector().set_warning(&self.address.to_string(), problem.as_deref()) {
+            say_error!("{}: {}", self.address, problem.as_deref().unwrap_or("connected"));
+        }
+    }
+
+    /// Whether the configuration has this address for a member.
+    fn is_client_port(&self) -> bool {
+        self.servers.remotes().iter().any(|remote| remote.client_address().as_ref() == Some(&self.address))
+    }
+
+    fn end_stream(&self, known: &mut Known) {
+        let Some(remote) = known.running.take() else { return };
+        known.is_silent = false;
+        remote.set_streaming(false);
+
+        // The other servers may have noticed it a little earlier. Whether it is down, the next sample will tell.
+        let step = Step { at: self.collector().now() - DELAY / 2, server: remote.id, items: vec![Item::Stopped] };
+        let unknown =
+            (!self.servers.access.is_in_demo).then_some(Annex::Observation(Observation::Unread(Unread::NoAnswer)));
+        self.collector().add(step.with(None).annexed(unknown));
+    }
+
+    async fn take_as_client_port(&self) -> Result<(), SourceError> {
+        let options = self.servers.access.session(&self.address);
+        let identity = match Identity::at_client_port(&self.address, options, discovery::TIMEOUT).await {
+            Ok(identity) => identity,
+            Err(IdentityError::Status(StatusError::NotServing)) if self.is_client_port() => return Ok(()),
+            Err(error @ (IdentityError::Status(StatusError::NotServing) | IdentityError::Hidden)) => {
+                return Err(SourceError::ClientPort(error));
+            }
+            Err(IdentityError::Status(_)) => return Err(SourceError::NotHttp),
+        };
+
+        self.claim(identity.id, Kind::Client)?;
+        identity.members.into_iter().for_each(|members| self.servers.learn(members));
+        say_error!(
+            "{}: server {} is sampled at its client port. For the events of a Zebu server, also use the port in \
+             admin.serverPort",
+            self.address,
+            identity.id
+        );
+        Ok(())
+    }
+
+    /// An AdminServer that gives no stream can still be sampled. Returns the problem that is left.
+    async fn take_without_stream(&self, known: &mut Known, error: SourceError) -> Option<SourceError> {
+        if !known.is_identified {
+            let Ok(identity) =
+                Identity::at_admin_port(&self.servers.access.anonymous(&self.address), discovery::TIMEOUT).await
+            else {
+                return Some(error);
+            };
+            if let Err(problem) = self.claim(identity.id, Kind::Admin) {
+                return Some(problem);
+            }
+            known.is_identified = true;
+            identity.members.into_iter().for_each(|members| self.servers.learn(members));
+        }
+        Some(error).filter(|error| !matches!(error, SourceError::NotFound))
+    }
+
+    /// Takes note that this address belongs to the server with this id.
+    fn claim(&self, id: ServerId, kind: Kind) -> Result<Arc<Remote>, SourceError> {
+        if let Some(expected) = &self.guess {
+            let is_in_use = expected.admin().is_some_and(|admin| admin.address == self.address);
+            return if is_in_use && expected.id == id { Ok(expected.clone()) } else { Err(SourceError::Replaced) };
+        }
+
+        let remote =
+            self.servers.remote(id).ok_or_else(|| SourceError::Refused("there are too many servers".into()))?;
+        let (mut state, mut facts) = (self.servers.state.lock(), remote.facts.lock());
+        let (ports, port) = match kind {
+            Kind::Admin => (&mut state.admin_ports, &mut facts.admin),
+            Kind::Client => (&mut state.client_ports, &mut facts.client),
+        };
+        if let Some(other) = port.as_ref().filter(|other| other.is_given && other.address != self.address) {
+            return Err(SourceError::SameId(id, other.address.clone()));
+        }
+
+        ports.insert(self.address.port);
+        *port = Some(Port { address: self.address.clone(), is_given: true });
+        remote.wake.notify_one();
+        Ok(remote.clone())
+    }
+
+    async fn read(&self, known: &mut Known) -> Result<std::convert::Infallible, SourceError> {
+        let mut stream = timeout(CONNECT_TIMEOUT, self.open()).await.map_err(|_| SourceError::Silent)??;
+        if let Some(remote) = &known.running {
+            self.collector().report(remote.id, vec![Item::Gap]);
+        }
+        let is_local = self.address.host == "localhost"
+            || self.address.host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
+        let (mut decoder, mut offset) = (Decoder::default(), ClockOffset { is_local, least: None });
+        loop {
+            decoder.push(&receive(&mut stream, self.collector(), known).await?);
+            let now = self.collector().now();
+            while let Some((record, _)) = decoder.next_record()? {
+                let Record::Step(step) = record else { continue };
+                let at = offset.convert(step.at, now);
+                self.pass_on(decoder.extend(step).moved_to(at), known)?;
+            }
+            let differs = decoder.other_version().or((decoder.skipped() > 0).then_some(VERSION));
+            self.warn(differs.map(|version| {
+                format!(
+                    "the event stream is from another version of Zebu (format {version}); some events may be missing"
+                )
+            }));
+        }
+    }
+
+    fn pass_on(&self, mut step: ExtendedStep, known: &mut Known) -> Result<(), SourceError> {
+        if known.running.is_none() || self.guess.is_some() {
+            let remote = self.claim(step.server, Kind::Admin)?;
+            remote.set_streaming(true);
+            (known.running, known.is_identified) = (Some(remote), true);
+        }
+        if std::mem::take(&mut known.is_silent) {
+            step.step.items.insert(0, Item::Silent(false));
+        }
+
+        let members = step.settings.as_ref().and_then(|settings| settings.members.as_ref());
+        if let Some(members) = members.filter(|members| Some(*members) != known.members.as_ref()) {
+            known.members = Some(members.clone());
+            Ensemble::parse(members).into_iter().for_each(|members| self.servers.learn(members));
+        }
+        self.collector().add(step);
+        Ok(())
+    }
+
+    /// Requests the event stream.
+    async fn open(&self) -> Result<Body, SourceError> {
+        let (address, Access { command_url, authorization, filter, tls, is_in_demo }) =
+            (&self.address, &*self.servers.access);
+        // With HTTP/1.0 the server needn't divide the stream into chunks.
+        let request = Request::get(format!("{}/events?{}", command_url.trim_end_matches('/'), filter.to_query()))
+            .version(Version::HTTP_10)
+            .header(header::HOST, address.to_string())
+            .header(header::AUTHORIZATION, authorization)
+            .body(Body::empty())?;
+
+        let stream = client::dial(address.clone(), tls.clone()).await.map_err(SourceError::Connect)?;
+        let Ok(response) = http::send(stream, request).await else {
+            return Err(if *is_in_demo { SourceError::Closed } else { SourceError::NotHttp });
+        };
+
+        let content_type = response.headers().get(header::CONTENT_TYPE);
+        let is_stream = content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/octet-stream"));
+        match response.status() {
+            StatusCode::OK if is_stream => Ok(response.into_body()),
+            // Apache 3.8 answers unknown commands with 200.
+            StatusCode::OK | StatusCode::NOT_FOUND => Err(SourceError::NotFound),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(SourceError::Denied(http::reason(response).await)),
+            _ => Err(SourceError::Refused(http::reason(response).await)),
+        }
+    }
+}
+
+/// Waits for more of the stream. Reports the server as silent if that takes long.
+async fn receive(stream: &mut Body, collector: &Collector, known: &mut Known) -> Result<Bytes, SourceError> {
+    if let Ok(bytes) = timeout(SILENCE, http::next_bytes(stream)).await {
+        return bytes?.ok_or(SourceError::Closed);
+    }
+
+    if let Some(remote) = &known.running {
+        known.is_silent = true;
+        collector.report(remote.id, vec![Item::Silent(true)]);
+    }
+    timeout(DEAD, http::next_bytes(stream)).await.map_err(|_| SourceError::Silent)??.ok_or(SourceError::Closed)
+}
+
+/// The difference between this machine's clock and a server's, judged by the step that arrived fastest.
+struct ClockOffset {
+    is_local: bool,
+    /// The least difference in microseconds, and when it was seen.
+    least: Option<(i64, Instant)>,
+}
+
+impl ClockOffset {
+    /// Clocks drift apart by at most one part in this many.
+    const DRIFT: u64 = 10_000;
+
+    fn convert(&mut self, at: Instant, arrived: Instant) -> Instant {
+        let seen = arrived.0.cast_signed() - at.0.cast_signed();
+        let known =
+            self.least.map(|(least, then)| least + (arrived.0.saturating_sub(then.0) / Self::DRIFT).cast_signed());
+        let offset = known.filter(|known| *known < seen).unwrap_or_else(|| self.least.insert((seen, arrived)).0);
+        // On the same machine, a small difference is only the delay of the stream.
+        if self.is_local && (0..DELAY.as_micros() as i64).contains(&offset) {
+            at
+        } else {
+            Instant(at.0.saturating_add_signed(offset))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clocks_that_are_minutes_apart_are_aligned() {
+        for error in [-300_000_000, 0, 420_000_000] {
+            let mut offset = ClockOffset { is_local: false, least: None };
+            let late_by = [9000, 200, 50_000, 700].into_iter().zip(1..).map(|(delay, n)| {
+                let at: u64 = 1_000_000_000 + n * 100_000;
+                offset.convert(Instant(at.saturating_add_signed(error)), Instant(at + delay)).0 - at
+            });
+            assert_eq!(late_by.collect::<Vec<_>>(), [9000, 200, 214, 220], "{error}");
+        }
+    }
+}
