@@ -11,6 +11,7 @@ pub use view::{Highlight, View};
 
 use crate::course::page::Page;
 use crate::history::run_until::Goal;
+use crate::live::lookups::Topic;
 use crate::texts::Lang;
 use view_options::ViewAction;
 use zebu_core::config::{BrokenRule, MemberKind};
@@ -285,6 +286,12 @@ pub enum LiveAction {
     Restart,
     /// Open the deployment of this moment in Explore.
     Explore,
+    /// The response to a question, or the server's reason why there is none.
+    Answered(Topic, Result<Vec<u8>, String>),
+    /// Show this znode in the tree, with its details.
+    ShowZnode(String),
+    /// Show the servers at this time, in milliseconds since 1970.
+    ShowTime(i64),
 }
 
 impl From<TreeAction> for Action {

@@ -33,6 +33,10 @@ pub enum View {
     SpaceTime,
     /// The sale of a seat, without any term. Only a lesson can choose it.
     Seat,
+    /// The locks and the busiest clients of real servers.
+    Applications,
+    /// The past hours of real servers.
+    Incidents,
 }
 
 impl View {
@@ -51,6 +55,25 @@ impl View {
         View::Zxid,
     ];
 
+    /// The views of real servers, in their order. They don't report their disks.
+    pub const LIVE: [View; 10] = [
+        View::Servers,
+        View::Tree,
+        View::Applications,
+        View::Incidents,
+        View::Logs,
+        View::SpaceTime,
+        View::Votes,
+        View::Majorities,
+        View::Timers,
+        View::Zxid,
+    ];
+
+    /// Whether it shows what only the event stream of a real server has.
+    pub fn needs_stream(self) -> bool {
+        !matches!(self, View::Servers | View::Tree | View::Applications | View::Incidents)
+    }
+
     /// Its name in scenario files, style rules and the keys of texts.
     pub fn name(self) -> &'static str {
         match self {
@@ -66,6 +89,8 @@ impl View {
             View::Promises => "promises",
             View::SpaceTime => "space-time",
             View::Seat => "seat",
+            View::Applications => "applications",
+            View::Incidents => "incidents",
         }
     }
 
@@ -84,6 +109,7 @@ impl View {
             View::Majorities => !is_commit,
             View::Participants => is_commit,
             View::Promises => is_paxos,
+            View::Applications | View::Incidents => protocol.is_zookeeper(),
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::components::view_switch::ViewSwitch;
 use crate::components::welcome::Invitation;
 use crate::components::{Button, icons};
 use crate::course::page::Page;
+use crate::live::knowledge;
 use crate::state::Situation;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
@@ -91,6 +92,8 @@ impl App {
         let broken = broken.filter(|_| state.view_options.view != View::Seat);
         let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
         let hint = if state.deployment().is_some() { "site.hint" } else { "bar.gestures" };
+        let needs_stream = state.view_options.view.needs_stream() || state.shown_panels().contains(&Panel::Logs);
+        let left_out = knowledge::without_details(state.mirror().filter(|_| needs_stream));
         let has_gestures =
             state.scenario().is_none() && state.view_options.view == View::Servers && state.takes_commands();
 
@@ -105,6 +108,8 @@ impl App {
                     </p>
                 } else if let Some(stopped) = time_travel::stopped(t, state.stopped_at()) {
                     <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
+                } else if !left_out.is_empty() {
+                    <p class="bar-remark" data-testid="left-out">{ t.fill("live.left-out", &[("servers", &t.servers(&left_out))]) }</p>
                 } else if has_gestures {
                     <p class="bar-remark gesture-hint">{ t.t(hint) }</p>
                 }

@@ -1,25 +1,38 @@
 //! The page's part of the live mode: the requests, and the bar above the stage.
 
 use super::{App, Msg};
-use crate::action::{Action, LiveAction, Panel};
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, LiveAction, Panel, View};
 use crate::browser;
 use crate::components::Button;
 use crate::live::assumptions;
 use crate::sharing::deployments;
 use crate::state::live::{Connection, Live, WhatIf};
-use crate::texts::Texts;
+use crate::texts::{incidents, live as words};
 use gloo_timers::callback::Timeout;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
-use zebu_core::stream::Mirror;
 
 /// Milliseconds between a failed request and the next one.
 const RETRY_MS: u32 = 1000;
 
+/// The most incidents among the highlights.
+const LISTED_INCIDENTS: usize = 10;
+
 impl App {
-    /// Sends the commands that wait, and asks for more steps unless a request is under way.
+    /// Sends the commands that wait, and asks for answers and more steps unless a request is under way.
     pub(super) fn exchange(&mut self, ctx: &Context<App>) {
+        for (topic, address) in
+            self.state.live.is_some().then(|| self.state.due_questions(browser::clock())).into_iter().flatten()
+        {
+            browser::live::request(
+                &address,
+                None,
+                self.send.reform(move |response| Action::Live(LiveAction::Answered(topic, response))),
+            );
+        }
+
         let Some(live) = &mut self.state.live else { return };
         if let Some(deployment) = live.to_explore.take() {
             return browser::go(&deployments::link(&[deployment]));
@@ -121,28 +134,21 @@ impl App {
                 let time = browser::live::time_of_day(
                     capture.header.began_ms.wrapping_add_unsigned(self.state.view.at.millis()),
                 );
-                let is_now = live.follows && live.connection == Connection::Open;
-                parts.push(if is_now {
+                parts.push(if live.is_now() {
                     line("live-state now", t.t("live.now"))
                 } else {
                     line("live-state", time + " UTC")
                 });
-                parts.push(if live.follows || live.connection == Connection::Complete {
-                    self.live_button("", "live.replay", LiveAction::Replay)
-                } else {
-                    self.live_button("primary", "live.follow", LiveAction::Follow)
-                });
-                parts.push(self.live_button("", "live.whatif", LiveAction::WhatIf));
-                parts.push(self.live_button("", "live.explore", LiveAction::Explore));
-                parts.push(self.save_button(live));
-                parts.push(self.open_button());
-                parts.push(line("live-figures", figures(t, mirror, live.has_controls())));
+                parts.extend(self.live_buttons(live, mirror.servers.iter().any(|server| server.summary.is_some())));
+                parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
+                parts.extend(self.last_incident(live));
+                parts.extend(live.is_part().then(|| line("live-part", t.t("live.part"))));
             }
             None if live.connection == Connection::Unavailable => {
                 parts.push(line("live-state", t.t("live.none")));
                 for (key, command) in [
                     ("live.none.demo", "zebu demo"),
-                    ("live.none.servers", "zebu lab -s HOST:8080,…"),
+                    ("live.none.servers", "zebu lab -s HOST:8080"),
                     ("live.none.recording", "zebu lab --recording DIR"),
                 ] {
                     parts.extend([line("quiet", t.t(key)), line("mono", command.into())]);
@@ -168,11 +174,44 @@ impl App {
         parts
     }
 
+    /// Samples have too little for a replay or a simulation.
+    fn live_buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
+        let is_behind = !live.follows && !live.is_complete();
+        let buttons = [
+            (is_behind, "primary", "live.follow", LiveAction::Follow),
+            (!is_behind && has_stream, "", "live.replay", LiveAction::Replay),
+            (has_stream, "", "live.whatif", LiveAction::WhatIf),
+            (has_stream, "", "live.explore", LiveAction::Explore),
+        ];
+        let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
+        let offered = offered.map(|(_, class, key, action)| self.live_button(class, key, action));
+        offered.chain([self.save_button(live), self.open_button()]).collect()
+    }
+
+    fn last_incident(&self, live: &Live) -> Option<Html> {
+        let (t, incident) = (&self.state.texts, live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents.first()?);
+        let time = browser::live::date_and_time(incident.from_ms);
+        let label = t.fill("live.last-incident", &[("time", &time), ("what", &incidents::title(t, incident))]);
+        Some(html! { <Button class="live-incident" {label} action={Action::View(ViewAction::Show(View::Incidents))}/> })
+    }
+
+    /// The incidents whose events the page doesn't have, newest first.
+    pub(super) fn earlier_incidents(&self) -> Vec<String> {
+        let Some(live) = self.state.live() else { return Vec::new() };
+        let Some(Ok(chronicle)) = &live.lookups.incidents else { return Vec::new() };
+
+        let (t, kept) = (&self.state.texts, live.kept_ms());
+        let earlier =
+            chronicle.incidents.iter().filter(|incident| incident.from_ms < kept.start).take(LISTED_INCIDENTS);
+        earlier
+            .map(|one| format!("{} · {}", browser::live::date_and_time(one.from_ms), incidents::title(t, one)))
+            .collect()
+    }
+
     fn save_button(&self, live: &Live) -> Html {
-        let (capture, at, send) = (live.capture.clone(), self.state.view.at, self.send.clone());
+        let (file, at, send) = (live.file(), self.state.view.at, self.send.clone());
         let onclick = move |_| {
-            let file = capture.borrow().file(at);
-            if let Err(why) = browser::live::save_file("capture.zebu", &file) {
+            if let Err(why) = browser::live::save_file("capture.zebu", &file(at)) {
                 send.emit(Action::Live(LiveAction::Refused(why)));
             }
         };
@@ -193,28 +232,4 @@ impl App {
 
 fn line(class: &'static str, text: String) -> Html {
     html! { <p {class}>{ text }</p> }
-}
-
-/// The leader's rate and latencies. Before the first write, the demo shows a hint instead.
-fn figures(t: &Texts, mirror: &Mirror, has_controls: bool) -> String {
-    let Some((leader, status)) = mirror.leader() else { return t.t("live.leaderless") };
-    let traffic = &leader.traffic;
-    if has_controls && traffic.commit_us.is_none() {
-        return t.t("live.hint");
-    }
-    let time = |micros: Option<u64>| micros.map_or_else(|| "–".into(), |micros| t.duration(micros));
-    let all = leader.summary.as_ref().map_or(0, |(_, summary)| summary.znodes);
-    let shown = leader.tree.len();
-    let znodes = t.fill(if shown < all { "live.znodes.part" } else { "live.znodes" }, &[("n", &shown), ("all", &all)]);
-    let (commit, sync) = (time(traffic.commit_us), time(traffic.sync_us));
-    t.fill(
-        "live.figures",
-        &[
-            ("rate", &traffic.commits),
-            ("commit", &commit),
-            ("sync", &sync),
-            ("sessions", &status.sessions),
-            ("znodes", &znodes),
-        ],
-    )
 }

@@ -246,7 +246,7 @@ impl Component for App {
                 { self.footer(scenario) }
                 if s.has_panels() { { self.panel_buttons() } }
                 { self.parts.show(Part::Drawer, || self.drawer()) }
-                <StageText rows={stage_text::rows(&s.view)} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
+                <StageText rows={stage_text::rows(&s.view, s.mirror())} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
                     { self.dialog() }

@@ -5,12 +5,13 @@ use crate::action::{Action, Panel};
 use crate::components::faults::Faults;
 use crate::components::faults::links::Links;
 use crate::components::faults::timed;
+use crate::components::live;
 use crate::components::panels::checks::Checks;
 use crate::components::panels::clients::Clients;
 use crate::components::panels::display::Display;
 use crate::components::panels::events::{EventList, SHOWN};
 use crate::components::panels::figures::{self, Figures};
-use crate::components::panels::inspector::Inspector;
+use crate::components::panels::inspector::{Inspector, Totals};
 use crate::components::panels::ledger::Ledger;
 use crate::components::panels::members::Members;
 use crate::components::panels::protocols::model;
@@ -18,6 +19,7 @@ use crate::components::stage::legend::Legend;
 use crate::components::timeline::time_travel::{self, TimeMenu};
 use crate::components::{Button, icons};
 use crate::history::event_index::Entry;
+use crate::live::knowledge;
 use crate::pictures::tree::differences;
 use crate::scene::ledger::Ledger as LedgerModel;
 use crate::texts::captions;
@@ -104,11 +106,7 @@ impl App {
             Panel::Faults => self.faults(),
             Panel::Members => self.members(),
             Panel::Protocol => model::view(&state.texts, &state.view),
-            Panel::Server => html! {
-                if let Some(server) = state.view.servers.iter().find(|server| server.id == state.selected) {
-                    <Inspector server={server.clone()} differs={differences(&state.scene(), state.selected)} owners={self.owners()} now={state.view.at}/>
-                }
-            },
+            Panel::Server => self.server_panel(),
             Panel::Logs => {
                 html! { <Ledger ledger={Rc::new(self.ledger())} selected={state.selected} fold={state.view_options.fold}/> }
             }
@@ -117,6 +115,23 @@ impl App {
             Panel::Figures => html! { <Figures counts={flow.counts(now)} writes={figures::listed(flow.writes(now))}/> },
             Panel::Checks => html! { <>{ self.assumptions() }{ self.checks() }</> },
             Panel::Display => html! { <Display options={state.view_options.clone()}/> },
+        }
+    }
+
+    fn server_panel(&self) -> Html {
+        let (state, mirror) = (&self.state, self.state.mirror());
+        let Some(server) = state.view.servers.iter().find(|server| server.id == state.selected) else {
+            return html! {};
+        };
+        let totals = mirror.and_then(|mirror| Totals::of(mirror.server(server.id)?));
+
+        html! {
+            <>
+                { mirror.map(|mirror| live::server::overview(&state.texts, mirror, &state.view, server)) }
+                if knowledge::has_details(mirror, server.id) {
+                    <Inspector server={server.clone()} differs={differences(&state.scene(), state.selected)} owners={self.owners()} now={state.view.at} {totals}/>
+                }
+            </>
         }
     }
 
@@ -160,7 +175,7 @@ impl App {
         html! {
             <div class="panel-form">
                 { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
-                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()}/>
+                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.earlier_incidents()}/>
                 if state.scenario().is_none() && !state.has_real_data() {
                     <Button label={t.t("see.record")} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
                 }
@@ -216,7 +231,11 @@ impl App {
     }
 
     pub(super) fn ledger(&self) -> LedgerModel {
-        LedgerModel::new(&self.state.view, self.state.view_options.columns, self.state.view_options.fold)
+        LedgerModel::new(
+            &knowledge::detailed(self.state.mirror(), &self.state.view),
+            self.state.view_options.columns,
+            self.state.view_options.fold,
+        )
     }
 
     fn owners(&self) -> Vec<(SessionId, String)> {

@@ -3,6 +3,7 @@
 use super::App;
 use crate::action::{Action, Target, View};
 use crate::components::faults::timed;
+use crate::components::live;
 use crate::components::picture::Picture;
 use crate::components::puzzle;
 use crate::components::stage::lasso::Lasso;
@@ -10,6 +11,7 @@ use crate::components::stage::menu::Menu;
 use crate::components::stage::spacetime::SpaceTime;
 use crate::components::stage::{Stage, with_messages};
 use crate::drawing::{Drawing, point};
+use crate::live::knowledge;
 use crate::pictures::legend::Legend as LegendModel;
 use crate::pictures::servers::layout::LayoutCache;
 use crate::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
@@ -59,7 +61,11 @@ impl App {
             },
             View::Seat => with_messages(&self.stage, glides, self.painter.root()),
             View::Tree => crate::components::tree::view(s, glides),
-            View::SpaceTime => self.spacetime(),
+            View::Applications => live::applications::view(s),
+            View::Incidents => live::incidents::view(s),
+            View::SpaceTime if s.view.servers.iter().any(|server| knowledge::has_details(s.mirror(), server.id)) => {
+                self.spacetime()
+            }
             view => html! { <Picture drawing={s.scene().draw(view)} {glides}/> },
         }
     }
@@ -93,8 +99,15 @@ impl App {
             <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
                 subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}
                 site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
-                puzzle_moves={puzzle::controls::menu(s, target)}/>
+                puzzle_moves={puzzle::controls::menu(s, target)} real={self.real_menu(target)}/>
         }
+    }
+
+    /// The menu of a real server begins with whether it can be stopped.
+    fn real_menu(&self, target: Target) -> Html {
+        let s = &self.state;
+        let (Target::Server(id), Some(mirror)) = (target, s.mirror()) else { return Html::default() };
+        live::server::can_stop(&s.texts, mirror, &s.view, id)
     }
 
     fn place_of(&self, target: Target) -> Option<Point> {
@@ -163,7 +176,14 @@ impl App {
             _ => TEXT,
         };
         let window = (s.size.1, text);
-        Diagram::new(&s.view, history.flow(), history.entries(), now, window, light.as_ref())
+        Diagram::new(
+            &knowledge::detailed(s.mirror(), &s.view),
+            history.flow(),
+            history.entries(),
+            now,
+            window,
+            light.as_ref(),
+        )
     }
 
     fn spacetime(&self) -> Html {

@@ -76,6 +76,13 @@ pub fn save_file(name: &str, bytes: &[u8]) -> Result<(), String> {
     picture::save_blob(name, &blob.map_err(picture::words)?)
 }
 
+/// A date and a time in UTC: `2026-03-01 14:03:59 UTC`.
+pub fn date_and_time(ms: i64) -> String {
+    // Other values have no year of four digits.
+    let date = Date::new(&(ms.clamp(0, 253_402_300_799_000) as f64).into());
+    format!("{} UTC", String::from(date.to_iso_string()).get(..19).unwrap_or_default().replace('T', " "))
+}
+
 /// A time of day in UTC, as in the servers' logs: `14:03:59.120`.
 pub fn time_of_day(ms: i64) -> String {
     // Other values are no valid dates.

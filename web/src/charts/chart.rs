@@ -37,6 +37,8 @@ pub struct Series {
     pub columns: Vec<(Range<u64>, f64)>,
     /// Times that are shaded as bad.
     pub alarms: Vec<Range<u64>>,
+    /// Times about which nothing is known. They are hatched, so that they differ from zero.
+    pub unknown: Vec<Range<u64>>,
     /// The value at the cursor, in words.
     pub current: String,
     /// The main figure of the whole time, and a lesser one.

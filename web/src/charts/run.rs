@@ -89,6 +89,7 @@ impl Run<'_> {
             columns: times.iter().map(|time| (milliseconds(time), 1.0)).collect(),
             alarms: Vec::new(),
             current: since.map_or_else(|| "–".into(), |time| self.t.duration((self.now - time.start) * 1000)),
+            unknown: Vec::new(),
             totals: [
                 self.t.fill("chart.total", &[("n", &self.length(&times))]),
                 self.total("chart.elections", |sample| sample.elections.into()),
@@ -135,7 +136,16 @@ impl Run<'_> {
         let current = columns.iter().rfind(|(time, _)| time.start <= self.now && self.now < time.end + SAMPLE_MS);
         let current = current.map_or_else(|| "–".into(), |(_, value)| words(value.round() as u64));
         let name = self.t.t(&format!("chart.{key}"));
-        Series { key, name, tone, columns, alarms: Vec::new(), current, totals: Default::default() }
+        Series {
+            key,
+            name,
+            tone,
+            columns,
+            alarms: Vec::new(),
+            unknown: Vec::new(),
+            current,
+            totals: Default::default(),
+        }
     }
 
     fn samples(&self) -> &[Sample] {

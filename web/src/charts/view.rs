@@ -34,6 +34,10 @@ fn row(series: &Series, axis: &TimeAxis, pick: &Callback<u64>) -> Html {
     let ondrag = pick.filter_reform(move |event: MouseEvent| time_at(&event).filter(|_| event.buttons() == 1));
 
     let alarms: Vec<_> = series.alarms.iter().map(|time| (time.clone(), 1.0)).collect();
+    let hatching = |time: &Range<u64>| {
+        let style = format!("left:{:.2}%;right:{:.2}%", axis.percent(time.start), 100.0 - axis.percent(time.end));
+        html! { <i class="chart-unknown" {style}></i> }
+    };
     let class = match series.tone {
         Tone::Good => "chart-good",
         Tone::Neutral => "chart-neutral",
@@ -44,6 +48,7 @@ fn row(series: &Series, axis: &TimeAxis, pick: &Callback<u64>) -> Html {
             <p class="chart-name">{ &series.name }<span>{ &series.current }</span></p>
             <div class="chart-plot" onclick={move |event| _ = onclick.emit(event)}
                 onmousemove={move |event| _ = ondrag.emit(event)}>
+                { series.unknown.iter().map(hatching).collect::<Html>() }
                 <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
                     <path class="chart-alarm" d={axis.path(&alarms)}/>
                     <path {class} d={axis.path(&series.columns)}/>

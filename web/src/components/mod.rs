@@ -9,6 +9,7 @@ pub mod header;
 pub mod icons;
 mod interruption;
 mod lesson_focus;
+pub mod live;
 pub mod notice;
 pub mod panels;
 pub mod picture;

@@ -1,20 +1,22 @@
 //! The stage as text: for screen readers and for tests. Hidden from the eye, not from the accessibility tree.
 
 use crate::components::context::use_lab;
+use crate::live::knowledge;
 use crate::texts::protocols;
 use crate::texts::states::state_word;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::sim::view::{DisplayState, ProtocolView, WorldView};
+use zebu_core::sim::view::{ProtocolView, WorldView};
+use zebu_core::stream::{Mirror, Presence};
 
 /// One row.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TwinRow {
     id: ServerId,
-    state: DisplayState,
-    epoch: i64,
-    logged: Zxid,
-    committed: Zxid,
+    state: &'static str,
+    is_sampled: bool,
+    /// The epoch, the last logged and the last committed zxid, if they are known.
+    numbers: Option<(i64, Zxid, Zxid)>,
     protocol: Option<ProtocolView>,
 }
 
@@ -34,15 +36,14 @@ pub struct Props {
 }
 
 /// The rows of a view.
-pub fn rows(view: &WorldView) -> Vec<TwinRow> {
+pub fn rows(view: &WorldView, mirror: Option<&Mirror>) -> Vec<TwinRow> {
     view.servers
         .iter()
         .map(|s| TwinRow {
             id: s.id,
-            state: s.state,
-            epoch: s.epoch.0,
-            logged: s.logged,
-            committed: s.committed,
+            state: if knowledge::is_unknown(mirror, s.id) { "unknown" } else { state_word(s.state) },
+            is_sampled: knowledge::presence(mirror, s.id) == Presence::Sampled,
+            numbers: knowledge::has_zxids(mirror, s.id).then_some((s.epoch.0, s.logged, s.committed)),
             protocol: s.protocol.clone(),
         })
         .collect()
@@ -53,6 +54,7 @@ pub fn rows(view: &WorldView) -> Vec<TwinRow> {
 pub fn StageText(props: &Props) -> Html {
     let Props { rows, digest, events, time, trace } = props;
     let t = &use_lab().texts;
+    let unknown = || "?".to_string();
     html! {
         <section class="sr" aria-label={t.t("twin.title")}>
             <table data-testid="servers">
@@ -68,10 +70,10 @@ pub fn StageText(props: &Props) -> Html {
                     { for rows.iter().map(|r| html! {
                         <tr key={r.id.0} data-server={r.id.to_string()}>
                             <th scope="row">{ r.id.to_string() }</th>
-                            <td data-field="state">{ state_word(r.state) }</td>
-                            <td data-field="epoch">{ r.epoch.to_string() }</td>
-                            <td data-field="logged">{ r.logged.to_string() }</td>
-                            <td data-field="committed">{ r.committed.to_string() }</td>
+                            <td data-field="state">{ r.state }</td>
+                            <td data-field="epoch">{ r.numbers.map_or_else(unknown, |(epoch, ..)| epoch.to_string()) }</td>
+                            <td data-field="logged">{ r.numbers.filter(|_| !r.is_sampled).map_or_else(unknown, |(_, logged, _)| logged.to_string()) }</td>
+                            <td data-field="committed">{ r.numbers.map_or_else(unknown, |(.., committed)| committed.to_string()) }</td>
                             if let Some(model) = &r.protocol {
                                 <td data-field="role">{ protocols::role(t, model) }</td>
                                 <td data-field="stage" data-value={model.stage.name()}>{ protocols::stage(t, model) }</td>

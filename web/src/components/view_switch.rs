@@ -21,7 +21,8 @@ pub struct Props {
 #[component]
 pub fn ViewSwitch(&Props { shown, protocol, has_seat }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
-    let offered = move || has_seat.then_some(View::Seat).into_iter().chain(View::ALL);
+    let usual: &[View] = if texts.is_real { &View::LIVE } else { &View::ALL };
+    let offered = move || has_seat.then_some(View::Seat).into_iter().chain(usual.iter().copied());
     let views = || offered().filter(|view| view.suits(protocol) || *view == shown);
     let show = |view| Action::View(ViewAction::Show(view));
 

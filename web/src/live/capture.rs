@@ -1,7 +1,7 @@
 //! The steps that the page has received, or has read from a file.
 
 use zebu_core::sim::origin::{Origin, Settings};
-use zebu_core::stream::{self, Decoder, ExtendedStep, Flights, FormatError, Header, Item, Record, Source};
+use zebu_core::stream::{self, Annex, Decoder, ExtendedStep, Flights, FormatError, Header, Item, Record, Source};
 use zebu_core::time::Instant;
 
 /// When a capture has this many steps, or has grown by this many bytes, the page asks for no more steps.
@@ -10,6 +10,9 @@ const FULL_BYTES: usize = 24 << 20;
 
 /// The most steps that are read from a file.
 const MAX_STEPS: usize = 120_000;
+
+/// The recordings of an ensemble are usually copied within this time.
+const ENDING: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// A capture.
 #[derive(Default)]
@@ -20,6 +23,8 @@ pub struct Capture {
     pub steps: Vec<ExtendedStep>,
     /// The state for a simulation, if that was sent instead of steps.
     pub origin: Option<(Origin, Settings)>,
+    /// The incidents of a file or of recordings, as JSON.
+    pub incidents: Option<Vec<u8>>,
     /// The key of a text that says what could not be read.
     pub flaw: Option<&'static str>,
     /// The records as they were received.
@@ -49,10 +54,15 @@ impl Capture {
         let mut has_header = false;
         while let Some((record, _)) = next.take_if(|_| self.steps.len() < MAX_STEPS) {
             match record {
-                Record::Header(header) if !std::mem::replace(&mut has_header, true) => self.header = header,
+                Record::Header(header) if !std::mem::replace(&mut has_header, true) => {
+                    self.header = header;
+                    if let Some(Annex::Incidents(json)) = decoder.take_annex() {
+                        self.incidents = Some(json.into());
+                    }
+                }
                 // A saved file also has the headers of all responses.
                 Record::Header(_) => {}
-                Record::Step(step) => self.push(step.with(decoder.take_settings())),
+                Record::Step(step) => self.push(decoder.extend(step)),
                 Record::Origin(origin) => self.origin = Some((origin, decoder.take_settings().unwrap_or_default())),
             }
             // The rest of a damaged stream counts as truncated.
@@ -98,11 +108,31 @@ impl Capture {
         self.header.is_continued && (self.steps.len() > FULL_STEPS || self.bytes.len() > FULL_BYTES + self.first_bytes)
     }
 
+    /// The first moment with a true picture. A capture that has dropped older steps begins with the state of each server,
+    /// and these steps all have the same time.
+    pub fn first_moment(&self) -> u64 {
+        let first = self.steps.first().map(|step| step.at);
+        self.steps.iter().take_while(|step| Some(step.at) == first).count().max(1) as u64
+    }
+
+    /// The last moment before the recordings end, one after the other.
+    pub fn last_full_moment(&self) -> u64 {
+        let Some(end) = self.steps.last().map(|step| step.at) else { return 1 };
+        let late = self.steps.iter().enumerate().rev().take_while(|(_, step)| end.since(step.at) < ENDING);
+        late.filter(|(_, step)| step.items.contains(&Item::Stopped)).last().map_or(self.steps.len(), |(index, _)| index)
+            as u64
+    }
+
+    /// The moment after the last step up to this time.
+    pub fn moment_at(&self, at: Instant) -> u64 {
+        self.steps.partition_point(|step| step.at <= at) as u64
+    }
+
     /// The capture as a file that opens at this time.
-    pub fn file(&self, at: Instant) -> Vec<u8> {
+    pub fn file(&self, at: Instant, incidents: Option<Vec<u8>>) -> Vec<u8> {
         let mut out = stream::begin();
         Header { source: Source::Files, is_continued: false, open_at: Some(at), ..self.header.clone() }
-            .encode(&mut out);
+            .encode_with(incidents.map(|json| Annex::Incidents(json.into())).as_ref(), &mut out);
         out.extend_from_slice(&self.bytes);
         out
     }

@@ -1,7 +1,12 @@
-//! Real servers in the lab: the steps that `zebu lab` has collected, as a world that can be played like a simulated one.
+//! Real servers in the lab: the steps that `zebu lab` has collected, as a world that can be played like a simulated one,
+//! and its answers to the questions of the page.
 
 pub mod assumptions;
+pub mod branches;
 pub mod capture;
+pub mod knowledge;
+pub mod lookups;
+pub mod value;
 pub mod world;
 
 /// The address of the live mode.

@@ -14,7 +14,7 @@ use zebu_core::sim::label::Labels;
 use zebu_core::sim::spec::Span;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::{Flight, Place, WorldView};
-use zebu_core::stream::{Flights, InFlight, Item, Message, Mirror};
+use zebu_core::stream::{Flights, InFlight, Item, Message, Mirror, Presence};
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
 
@@ -122,7 +122,11 @@ impl RealWorld for CapturedWorld {
         let capture = self.capture.borrow();
         let step = capture.steps.get(self.played)?;
         let mut is_quiet = true;
-        for item in &step.items {
+        // These steps say how things were, not what happened at this time.
+        let is_state = capture.first_moment() > (self.played as u64).max(1);
+        for item in
+            step.items.iter().filter(|item| !is_state || matches!(item, Item::Serving(_) | Item::Summarising(_)))
+        {
             let message = self.flights.apply(step.at, step.server, item);
             // Nothing is known about a message to a server without a stream.
             if matches!(item, Item::Sent(sent) if !self.mirror.server(sent.peer).is_some_and(|peer| peer.is_running)) {
@@ -181,7 +185,7 @@ impl World for CapturedWorld {
     }
 
     fn leader(&self) -> Option<ServerId> {
-        self.mirror.leader().map(|(server, _)| server.id)
+        self.mirror.known_leader().map(|(id, _)| id)
     }
 
     fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
@@ -193,7 +197,10 @@ impl World for CapturedWorld {
     }
 
     fn tree(&self, server: ServerId) -> Option<&Tree> {
-        self.mirror.server(server).filter(|server| server.is_running).map(|server| &*server.tree)
+        self.mirror
+            .server(server)
+            .filter(|_| self.mirror.presence(server) == Presence::Streamed)
+            .map(|server| &*server.tree)
     }
 
     fn weighted_members(&self) -> Option<Ensemble> {

@@ -9,8 +9,10 @@ pub mod tree;
 
 use crate::action::view_options::ViewOptions;
 use crate::action::{Highlight, View};
-use crate::drawing::Drawing;
+use crate::drawing::{Anchor, Drawing, Group, point, text};
 use crate::history::event_index::Entry;
+use crate::live::branches::Branches;
+use crate::live::knowledge;
 use crate::scene::quorum::QuorumRule;
 use crate::texts::Texts;
 use crate::world::World;
@@ -30,6 +32,8 @@ pub struct Scene<'a> {
     pub view: &'a WorldView,
     /// What the servers have reported, if they are real.
     pub mirror: Option<&'a Mirror>,
+    /// The znodes that were read from them on demand.
+    pub branches: Option<&'a Branches>,
     /// The listed events up to this moment, oldest first. There can be very many.
     pub events: &'a [Entry],
     /// The last of them, which the picture should still show: those of this passage, or of the last seconds.
@@ -60,11 +64,44 @@ impl Scene<'_> {
 
     /// Draws this moment.
     pub fn draw(&self, view: View) -> Drawing {
+        let left_out = knowledge::without_details(self.mirror.filter(|_| view.needs_stream()));
+        if left_out.is_empty() {
+            return self.draw_all(view);
+        }
+
+        // These two say who has a quorum.
+        let needs_all = matches!(view, View::Majorities | View::Votes);
+        let detailed = knowledge::detailed(self.mirror, self.view);
+        if needs_all || detailed.servers.is_empty() {
+            let words = self.texts.fill("live.needs-stream", &[("servers", &self.texts.servers(&left_out))]);
+            return Drawing { size: self.size, root: Rc::new(self.sentence(view, &words).label(words)) };
+        }
+        Scene { view: &detailed, ..*self }.draw_all(view)
+    }
+
+    /// A picture that only says why there is none.
+    fn sentence(&self, view: View, words: &str) -> Group {
+        let (mut root, size) = (Group::new(view.name(), ""), self.type_size(44.0, 20.0));
+        for (row, line) in text::wrap(words, size, self.size.0 - size * 2.0, 6).iter().enumerate() {
+            root.text(
+                "soft-text",
+                point(self.size.0 / 2.0, self.size.1 * 0.42 + row as f64 * size * 1.4),
+                size,
+                Anchor::Middle,
+                line,
+            );
+        }
+        root
+    }
+
+    fn draw_all(&self, view: View) -> Drawing {
         let root = match view {
             View::Tree => tree::draw(self),
 
-            // The space-time diagram scrolls, and has its own component.
-            View::Servers | View::SpaceTime => return servers::Stage::still(self).drawing,
+            // The last three scroll, and have their own components.
+            View::Servers | View::SpaceTime | View::Applications | View::Incidents => {
+                return servers::Stage::still(self).drawing;
+            }
             View::Seat => return servers::seat::stage(self).drawing,
 
             View::Logs => diagrams::logs::draw(self),

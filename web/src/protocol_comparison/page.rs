@@ -213,6 +213,7 @@ fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) 
         world,
         view: &world.view(),
         mirror: None,
+        branches: None,
         events: &events[..events.partition_point(|entry| entry.event <= pane.timeline().moment())],
         recent: &[],
         before: None,

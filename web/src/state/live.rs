@@ -5,10 +5,12 @@ use crate::history::driver::Driver;
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
 use crate::live::capture::Capture;
+use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
 use crate::state::State;
 use crate::texts::Texts;
 use std::cell::RefCell;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::protocol_event::ProtocolEvent;
@@ -17,7 +19,9 @@ use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::origin::{Assumption, Moment, MomentError};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::{World, WorldSpec};
-use zebu_core::stream::{Mirror, Source};
+use zebu_core::stream::{ExtendedStep, Mirror, Source};
+use zebu_core::time::Instant;
+use zebu_live::incidents::{Chronicle, Witness};
 
 /// The steps that one frame plays to catch up.
 const CATCH_UP: usize = 2000;
@@ -54,6 +58,10 @@ pub struct Live {
     pub commands: Vec<Command>,
     /// A deployment that the page has to open in Explore.
     pub to_explore: Option<Deployment>,
+    /// The answers to the questions of the page.
+    pub lookups: Lookups,
+    /// The time of a recording that the page has to load, in milliseconds since 1970.
+    pub to_load: Option<i64>,
     /// The collector has dropped the steps that would come next.
     is_outdated: bool,
 }
@@ -62,6 +70,59 @@ impl Live {
     /// Whether the servers take commands.
     pub fn has_controls(&self) -> bool {
         self.connection == Connection::Open && self.capture.borrow().header.source == Source::Demo
+    }
+
+    /// Whether `zebu lab` watches running servers, and answers.
+    pub fn is_connected(&self) -> bool {
+        self.connection == Connection::Open
+    }
+
+    /// Whether the steps come from files.
+    pub fn is_complete(&self) -> bool {
+        self.connection == Connection::Complete
+    }
+
+    /// Whether the picture shows the present.
+    pub fn is_now(&self) -> bool {
+        self.follows && self.is_connected()
+    }
+
+    /// The time of the steps in milliseconds since 1970. Running servers add to it all the time, so it has no end.
+    pub fn kept_ms(&self) -> Range<i64> {
+        let capture = self.capture.borrow();
+        let time = |step: Option<&ExtendedStep>| {
+            capture.header.began_ms.saturating_add_unsigned(step.map_or(0, |step| step.at.millis()))
+        };
+        time(capture.steps.first())..if self.is_complete() {
+            time(capture.steps.last()).saturating_add(1)
+        } else {
+            i64::MAX
+        }
+    }
+
+    /// Whether the recordings have clearly more than the steps here.
+    pub fn is_part(&self) -> bool {
+        let (Some(Ok(chronicle)), kept) = (&self.lookups.incidents, self.kept_ms()) else { return false };
+        let has_more = |witness: &Witness| {
+            kept.start.saturating_sub(witness.from_ms).max(witness.to_ms.saturating_sub(kept.end)) > 1000
+        };
+        chronicle.is_seekable && chronicle.witnesses.iter().any(has_more)
+    }
+
+    /// The steps and the incidents as a file that opens at this time.
+    pub fn file(&self) -> impl Fn(Instant) -> Vec<u8> + use<> {
+        let (capture, chronicle) = (self.capture.clone(), self.lookups.incidents.clone().and_then(Result::ok));
+        move |at| {
+            let incidents =
+                chronicle.as_deref().map(|chronicle| Chronicle { is_seekable: false, ..chronicle.clone() }.to_json());
+            capture.borrow().file(at, incidents)
+        }
+    }
+
+    fn take_incidents_of_file(&mut self) {
+        if let Some(json) = self.capture.borrow_mut().incidents.take() {
+            self.lookups.incidents = Some(lookups::from_json(&json).map(Rc::new));
+        }
     }
 
     /// The position from which to ask for steps, if more are wanted.
@@ -117,13 +178,17 @@ impl State {
             }
             LiveAction::Refused(what) => self.notify("live.refused", vec![("what", what)]),
             LiveAction::OpenFile(bytes) => {
-                let live = Live { connection: Connection::Complete, ..Live::default() };
+                let mut live = Live { connection: Connection::Complete, ..Live::default() };
                 let result = live.capture.borrow_mut().read(&bytes);
+                live.take_incidents_of_file();
                 match result {
                     Ok(_) => self.enter(live, None),
                     Err(_) => self.notify("live.file.wrong", Vec::new()),
                 }
             }
+            LiveAction::Answered(topic, response) => return self.take_answer(topic, response),
+            LiveAction::ShowZnode(path) => self.show_znode(path),
+            LiveAction::ShowTime(at_ms) => self.show_time(at_ms),
             LiveAction::Follow => self.follow(),
             LiveAction::Replay => {
                 self.pause();
@@ -180,6 +245,7 @@ impl State {
             }
             return true;
         };
+        live.take_incidents_of_file();
         let is_complete = live.capture.borrow().header.source == Source::Files;
         let connection = if is_complete { Connection::Complete } else { Connection::Open };
         let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;
@@ -211,11 +277,10 @@ impl State {
         };
         if live.connection == Connection::Complete {
             let capture = live.capture.borrow();
-            let wanted =
-                capture.header.open_at.map(|at| capture.steps.partition_point(|step| step.at <= at).max(1) as u64);
+            let (wanted, last) = (capture.header.open_at.map(|at| capture.moment_at(at)), capture.last_full_moment());
             drop(capture);
             self.pause();
-            self.seek(wanted.or(self.last_change()).unwrap_or(u64::MAX));
+            self.seek(wanted.unwrap_or(self.last_change().map_or(last, |change| change.min(last))));
         } else if played == 0 {
             return false;
         }
@@ -277,6 +342,8 @@ impl State {
         };
 
         let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));
+        // Their responses would find no live mode.
+        self.live.iter_mut().for_each(|live| live.lookups.abandon());
         let before = self.live.take().filter(|_| real.moment() > 0).map(|live| Box::new((live, real)));
         self.begin(world.spec().clone(), None);
 

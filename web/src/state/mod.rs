@@ -9,6 +9,7 @@ mod filming;
 mod interruption;
 mod lesson;
 pub mod live;
+mod lookups;
 mod memory_limit;
 mod narration;
 mod navigation;
@@ -29,7 +30,7 @@ mod welcome;
 #[cfg(test)]
 mod wording_tests;
 
-use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
+use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction, View};
 use crate::history::importance::importance;
 use crate::server_settings::new_world;
 use lesson::Guide;
@@ -356,8 +357,9 @@ impl State {
     }
 
     fn seek(&mut self, moment: u64) {
-        // Nothing is known about real servers before their first step.
-        self.timeline.seek(moment.max(self.live().is_some().into()));
+        // Nothing is known about real servers before their first steps.
+        let first = self.live().map_or(0, |live| live.capture.borrow().first_moment());
+        self.timeline.seek(moment.max(first));
         self.player.jumped(&self.timeline);
         self.jumped = true;
         self.refresh();
@@ -382,6 +384,9 @@ impl State {
         self.view_options.begin(name(&scenario) == name(&self.scenario) && spec == self.spec);
         (self.guide, self.read) = (Guide::Off, None);
         (self.live, self.what_if) = (None, None);
+        if matches!(self.view_options.view, View::Applications | View::Incidents) {
+            self.view_options.view = View::Servers;
+        }
         let speed = self.player.speed();
         self.player = Player::new(scenario.is_none());
         self.player.set_speed(speed);

@@ -7,6 +7,7 @@ use crate::history::playback::player::Told;
 use crate::state::State;
 use crate::texts::{Caption, Lang, Texts, captions, obstacles, seat};
 use std::rc::Rc;
+use zebu_core::stream::Presence;
 
 impl State {
     /// The caption of this moment. While writes fail, their obstacle comes before the last event.
@@ -20,6 +21,10 @@ impl State {
 
     fn words_of_event(&self) -> Caption {
         if let Some(caption) = self.coming_fault() {
+            return caption;
+        }
+
+        if let Some(caption) = self.caption_of_samples() {
             return caption;
         }
 
@@ -39,6 +44,19 @@ impl State {
             Told::Idle => self.texts.t("cap.idle"),
         };
         Caption { text, why: String::new() }
+    }
+
+    /// Servers without a stream have no events, so their caption says who leads.
+    fn caption_of_samples(&self) -> Option<Caption> {
+        let (t, mirror) = (&self.texts, self.mirror()?);
+        let has = |wanted| mirror.servers.iter().any(|server| mirror.presence(server.id) == wanted);
+        if has(Presence::Streamed) || !has(Presence::Sampled) {
+            return None;
+        }
+
+        let leads = |(id, epoch)| t.fill("live.cap.leads", &[("id", &id), ("epoch", &epoch)]);
+        let text = mirror.known_leader().map_or_else(|| t.t("live.cap.no-leader"), leads);
+        Some(Caption { text, why: t.t("live.cap.sampled") })
     }
 
     /// The event that the caption is about.
@@ -73,6 +91,9 @@ impl State {
     }
 
     pub(super) fn texts_in(&self, lang: Lang) -> Rc<Texts> {
+        if self.live.is_some() {
+            return Texts::about_real_servers(lang);
+        }
         if self.has_seat() { Texts::about_seat(lang) } else { Texts::about(lang, self.spec.protocol) }
     }
 

@@ -50,8 +50,9 @@ impl State {
             Panel::Clients | Panel::Faults => self.takes_commands(),
             Panel::Members => self.spec.reconfig,
             Panel::Protocol => !self.spec.protocol.is_zookeeper(),
-            Panel::Checks => self.live.is_none(),
-            Panel::Server | Panel::Logs | Panel::Events | Panel::Timeline | Panel::Figures | Panel::Display => true,
+            // A stream has too many gaps for counting or checking.
+            Panel::Checks | Panel::Figures => self.live.is_none(),
+            Panel::Server | Panel::Logs | Panel::Events | Panel::Timeline | Panel::Display => true,
         }
     }
 

@@ -225,7 +225,12 @@ impl State {
         if moment == self.time.preview.as_ref().map(|(m, _)| *m) {
             return;
         }
-        self.time.preview = moment.and_then(|m| Some((m, Rc::new(self.timeline.peek(m)?.world().view()))));
+        self.time.preview = moment.and_then(|moment| {
+            let driver = self.timeline.peek(moment)?;
+            let mut view = driver.world().view();
+            view.servers.retain(|server| !crate::live::knowledge::is_unknown(driver.mirror(), server.id));
+            Some((moment, Rc::new(view)))
+        });
     }
 
     /// Updates the faults and the next events.

@@ -6,6 +6,8 @@ pub mod deployments;
 pub mod failures;
 pub mod faults;
 pub mod glossary;
+pub mod incidents;
+pub mod live;
 pub mod members;
 pub mod next_event;
 pub mod obstacles;

@@ -13,6 +13,7 @@ use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
+use zebu_core::stream::MirroredServer;
 use zebu_core::time::Instant;
 use zebu_core::wire::notification::Vote;
 
@@ -27,6 +28,27 @@ pub struct Props {
     pub owners: Vec<(SessionId, String)>,
     /// Simulated time.
     pub now: Instant,
+    /// Of a real server, whose view has only a part of the tree.
+    pub totals: Option<Totals>,
+}
+
+/// What a real server has counted.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Totals {
+    znodes: usize,
+    sessions: usize,
+    /// The ephemeral znodes of the listed sessions, if all are known.
+    ephemerals: Option<Vec<usize>>,
+}
+
+impl Totals {
+    /// `None` if it has never reported.
+    pub fn of(server: &MirroredServer) -> Option<Totals> {
+        let (summary, tree) = (&server.summary.as_ref()?.1, &server.tree);
+        let ephemerals = tree.sessions().keys().take(LISTED).map(|session| tree.ephemerals_of(*session).count());
+        let ephemerals = server.has_all_ephemerals().then(|| ephemerals.collect());
+        Some(Totals { znodes: summary.znodes, sessions: summary.status.sessions, ephemerals })
+    }
 }
 
 /// A fact: the part it belongs to, its key, its value. Rows that only tick down are not marked as changed.
@@ -88,7 +110,7 @@ fn news(before: &[Fact], now: &[Fact]) -> Vec<bool> {
 }
 
 fn facts(t: &Texts, props: &Props) -> Vec<Fact> {
-    let Props { server: s, differs, now, .. } = props;
+    let Props { server: s, differs, now, totals, .. } = props;
     let mut facts: Vec<Fact> = Vec::new();
     let mut say = |part, key, value: String| facts.push(Fact { part, key, value, ticks: false });
     let yes_no = |b: bool| t.t(if b { "inspect.yes" } else { "inspect.no" });
@@ -191,7 +213,7 @@ fn facts(t: &Texts, props: &Props) -> Vec<Fact> {
 
     if up {
         let tree = "see.part.tree";
-        say(tree, "see.znodes", s.tree.len().to_string());
+        say(tree, "see.znodes", totals.as_ref().map_or(s.tree.len(), |totals| totals.znodes).to_string());
         let watched: Vec<String> = s
             .tree
             .iter()
@@ -222,7 +244,7 @@ fn facts(t: &Texts, props: &Props) -> Vec<Fact> {
             let value = t.fill("inspect.deadline.value", &[("what", &t.t(deadline_key(what))), ("time", &left)]);
             facts.push(Fact { part: "see.part.clocks", key: "inspect.deadline", value, ticks: true });
         }
-        let count = s.sessions.len().to_string();
+        let count = totals.as_ref().map_or(s.sessions.len(), |totals| totals.sessions).to_string();
         facts.push(Fact { part: "see.part.sessions", key: "see.sessions", value: count, ticks: false });
     }
     facts
@@ -246,13 +268,17 @@ fn show(vote: &Vote) -> String {
 
 /// Sessions with what is left of them: only a leader counts that down.
 fn sessions(t: &Texts, props: &Props, now: Instant) -> Html {
-    let Props { server: s, owners, .. } = props;
+    let Props { server: s, owners, totals, .. } = props;
     html! {
         <ul class="session-bars">
-            { for s.sessions.iter().take(LISTED).map(|session| {
+            { for s.sessions.iter().take(LISTED).enumerate().map(|(place, session)| {
                 let owner = owners.iter().find(|(id, _)| *id == session.id).map(|(_, name)| t.fill("place.client", &[("id", name)]));
                 let name = owner.unwrap_or_else(|| session.id.to_string());
-                let ephemerals = s.tree.iter().filter(|z| z.owner == Some(session.id)).count();
+                let ephemerals = match totals {
+                    Some(totals) => totals.ephemerals.as_ref().and_then(|counts| counts.get(place).copied()),
+                    None => Some(s.tree.iter().filter(|z| z.owner == Some(session.id)).count()),
+                };
+                let ephemerals = ephemerals.map_or_else(|| t.t("past.unknown"), |count| count.to_string());
                 let left = session.expires.map(|at| at.0.saturating_sub(now.0));
                 let share = left.map(|left| left as f64 / (f64::from(session.timeout_ms.max(1)) * 1000.0)).map(|x| x.clamp(0.0, 1.0));
                 html! {
@@ -305,7 +331,7 @@ mod tests {
 
     fn props(index: usize) -> Props {
         let server = five().servers.swap_remove(index);
-        Props { server, differs: None, owners: Vec::new(), now: Instant(0) }
+        Props { server, differs: None, owners: Vec::new(), now: Instant(0), totals: None }
     }
 
     #[test]

@@ -48,6 +48,8 @@ pub struct Props {
     pub timed_faults: Html,
     /// What a puzzle offers in place of the usual content.
     pub puzzle_moves: Option<Html>,
+    /// What is known only about a real server.
+    pub real: Html,
 }
 
 /// The menu.
@@ -84,6 +86,7 @@ pub fn Menu(props: &Props) -> Html {
                 { title(t, props) }
                 <Button class="icon-only tiny ghost" label={t.t("do.close")} action={Action::Menu(None)}>{ icons::close() }</Button>
             </p>
+            { props.real.clone() }
             { props.puzzle_moves.clone().unwrap_or(inside) }
             { props.timed_faults.clone() }
         </div>
@@ -166,7 +169,7 @@ fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Ht
             commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
             send.emit(Action::Menu(None));
         };
-        html! { <button type="button" class="btn" {onclick}>{ label }</button> }
+        html! { <button type="button" class="btn move-server" {onclick}>{ label }</button> }
     };
     islands::of(view).into_iter().filter(|island| *island != [server]).map(button).collect()
 }
@@ -185,9 +188,9 @@ fn server_menu(t: &Texts, s: &ServerView) -> Html {
     html! {
         <>
             <div class="menu-row">{ power(t, s.id, s.state, s.paused, true) }</div>
-            if s.state != DisplayState::Down {
+            if s.state != DisplayState::Down || t.is_real {
                 <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
-            } else if !t.is_real {
+            } else {
                 { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot) }
                 { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog) }
                 { damage(t, s.id, "do.damage.all", DiskDamage::Everything) }

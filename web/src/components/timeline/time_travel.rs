@@ -1,6 +1,7 @@
 //! What belongs to time beside the slider: branches, bookmarks, run until, what comes next, a look at another moment.
 
-use crate::action::{Action, TimeAction};
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, TimeAction, View};
 use crate::components::context::{Lab, use_lab};
 use crate::components::{Button, Dispatch, icons};
 use crate::drawing::point;
@@ -94,6 +95,9 @@ pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) ->
     }
 }
 
+/// The value of a highlight that has no moment, only a summary.
+const INCIDENT: &str = "incident";
+
 /// Properties of [`TimeMenu`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
@@ -105,12 +109,15 @@ pub struct Props {
     pub bookmarks: Vec<Bookmark>,
     /// Highlights to jump to, newest first: moment and words.
     pub highlights: Vec<(u64, String)>,
+    /// Incidents of real servers that are older than the run's events, newest first.
+    pub incidents: Vec<String>,
 }
 
 /// Highlights, “run until”, bookmarks and undo.
 #[component]
 pub fn TimeMenu(props: &Props) -> Html {
-    let Props { servers, epoch, bookmarks, highlights } = props;
+    let Props { servers, epoch, bookmarks, highlights, incidents } = props;
+    let is_empty = highlights.is_empty() && incidents.is_empty();
     let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());
     let until = |key: &str, goal: Goal| {
@@ -134,6 +141,8 @@ pub fn TimeMenu(props: &Props) -> Html {
             if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
                 if let Ok(moment) = select.value().parse() {
                     send.emit(Action::Seek(moment));
+                } else if select.value() == INCIDENT {
+                    send.emit(Action::View(ViewAction::Show(View::Incidents)));
                 }
                 select.set_value("");
             }
@@ -141,9 +150,10 @@ pub fn TimeMenu(props: &Props) -> Html {
     };
     html! {
         <div class="time-panel">
-            <select class="landmarks" onchange={jump} aria-label={t.t("play.landmarks")} disabled={highlights.is_empty()}>
-                <option value="" selected=true>{ if highlights.is_empty() { t.t("play.landmarks.none") } else { t.t("play.landmarks") } }</option>
+            <select class="landmarks" onchange={jump} aria-label={t.t("play.landmarks")} disabled={is_empty}>
+                <option value="" selected=true>{ if is_empty { t.t("play.landmarks.none") } else { t.t("play.landmarks") } }</option>
                 { for highlights.iter().map(|(moment, words)| html! { <option key={*moment} value={moment.to_string()}>{ words }</option> }) }
+                <>{ for incidents.iter().map(|words| html! { <option value={INCIDENT}>{ words }</option> }) }</>
             </select>
             <h3>{ t.t("tt.until") }</h3>
             <div class="fault-buttons">

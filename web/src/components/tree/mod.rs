@@ -6,6 +6,7 @@ mod popover;
 mod toolbar;
 
 use crate::action::{TreeAction, View};
+use crate::components::live;
 use crate::components::picture::Picture;
 use crate::drawing::point;
 use crate::pictures::tree::Details;
@@ -24,7 +25,8 @@ pub fn view(state: &State, glides: bool) -> Html {
         let at = drawing.place_of(&TreeAction::Open(options.opened.clone()).into());
         let at = at.map_or(point(0.5, 0.5), |at| point(at.x / drawing.size.0, at.y / drawing.size.1));
         let (key, is_real) = (details.path.clone(), state.live.is_some());
-        html! { <Popover {key} {details} {at} clients={senders(state)} free={state.free_client()} {is_real}/> }
+        let read = state.znode_details().map(|answer| live::znode::view(&state.texts, &answer));
+        html! { <Popover {key} {details} {at} clients={senders(state)} free={state.free_client()} {is_real} {read}/> }
     });
 
     html! {
@@ -33,9 +35,17 @@ pub fn view(state: &State, glides: bool) -> Html {
                 <Picture {drawing} {glides}/>
             </Gestures>
             <Toolbar search={options.search.clone()} zoom={options.zoom}/>
+            { problem(state) }
             if let Some(popover) = popover { { popover } }
         </div>
     }
+}
+
+/// Why the znodes of real servers can't be read now.
+fn problem(state: &State) -> Option<Html> {
+    let why = state.live().filter(|live| live.is_now())?.lookups.tree.as_ref()?.as_ref().err()?;
+    let words = state.texts.fill("znodes.unreadable", &[("why", &crate::texts::live::unknown(&state.texts, why))]);
+    Some(html! { <p class="live-gap tree-problem" role="status">{ words }</p> })
 }
 
 /// The clients that can send a request, the best choice first. There are none if real servers take no commands.

@@ -28,8 +28,10 @@ pub(super) struct Props {
     pub clients: Vec<ClientId>,
     /// The name of a new client.
     pub free: ClientId,
-    /// Real servers don't report their watches.
+    /// The demo's clients set no watches.
     pub is_real: bool,
+    /// What real servers have said about it now. It replaces the facts.
+    pub read: Option<Html>,
 }
 
 #[component]
@@ -61,15 +63,20 @@ pub(super) fn Popover(props: &Props) -> Html {
                 <b>{ &details.path }</b>
                 <button type="button" class="btn ghost icon-only" aria-label={texts.t("znodes.close")} onclick={choose(TreeAction::Open(None))}>{ icons::close() }</button>
             </div>
-            <dl>{ for details.facts.iter().map(|(key, fact)| html! { <><dt>{ texts.t(key) }</dt><dd>{ fact }</dd></> }) }</dl>
-            if !details.exists { <p>{ texts.t("znodes.absent") }</p> }
-            if props.clients.is_empty() { <p>{ texts.t("znodes.read-only") }</p> } else { { form.view(props) } }
+            if props.read.is_none() {
+                <dl>{ for details.facts.iter().map(|(key, fact)| html! { <><dt>{ texts.t(key) }</dt><dd>{ fact }</dd></> }) }</dl>
+                if !details.exists { <p>{ texts.t(if details.is_known { "znodes.absent" } else { "znodes.not-known" }) }</p> }
+                if props.is_real { <p>{ texts.t("znodes.only-now") }</p> }
+            }
+            if !props.clients.is_empty() { { form.view(props) } }
             if details.has_children {
                 <div class="znode-popover-row">
                     { button(texts.t("znodes.fold"), choose(TreeAction::Fold(details.path.clone()))) }
                     { button(texts.t("znodes.unfold"), choose(TreeAction::Unfold(details.path.clone(), 0))) }
                 </div>
             }
+            { props.read.clone() }
+            if props.clients.is_empty() { <p>{ texts.t("znodes.read-only") }</p> }
         </div>
     }
 }

@@ -41,10 +41,6 @@ impl File {
 }
 
 pub fn draw(scene: &Scene<'_>) -> Group {
-    if scene.mirror.is_some() {
-        return roster::empty(scene, View::Disk, &scene.texts.t("files.not-reported"));
-    }
-
     let servers = &scene.view.servers;
     let wanted = servers.iter().map(|server| files(scene, server).iter().map(File::places).sum()).fold(2, usize::max);
     let width = roster::NAME_WIDTH + 2.0 + FILE_WIDTH * (wanted.min(4) + 1) as f64;

@@ -5,6 +5,7 @@ use super::islands::{Island, is_established};
 use super::layout::Detail;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::live::knowledge;
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point};
 use crate::texts::captions::phase_key;
@@ -61,16 +62,25 @@ impl Canvas<'_> {
     }
 
     fn card(&self, server: &ServerView, island: &Island<'_>, frame: Area) -> Group {
-        let (size, role) = (self.size, self.role(server, island));
+        let (size, outside) = (self.size, self.outside(server));
+        let role = outside.as_ref().map_or_else(|| self.role(server, island), |outside| outside.role.clone());
+        let name = match &outside {
+            Some(outside) => self.short_name(server, &outside.label()),
+            None => self.accessible_name(server, &role),
+        };
         let mut card = Group::new(server.id, "server")
-            .class(state_word(server.state))
+            .class(if outside.as_ref().is_some_and(|outside| outside.is_unknown) {
+                "unknown"
+            } else {
+                state_word(server.state)
+            })
             .class_if(is_observer(server), "observer")
             .class_if(server.paused, "paused")
             .class_if(self.is_alone(server.id), "is-alone")
             .class_if(self.obstacle.as_ref().is_some_and(|why| why.causes().contains(&server.id)), "is-obstacle")
             .class_if(self.marks.spoken == Some(server.id), "spoken")
             .class_if(self.scene.selected == server.id, "selected")
-            .button(self.accessible_name(server, &role), Action::Menu(Some(Target::Server(server.id))));
+            .button(name, Action::Menu(Some(Target::Server(server.id))));
         card.rect("server-halo", frame.grown(size * 0.3), size * 0.85);
         card.rect("server-frame", frame, size * 0.6);
         if let Some(side) = self.marks.lit_places.get(&Place::Server(server.id)) {
@@ -78,6 +88,10 @@ impl Canvas<'_> {
         }
 
         self.heading(&mut card, server, &role, frame);
+        if let Some(outside) = &outside {
+            self.outside_rows(&mut card, outside, frame);
+            return card;
+        }
         if let Some(member) = self.deployment.and_then(|deployment| deployment.server(server.id)) {
             self.describe(&mut card, server, member, frame);
         } else if self.layout.detail >= Detail::Value {
@@ -119,7 +133,7 @@ impl Canvas<'_> {
                 &text::fit(role, small, frame.width()),
             );
         }
-        if server.state == DisplayState::Down {
+        if server.state == DisplayState::Down && !knowledge::is_unknown(self.scene.mirror, server.id) {
             parts::cross(card, "alarm-line", point(frame.left + size * 0.2, frame.top + size * 0.2), size * 0.45);
         }
     }
@@ -164,7 +178,15 @@ impl Canvas<'_> {
         }
     }
 
+    /// For a server whose zxids are not known.
+    fn short_name(&self, server: &ServerView, state: &str) -> String {
+        self.scene.texts.fill("stage.server.short-label", &[("id", &server.id), ("state", &state)])
+    }
+
     fn accessible_name(&self, server: &ServerView, role: &str) -> String {
+        if !knowledge::has_zxids(self.scene.mirror, server.id) {
+            return self.short_name(server, role);
+        }
         let (t, ServerView { id, epoch, logged, committed, .. }) = (self.scene.texts, server);
         if let Some(protocol) = &server.protocol {
             return protocols::label(t, *id, protocol, role);

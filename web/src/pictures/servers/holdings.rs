@@ -3,6 +3,7 @@
 use super::Canvas;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
+use crate::live::knowledge;
 use crate::pictures::Scene;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
@@ -63,7 +64,7 @@ impl Canvas<'_> {
         {
             return self.stage_of(protocol);
         }
-        let Some(path) = self.subject else { return (t.t("server.no-data"), "soft-text") };
+        let Some(path) = self.subject else { return (self.without_subject(server), "soft-text") };
 
         let name = last_name(path);
         let Some(znode) = server.tree.iter().find(|znode| znode.path == path) else {
@@ -76,13 +77,25 @@ impl Canvas<'_> {
         (text::first_fitting(&[&format!("{path}{data}"), &(name + &data)], size, room), "server-value")
     }
 
+    /// A real server may have data of which its stream shows nothing.
+    fn without_subject(&self, server: &ServerView) -> String {
+        let count = self
+            .scene
+            .mirror
+            .filter(|_| !self.lists_all_znodes())
+            .and_then(|mirror| knowledge::znode_count(mirror, server.id));
+        count.map_or_else(
+            || self.scene.texts.t("server.no-data"),
+            |count| self.scene.texts.fill("live.figure.znodes", &[("n", &count)]),
+        )
+    }
+
     /// A view has only a part of a large tree, so a znode that it lacks may still exist.
     fn lists_all_znodes(&self) -> bool {
         let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
-        match self.scene.mirror {
-            Some(mirror) => running.all(|server| mirror.server(server.id).is_some_and(|real| real.has_whole_tree())),
-            None => running.all(|server| server.tree.len() < zebu_core::sim::view::data::LISTED_MAX),
-        }
+        let is_whole =
+            |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
+        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::LISTED_MAX)
     }
 
     /// In Paxos and the commit protocols, the story is about how far a server has come.

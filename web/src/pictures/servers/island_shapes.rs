@@ -6,9 +6,10 @@ use super::layout::{CHANNEL, IslandPlace, TITLE};
 use crate::action::{Action, View};
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
+use crate::live::knowledge;
 use crate::scene::epoch_class;
 use crate::scene::space::{Area, Point};
-use zebu_core::id::Epoch;
+use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Protocol;
@@ -19,7 +20,7 @@ impl Canvas<'_> {
     pub(super) fn islands(&mut self, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("islands", "");
         for (index, (island, place)) in islands.iter().zip(&self.layout.islands).enumerate() {
-            let epoch = island.epoch().filter(|_| self.epoch_word().is_some());
+            let epoch = self.epoch_of(island).filter(|_| self.epoch_word().is_some());
             let mut group = Group::new(index, "island").class(epoch.map_or("e0", epoch_class));
             group.rect("island-ground", place.area, self.size * 1.1);
 
@@ -51,6 +52,19 @@ impl Canvas<'_> {
         }
     }
 
+    /// The followers of an unknown leader tell its epoch.
+    fn epoch_of(&self, island: &Island<'_>) -> Option<Epoch> {
+        let told = self.scene.mirror.and_then(|mirror| mirror.known_leader());
+        island
+            .epoch()
+            .or(told.filter(|(id, _)| island.servers.iter().any(|server| server.id == *id)).map(|(_, epoch)| epoch))
+    }
+
+    fn unknown_voters(&self, island: &Island<'_>) -> Vec<ServerId> {
+        let ids = island.servers.iter().map(|server| server.id);
+        ids.filter(|id| island.voters.contains(id) && knowledge::is_unknown(self.scene.mirror, *id)).collect()
+    }
+
     fn is_new(&self, epoch: Epoch) -> bool {
         let establishes = |event: &TraceEvent| match event {
             TraceEvent::Note { what: ProtocolEvent::Established { epoch: new, .. }, .. } => *new == epoch,
@@ -78,11 +92,14 @@ impl Canvas<'_> {
         }
 
         let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
-        let is_minority = names_majority && !island.has_quorum(&self.rule);
+        let unknown = self.unknown_voters(island);
+        let may_have_quorum = self.rule.is_met(&[island.running_voters(), unknown.clone()].concat(), all / 2 + 1);
+        let is_minority = names_majority && !may_have_quorum;
         let has_healed = island.servers.len() == self.scene.view.servers.len()
             && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
         let verdict = match is_minority {
             true => t.t("island.minority"),
+            false if !unknown.is_empty() => t.fill("island.unknown", &[("n", &unknown.len())]),
             false if has_healed => t.t("island.healed"),
             false if names_majority && running < all => t.t("island.majority"),
             false => String::new(),
@@ -101,11 +118,16 @@ impl Canvas<'_> {
 
     fn epoch_name(&self, island: &Island<'_>, room: f64) -> Option<(String, EntryState)> {
         let (t, key) = (self.scene.texts, self.epoch_word()?);
-        let epoch = island.epoch().or(island.servers.iter().map(|server| server.epoch).max())?;
+        let known = self.epoch_of(island);
+        if known.is_none() && island.leader.is_none() && !self.unknown_voters(island).is_empty() {
+            return None;
+        }
+
+        let epoch = known.or(island.servers.iter().map(|server| server.epoch).max())?;
         let name = t.fill(key, &[("n", &epoch)]);
         let with = |key| t.fill(key, &[("epoch", &name)]);
 
-        let (names, state) = match island.epoch() {
+        let (names, state) = match known {
             Some(epoch) if self.is_new(epoch) => ([with("island.new-epoch"), name], EntryState::Committed),
             Some(_) => ([name.clone(), name], EntryState::Committed),
             None if island.leader.is_some() => ([t.t("island.starting"), name], EntryState::Proposed),

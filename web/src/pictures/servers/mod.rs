@@ -17,6 +17,7 @@ mod site_plan;
 mod sites;
 #[cfg(test)]
 pub(crate) mod tests;
+mod without_stream;
 
 use crate::action::View;
 use crate::drawing::{Drawing, Group};

@@ -16,6 +16,22 @@ const URGENT: f64 = 0.62;
 impl Canvas<'_> {
     /// One line below or above the card, if there is something to say and room for it.
     pub(super) fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
+        let (class, words) = match self.outside(server) {
+            Some(outside) => ("soft-text outlined-text", outside.note?),
+            None => self.note_words(server, island)?,
+        };
+
+        let size = self.small_type();
+        let offset = card.height() / 2.0 + size * 0.8;
+        let places =
+            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
+        let area = self.taken.take(places)?;
+        let mut note = Group::new("note", "server-note");
+        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
+        Some(note)
+    }
+
+    fn note_words(&self, server: &ServerView, island: &Island<'_>) -> Option<(&'static str, String)> {
         let t = self.scene.texts;
         let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
         let given_up = || self.is_given_up(server).then(|| t.t("server.given-up"));
@@ -28,15 +44,7 @@ impl Canvas<'_> {
         let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
         let words =
             alarm.or_else(|| self.promise(server)).or_else(|| self.work(server)).or_else(|| self.news(server))?;
-
-        let size = self.small_type();
-        let offset = card.height() / 2.0 + size * 0.8;
-        let places =
-            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
-        let area = self.taken.take(places)?;
-        let mut note = Group::new("note", "server-note");
-        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
-        Some(note)
+        Some((class, words))
     }
 
     fn timeout(&self, server: &ServerView) -> Option<String> {

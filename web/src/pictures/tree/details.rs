@@ -1,5 +1,6 @@
 //! All that a server knows about one znode, for its popover.
 
+use super::replicas::Replica;
 use super::{activity, names, ties, znode};
 use crate::pictures::Scene;
 use zebu_core::tree::{Node, NodeKind, Tree};
@@ -12,6 +13,8 @@ const LONGEST_VALUE: usize = 400;
 pub struct Details {
     pub path: String,
     pub exists: bool,
+    /// False if it is not in the part of the tree that is known.
+    pub is_known: bool,
     pub has_children: bool,
     /// Its value, if a text field can hold it unchanged.
     pub editable: String,
@@ -23,8 +26,10 @@ impl Details {
     /// `None` if no popover is open, or its server is down.
     pub fn opened(scene: &Scene<'_>) -> Option<Details> {
         let (server, path) = scene.options.tree.opened.as_ref()?;
-        let (tree, texts) = (scene.world.tree(*server)?, scene.texts);
-        let node = tree.get(path);
+        let replica = Replica::of(scene, *server).filter(|_| scene.branches.is_none());
+        let replica = replica.or_else(|| scene.mirror.and(Replica::newest(scene)))?;
+        let (tree, texts) = (replica.tree, scene.texts);
+        let (node, read) = (tree.get(path), replica.branches.and_then(|branches| branches.znode(path)));
         let value = node.map(|node| names::value(texts, node, LONGEST_VALUE)).unwrap_or_default();
 
         let watchers = activity::watchers(scene, path).into_iter();
@@ -38,8 +43,16 @@ impl Details {
         Some(Details {
             path: path.clone(),
             exists: node.is_some(),
-            has_children: node.is_some_and(|node| !node.children().is_empty()),
-            editable: if node.and_then(Node::data_slice) == Some(value.as_bytes()) { value } else { String::new() },
+            is_known: node.is_some() || replica.is_whole,
+            has_children: read
+                .map_or(node.is_some_and(|node| !node.children().is_empty()), |read| read.stat.num_children > 0),
+            editable: if node.and_then(Node::data_slice) == Some(value.as_bytes())
+                && !(texts.is_real && value.ends_with('…'))
+            {
+                value
+            } else {
+                String::new()
+            },
             facts,
         })
     }

@@ -40,18 +40,27 @@ pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, drawn: &Drawn) -> Vec<
         drawn.layout.placed.iter().map(|placed| &panel.selection.znodes[placed.index]).filter(|znode| znode.exists())
     };
     let mut notes = Vec::new();
-    if let Some(down) = facts.named_servers().iter().find(|id| scene.world.tree(**id).is_none()) {
+    if let Some(down) = facts.named_servers().iter().find(|id| Replica::of(scene, **id).is_none()) {
         notes.push(Line::new("alarm-text", texts.fill("znodes.instead", &[("id", down)])));
     }
-    if !replica.is_whole {
+    if !replica.is_whole && replica.branches.is_none() {
         notes.push(Line::new("tree-news-text", texts.t("znodes.partial")));
     }
 
     let is_summary = drawn.layout.placed.iter().any(|placed| placed.hidden > 0 || placed.prefix.starts_with('…'));
+    let search = replica.branches.and_then(|branches| branches.excerpt.found.as_ref());
+    if let Some(search) = search.filter(|search| !search.is_complete) {
+        notes.push(part("znodes.searched", search.searched, replica.znode_count(scene)));
+    }
     match panel.selection.found {
+        Some(0) if !replica.is_whole && search.is_none_or(|search| !search.is_complete) => {
+            notes.push(Line::new("alarm-text", texts.t("znodes.found.none-known")));
+        }
         Some(0) => notes.push(Line::new("alarm-text", texts.t("znodes.found.none"))),
         Some(found) => notes.push(part("znodes.found", znodes().filter(|znode| znode.is_found).count(), found)),
-        None if is_summary => notes.push(part("znodes.shown", znodes().count(), replica.tree.len())),
+        None if is_summary || !replica.is_whole => {
+            notes.push(part("znodes.shown", znodes().count(), replica.znode_count(scene)))
+        }
         None => {}
     }
     if drawn.clients < panel.members.len() {

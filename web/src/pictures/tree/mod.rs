@@ -17,9 +17,10 @@ mod znode;
 
 pub use details::Details;
 pub use replicas::differences;
+pub use znode::kind_name;
 
 use crate::action::View;
-use crate::drawing::{Anchor, Group, point, text};
+use crate::drawing::{Group, point, text};
 use crate::pictures::Scene;
 use crate::scene::space::Area;
 use activity::Activity;
@@ -30,6 +31,7 @@ use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
 use zebu_core::tree::path;
+use zebu_live::locks;
 
 /// The height of a line of text, in type sizes.
 const LINE: f64 = 1.2;
@@ -49,14 +51,12 @@ const MOST_LAGGING: usize = 10;
 /// Draws the tree.
 pub(super) fn draw(scene: &Scene<'_>) -> Group {
     let mut root = Group::new(View::Tree.name(), "tree-picture");
-    let Some(facts) = Facts::new(scene) else {
-        let size = scene.type_size(36.0, 20.0);
-        let middle = point(scene.size.0 / 2.0, scene.size.1 / 2.0);
-        root.text("soft-text", middle, size, Anchor::Middle, &scene.texts.t("znodes.none"));
-        return root;
-    };
+    let Some(facts) = Facts::new(scene) else { return scene.sentence(View::Tree, &scene.texts.t("znodes.none")) };
 
-    let named: Vec<_> = facts.named_servers().iter().filter_map(|id| Replica::of(scene, *id)).collect();
+    let named = facts.named_servers().into_iter().filter_map(|id| Replica::of(scene, id));
+    // Until the chosen server's znodes have been read, the picture stays.
+    let named: Vec<_> =
+        named.filter(|one| scene.branches.is_none() || one.is_whole || one.branches.is_some()).collect();
     // If only one has room, the one that lags says most: it also shows what it lacks.
     let slowest = named.iter().min_by_key(|replica| replica.server.committed);
     let groups = side_by_side(&facts, &named).unwrap_or_else(|| single(&facts, *slowest.unwrap_or(&facts.newest)));
@@ -134,6 +134,15 @@ fn card(key: &str, area: Area, heading: Group, contents: Group) -> Group {
     card
 }
 
+fn held(scene: &Scene<'_>, replica: &Replica<'_>) -> Vec<String> {
+    let reported = scene.mirror.and_then(|mirror| mirror.server(replica.server.id));
+    match replica.branches {
+        Some(branches) => branches.excerpt.held.clone(),
+        None if reported.is_some_and(|server| server.has_all_ephemerals()) => locks::held(locks::in_tree(replica.tree)),
+        None => Vec::new(),
+    }
+}
+
 fn contains(outer: Area, inner: Area) -> bool {
     outer.holds(point(inner.left, inner.top)) && outer.holds(point(inner.right, inner.bottom))
 }
@@ -146,6 +155,8 @@ struct Facts<'a> {
     activities: Vec<Activity<'a>>,
     /// Znodes in which some server differs from the newest.
     lagging: Vec<&'a str>,
+    /// The znodes of real applications that hold a lock or lead.
+    held: Vec<String>,
     /// The type size of headings.
     size: f64,
 }
@@ -161,7 +172,14 @@ impl<'a> Facts<'a> {
 
         let slowest = Replica::all(scene).into_iter().min_by_key(|replica| replica.server.committed)?;
         let lagging = slowest.differences(&newest, MOST_LAGGING);
-        Some(Facts { scene: *scene, newest, activities, lagging, size: scene.type_size(68.0, 28.0) })
+        Some(Facts {
+            scene: *scene,
+            newest,
+            activities,
+            lagging,
+            held: held(scene, &newest),
+            size: scene.type_size(68.0, 28.0),
+        })
     }
 
     /// The servers that the viewer or the lesson wants to see.

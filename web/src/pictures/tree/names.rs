@@ -6,6 +6,7 @@ use std::cmp::Ordering;
 use zebu_core::client::command_line;
 use zebu_core::collections::order;
 use zebu_core::tree::{Node, Tree, path};
+pub(super) use zebu_live::znodes::{child, is_within as is_in, sequence};
 
 /// The last part of a path.
 pub(super) fn name(of: &str) -> &str {
@@ -14,21 +15,6 @@ pub(super) fn name(of: &str) -> &str {
 
 pub(super) fn parent(of: &str) -> Option<&str> {
     path::with_ancestors(of).nth(1)
-}
-
-pub(super) fn child(parent: &str, name: &str) -> String {
-    format!("{}/{name}", parent.trim_end_matches('/'))
-}
-
-/// Whether a path is `branch` or lies below it.
-pub(super) fn is_in(path: &str, branch: &str) -> bool {
-    path.strip_prefix(branch.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-}
-
-/// The counter at the end of a sequential znode's name.
-pub(super) fn sequence(name: &str) -> Option<u32> {
-    let digits = name.get(name.len().checked_sub(10)?..)?;
-    digits.bytes().all(|byte| byte.is_ascii_digit()).then(|| digits.parse().ok())?
 }
 
 /// Parents before their children, and sequential siblings by their counters.
@@ -66,12 +52,22 @@ pub(super) fn shortened(name: &str, room: f64) -> String {
 /// The first characters of a znode's value, or its size if it isn't text.
 pub(super) fn value(texts: &Texts, node: &Node, characters: usize) -> String {
     let data = node.data_slice().unwrap_or_default();
+    // A stream marks a value that it has shortened.
+    let length = Some(data.len()).filter(|_| !(texts.is_real && data.ends_with("…".as_bytes())));
+    start_of_value(texts, data, length, characters)
+}
+
+/// The same for a value of which only the start may be known.
+pub(super) fn start_of_value(texts: &Texts, data: &[u8], length: Option<usize>, characters: usize) -> String {
     let start = data.get(..=characters * 4).unwrap_or(data);
     let text = command_line::text(start, characters);
-    if start.contains(&0) || text.contains(char::REPLACEMENT_CHARACTER) {
-        return texts.fill("znodes.binary", &[("n", &data.len())]);
+    let is_binary = start.contains(&0) || text.contains(char::REPLACEMENT_CHARACTER);
+    match length {
+        Some(length) if is_binary => texts.fill("znodes.binary", &[("n", &length)]),
+        None if is_binary => texts.t("znodes.binary.long"),
+        Some(length) if length > data.len() && !text.ends_with('…') => text + "…",
+        Some(_) | None => text,
     }
-    text
 }
 
 /// The path in a request line.

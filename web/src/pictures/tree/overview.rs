@@ -6,10 +6,13 @@ use super::selection::Selection;
 use super::{Facts, Line};
 use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::live::knowledge;
 use crate::scene::epoch_class;
 use crate::scene::space::Area;
+use crate::texts::states::state_key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
+use zebu_core::stream::Presence;
 
 /// The small trees.
 pub(super) struct Overview<'a> {
@@ -42,9 +45,15 @@ impl Overview<'_> {
     fn card(&self, server: &ServerView, area: Area) -> Group {
         let (scene, size) = (&self.facts.scene, self.facts.size);
         let replica = Replica::of(scene, server.id);
-        let status = match &replica {
-            Some(replica) => replica.status(scene, &self.facts.newest),
-            None => Line::new("alarm-text", scene.texts.t("znodes.down")),
+        let presence = knowledge::presence(scene.mirror, server.id);
+        let is_down = replica.is_none() && matches!(presence, Presence::Streamed | Presence::Down);
+        let status = match (&replica, presence) {
+            (Some(replica), _) if replica.is_whole || scene.world.leader() == Some(server.id) => {
+                replica.status(scene, &self.facts.newest)
+            }
+            _ if is_down => Line::new("alarm-text", scene.texts.t("znodes.down")),
+            (_, Presence::Unknown(_)) => Line::new("soft-text", scene.texts.t("server.unknown")),
+            _ => Line::new("soft-text", scene.texts.t(state_key(server.state))),
         };
         let label = scene.texts.fill("znodes.choose", &[("id", &server.id), ("status", &status.text)]);
         let newest = &self.facts.newest;
@@ -72,15 +81,23 @@ impl Overview<'_> {
                 Anchor::Middle,
                 &text::fit(&id, size, area.width()),
             );
-            if replica.is_none() && !has_tree {
+            if is_down && !has_tree {
                 parts::cross(&mut card, "znode-strike", area.middle(), size * 0.8);
             }
         }
 
         match replica {
             _ if !has_tree => {}
-            Some(replica) => self.add_tree(&mut card, &replica, below),
-            None => parts::cross(&mut card, "alarm-line", below.middle(), size * 0.5),
+            Some(replica) if replica.is_whole => self.add_tree(&mut card, &replica, below),
+            _ if is_down => parts::cross(&mut card, "alarm-line", below.middle(), size * 0.5),
+            // A small tree would lack the znodes that are not known.
+            _ => {
+                let count = scene.mirror.and_then(|mirror| knowledge::znode_count(mirror, server.id));
+                let words =
+                    count.map_or_else(|| "?".into(), |count| scene.texts.fill("live.figure.znodes", &[("n", &count)]));
+                let words = text::first_fitting(&[&words, &count.unwrap_or_default().to_string()], size, below.width());
+                card.text("soft-text", below.middle(), size, Anchor::Middle, &words);
+            }
         }
         card
     }

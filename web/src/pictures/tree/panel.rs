@@ -180,9 +180,15 @@ impl<'a> Panel<'a> {
     fn next_hidden(&self, parent: &str, shown: &[Shown<'_>]) -> usize {
         let unfolded = self.facts.scene.options.tree.unfolded.as_ref().filter(|(path, _)| path == parent);
         let children = names::children(self.replica.tree, parent);
+        let is_hidden = |child: String| child != path::ZOOKEEPER && shown.iter().all(|shown| shown.znode.path != child);
+
+        if let Some(read) = self.replica.branches.and_then(|branches| branches.znode(parent)) {
+            let drawn = children.iter().take_while(|name| !is_hidden(names::child(parent, name))).count();
+            let next = unfolded.map_or(0, |(_, from)| from + drawn);
+            return if next < read.stat.num_children.unsigned_abs() as usize { next } else { 0 };
+        }
         let mut following =
             children.iter().enumerate().cycle().skip(unfolded.map_or(0, |(_, from)| *from)).take(children.len());
-        let is_hidden = |child: String| child != path::ZOOKEEPER && shown.iter().all(|shown| shown.znode.path != child);
         following.find(|(_, name)| is_hidden(names::child(parent, name))).map_or(0, |(position, _)| position)
     }
 

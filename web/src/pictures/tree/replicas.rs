@@ -1,6 +1,8 @@
 //! The servers' copies of the tree, and how they differ.
 
 use super::Line;
+use crate::live::branches::Branches;
+use crate::live::knowledge;
 use crate::pictures::Scene;
 use std::cmp::Ordering;
 use zebu_core::id::ServerId;
@@ -14,14 +16,20 @@ pub(super) struct Replica<'a> {
     pub tree: &'a Tree,
     /// A real server may have reported only a part.
     pub is_whole: bool,
+    /// The facts of its znodes, if they were read on demand.
+    pub branches: Option<&'a Branches>,
 }
 
 impl<'a> Replica<'a> {
     pub fn of(scene: &Scene<'a>, id: ServerId) -> Option<Replica<'a>> {
+        let branches = scene.branches.filter(|branches| branches.excerpt.server == id);
+        let is_reported_whole =
+            scene.mirror.and_then(|mirror| mirror.server(id)).is_none_or(|server| server.has_whole_tree());
         Some(Replica {
             server: scene.view.servers.iter().find(|server| server.id == id)?,
-            tree: scene.world.tree(id)?,
-            is_whole: scene.mirror.and_then(|mirror| mirror.server(id)).is_none_or(|server| server.has_whole_tree()),
+            tree: branches.map(|branches| &branches.tree).or(scene.world.tree(id))?,
+            is_whole: is_reported_whole && branches.is_none(),
+            branches,
         })
     }
 
@@ -29,10 +37,20 @@ impl<'a> Replica<'a> {
         scene.view.servers.iter().filter_map(|server| Replica::of(scene, server.id)).collect()
     }
 
-    /// The one that the others are compared with: the leader's, or else the newest.
+    /// The one that the others are compared with: the one that was read on demand, the leader's, or else the
+    /// newest.
     pub fn newest(scene: &Scene<'a>) -> Option<Replica<'a>> {
         let leader = scene.world.leader();
-        Replica::all(scene).into_iter().max_by_key(|one| (Some(one.server.id) == leader, one.server.committed))
+        let rank = |one: &Replica<'_>| {
+            (one.branches.is_some(), one.is_whole, Some(one.server.id) == leader, one.server.committed)
+        };
+        Replica::all(scene).into_iter().max_by_key(rank)
+    }
+
+    /// The number of all its znodes.
+    pub fn znode_count(&self, scene: &Scene<'_>) -> usize {
+        let reported = scene.mirror.and_then(|mirror| knowledge::znode_count(mirror, self.server.id));
+        reported.map_or(self.tree.len(), |count| count as usize)
     }
 
     /// Whether the two are known to differ in this znode.

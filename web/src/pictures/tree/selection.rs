@@ -35,7 +35,16 @@ impl Selection {
         let options = &facts.scene.options.tree;
         let most = (MOST * options.zoom) as usize;
         let changed = changed(facts, replica);
-        let found = options.query().map(|query| search(replica.tree, query));
+        let (found, matches) = match replica.branches {
+            Some(branches) => {
+                let found = branches.excerpt.found.as_ref();
+                let paths = found.map(|found| {
+                    found.paths.iter().map(String::as_str).filter(|path| replica.tree.exists(path)).collect()
+                });
+                (paths, found.map(|found| found.matches))
+            }
+            None => (options.query().map(|query| search(replica.tree, query)), None),
+        };
         let mut paths = match &found {
             Some(found) => found.iter().take(most).map(|path| String::from(*path)).collect(),
             None => interesting(facts, replica, &changed, most),
@@ -55,7 +64,7 @@ impl Selection {
         Selection {
             znodes: znodes.collect(),
             wanted: paths.iter().filter_map(|path| position(path)).collect(),
-            found: found.map(|found| found.len()),
+            found: matches.or(found.map(|found: Vec<&str>| found.len())),
         }
     }
 }
@@ -76,11 +85,15 @@ fn interesting(facts: &Facts<'_>, replica: &Replica<'_>, changed: &[String], mos
     let (scene, tree) = (&facts.scene, replica.tree);
     let options = &scene.options.tree;
     let mut paths: Vec<String> = options.opened.iter().map(|(_, path)| path.clone()).collect();
+    // In a part of a tree, a znode that is missing may well exist.
+    paths.retain(|path| replica.is_whole || tree.exists(path));
     if let Some((parent, from)) = &options.unfolded {
-        let children = names::children(tree, parent);
-        let page = children.iter().cycle().skip(*from).take(most.min(children.len()));
+        // What was read on demand is the page already.
+        let (children, from) = (names::children(tree, parent), if replica.branches.is_some() { 0 } else { *from });
+        let page = children.iter().cycle().skip(from).take(most.min(children.len()));
         paths.extend(page.map(|name| names::child(parent, name)));
         paths.extend(branch(tree, parent, most));
+        paths.extend(tree.exists(parent).then(|| parent.clone()));
     }
 
     paths.extend(scene.highlight.znodes.iter().filter(|path| tree.exists(path)).cloned());

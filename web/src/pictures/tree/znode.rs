@@ -74,11 +74,14 @@ impl Znode {
         };
 
         let old_kind = old.and_then(|old| old.owner).map_or(NodeKind::Persistent, NodeKind::Ephemeral);
-        let kind = node.map_or(old_kind, Node::kind);
+        let read = replica.branches.and_then(|branches| branches.znode(path));
+        let kind = read.map_or(node.map_or(old_kind, Node::kind), |read| read.kind());
         let owner = if let NodeKind::Ephemeral(session) = kind { activity::client_of(scene, session) } else { None };
         let holder = scene.view.clients.iter().find(|client| Some(client.id) == owner && node.is_some());
-        let is_held = holder.and_then(recipes::held).is_some_and(|held| held == path);
-        let children = node.map_or(0, |node| node.children().len());
+        let holds_real_lock = facts.held.iter().any(|held| held == path);
+        let is_held = holds_real_lock || holder.and_then(recipes::held).is_some_and(|held| held == path);
+        let known_children = node.map_or(0, |node| node.children().len());
+        let children = read.map_or(known_children, |read| read.stat.num_children.unsigned_abs() as usize);
         let mut znode = Znode {
             path: path.into(),
             parent: None,
@@ -93,7 +96,16 @@ impl Znode {
             differs,
         };
 
-        znode.add_value(scene.texts, node, old);
+        match read {
+            Some(read) => znode.add_read_value(scene.texts, read),
+            None => znode.add_value(scene.texts, node, old),
+        }
+        znode.lines.extend(holds_real_lock.then(|| Line::new("good-text", scene.texts.t("apps.holds"))));
+        // The Stat counts the children that were ever created.
+        let had_more = node.is_some_and(|node| node.stored_stat().cversion.unsigned_abs() as usize > known_children);
+        if had_more && !replica.is_whole && read.is_none() {
+            znode.lines.push(Line::new("soft-text", scene.texts.t("znodes.children.unknown")));
+        }
         znode.add_presence(facts);
         znode.add_past(scene, old);
         let purpose = recipes::purpose(scene, replica.tree, path);
@@ -107,6 +119,13 @@ impl Znode {
 
     pub fn exists(&self) -> bool {
         matches!(self.presence, Presence::Present | Presence::New)
+    }
+
+    fn add_read_value(&mut self, texts: &Texts, read: &zebu_live::znodes::Znode) {
+        let Some(data) = &read.data else { return self.lines.push(Line::new("alarm-text", texts.t("znodes.denied"))) };
+        let length = read.stat.data_length.unsigned_abs() as usize;
+        let value = names::start_of_value(texts, &data.0, Some(length), VALUE);
+        self.lines.extend((!value.is_empty()).then(|| Line::new("znode-value", format!("= {value}")).or(value)));
     }
 
     fn add_value(&mut self, texts: &Texts, node: Option<&Node>, old: Option<&ZnodeView>) {
@@ -253,7 +272,8 @@ fn outline(group: &mut Group, kind: NodeKind, frame: Area, size: f64) {
     }
 }
 
-pub(super) fn kind_name(texts: &Texts, kind: NodeKind) -> String {
+/// The name of a kind of znode.
+pub fn kind_name(texts: &Texts, kind: NodeKind) -> String {
     match kind {
         NodeKind::Persistent => texts.t("znodes.kind.persistent"),
         NodeKind::Ephemeral(_) => texts.t("znodes.kind.ephemeral"),

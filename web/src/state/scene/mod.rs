@@ -53,6 +53,7 @@ impl State {
             world: self.timeline.world(),
             view: &self.view,
             mirror: self.mirror(),
+            branches: self.branches(),
             events,
             recent: events.get(older.max(events.len().saturating_sub(MOST_RECENT))..).unwrap_or_default(),
             before: earlier.and_then(|earlier| earlier.view.as_deref()),

@@ -1,0 +1,68 @@
+//! A real server: whether it can be stopped, how the lab knows about it, and its latest sample.
+
+use super::{facts, gap, heading};
+use crate::live::knowledge;
+use crate::texts::states::state_key;
+use crate::texts::{Texts, live};
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_core::sim::view::{ServerView, WorldView};
+use zebu_core::stream::{Mirror, Presence, Sample};
+
+/// The answer to "Can I stop this server now?". A server that is down has none.
+pub fn can_stop(t: &Texts, mirror: &Mirror, view: &WorldView, id: ServerId) -> Html {
+    if mirror.presence(id) == Presence::Down {
+        return Html::default();
+    }
+
+    let verdict = knowledge::can_stop(mirror, view, id);
+    let answer = verdict.answer().name();
+    html! {
+        <p class="can-stop" data-testid="can-stop" data-answer={answer}>
+            { t.t("stop.question") }{ " " }<b>{ t.t(&format!("stop.{answer}")) }</b>{ " " }<span>{ live::verdict(t, &verdict) }</span>
+        </p>
+    }
+}
+
+/// The top of a server's panel.
+pub fn overview(t: &Texts, mirror: &Mirror, view: &WorldView, server: &ServerView) -> Html {
+    let (source, help) = match mirror.presence(server.id) {
+        Presence::Streamed => (t.t("live.source.stream"), None),
+        Presence::Sampled => (t.t("live.source.samples"), Some(t.t("live.source.samples.help"))),
+        Presence::Down => (t.t("live.source.down"), None),
+        Presence::Unknown(why) => (t.t(live::unread_key(why)), Some(t.t(&format!("{}.help", live::unread_key(why))))),
+    };
+
+    let (is_unknown, has_details) =
+        (knowledge::is_unknown(Some(mirror), server.id), knowledge::has_details(Some(mirror), server.id));
+    let state = (!has_details).then(|| t.t(if is_unknown { "server.unknown" } else { state_key(server.state) }));
+    let known = [
+        ("live.fact.host", knowledge::host(mirror, server.id)),
+        ("inspect.state", state),
+        ("live.fact.source", Some(source)),
+        ("live.fact.others", is_unknown.then(|| live::hearsay(t, mirror, server.id)).flatten()),
+    ];
+    let sample = mirror.server(server.id).and_then(|server| server.sample());
+
+    html! {
+        <section class="live-server" data-testid="real-server">
+            { can_stop(t, mirror, view, server.id) }
+            { facts(t, known.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()) }
+            { help.map(gap) }
+            { sample.map(|_| heading(t.t("live.sample"))) }
+            { sample.map(|sample| facts(t, sample_rows(t, sample))) }
+        </section>
+    }
+}
+
+fn sample_rows(t: &Texts, sample: &Sample) -> Vec<(&'static str, String)> {
+    let (mean, longest) = sample.latency_us;
+    vec![
+        ("live.fact.zxid", format!("{} (0x{:x})", sample.zxid, sample.zxid.0)),
+        ("live.fact.lag", sample.lag.map_or_else(|| t.t("past.unknown"), |lag| lag.to_string())),
+        ("live.fact.connections", sample.connections.to_string()),
+        ("live.fact.latency", format!("{} / {}", t.duration(mean), t.duration(longest))),
+        ("live.fact.znodes", sample.znodes.to_string()),
+        ("live.fact.version", sample.version.clone()),
+    ]
+}

@@ -1,0 +1,155 @@
+//! What the page asks `zebu lab` besides the steps. A question is repeated only while its answer is on the screen.
+
+use super::branches::Branches;
+use serde::de::DeserializeOwned;
+use std::rc::Rc;
+use zebu_live::applications::Applications;
+use zebu_live::incidents::Chronicle;
+use zebu_live::unknown::{Known, Unknown};
+use zebu_live::znodes::Details;
+
+/// The kinds of questions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topic {
+    Tree,
+    Znode,
+    Applications,
+    Incidents,
+    /// Another part of a recording.
+    Part,
+}
+
+impl Topic {
+    /// All of them.
+    pub const ALL: [Topic; 5] = [Topic::Tree, Topic::Znode, Topic::Applications, Topic::Incidents, Topic::Part];
+}
+
+/// A question that the screen needs.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Question {
+    pub address: String,
+    /// The milliseconds after an answer until it is asked again.
+    pub every_ms: f64,
+}
+
+/// `None` until the first answer.
+pub type Answer<T> = Option<Known<Rc<T>>>;
+
+/// The latest answers.
+#[derive(Default)]
+pub struct Lookups {
+    pub tree: Answer<Branches>,
+    /// With the address of its question.
+    pub znode: (String, Answer<Details>),
+    pub applications: Answer<Applications>,
+    pub incidents: Answer<Chronicle>,
+    requests: [Request; Topic::ALL.len()],
+}
+
+#[derive(Default)]
+struct Request {
+    address: String,
+    is_under_way: bool,
+    /// When it was last seen under way, by the browser's clock.
+    busy_at: f64,
+}
+
+impl Lookups {
+    /// Returns the address to ask now, if there is one. An answer that is no longer wanted is dropped, so that it is never
+    /// shown later as if it were new.
+    pub fn due(&mut self, topic: Topic, wanted: Option<Question>, now_ms: f64) -> Option<String> {
+        let request = &mut self.requests[topic as usize];
+        if request.is_under_way {
+            request.busy_at = now_ms;
+            return None;
+        }
+
+        let Some(Question { address, every_ms }) = wanted else {
+            request.address.clear();
+            self.forget(topic);
+            return None;
+        };
+        let is_due = address != request.address || now_ms - request.busy_at >= every_ms;
+        is_due.then(|| {
+            *request = Request { address: address.clone(), is_under_way: true, busy_at: now_ms };
+            address
+        })
+    }
+
+    fn forget(&mut self, topic: Topic) {
+        match topic {
+            Topic::Tree => self.tree = None,
+            Topic::Znode => self.znode.1 = None,
+            Topic::Applications => self.applications = None,
+            // The past stays true.
+            Topic::Incidents | Topic::Part => {}
+        }
+    }
+
+    /// Stops waiting for the responses that are under way.
+    pub fn abandon(&mut self) {
+        self.requests = Default::default();
+    }
+
+    /// Takes a response. Returns false if nobody has asked for it.
+    pub fn take(&mut self, topic: Topic, response: &Result<Vec<u8>, String>) -> bool {
+        let request = &mut self.requests[topic as usize];
+        if !std::mem::take(&mut request.is_under_way) {
+            return false;
+        }
+
+        match topic {
+            Topic::Tree => self.tree = Some(parse(response).and_then(Branches::new).map(Rc::new)),
+            Topic::Znode => self.znode = (request.address.clone(), Some(parse(response).map(Rc::new))),
+            Topic::Applications => self.applications = Some(parse(response).map(Rc::new)),
+            Topic::Incidents => {
+                let earlier = self.incidents.take().filter(Result::is_ok);
+                self.incidents = Some(parse(response).map(Rc::new).or_else(|why| earlier.unwrap_or(Err(why))));
+            }
+            Topic::Part => {}
+        }
+        true
+    }
+}
+
+fn parse<T: DeserializeOwned>(response: &Result<Vec<u8>, String>) -> Known<T> {
+    let bytes = response.as_ref().map_err(|why| Unknown::Failed(why.clone()))?;
+    from_json::<Known<T>>(bytes)?
+}
+
+/// Reads an answer, or the incidents of a file.
+///
+/// # Errors
+/// It is damaged.
+pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Known<T> {
+    serde_json::from_str(&String::from_utf8_lossy(bytes)).map_err(|error| Unknown::Failed(error.to_string()))
+}
+
+/// A value as part of an address.
+pub fn escaped(text: &str) -> String {
+    let escape = |byte: u8| match byte {
+        b'/' | b'-' | b'_' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),
+        _ => format!("%{byte:02x}"),
+    };
+    text.bytes().map(escape).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_question_is_under_way_at_a_time_and_an_unwanted_answer_is_dropped() {
+        let (mut lookups, topic) = (Lookups::default(), Topic::Applications);
+        let wanted = |address: &str| Some(Question { address: address.into(), every_ms: 1000.0 });
+        assert_eq!(lookups.due(topic, wanted("a"), 0.0).as_deref(), Some("a"));
+        assert_eq!(lookups.due(topic, wanted("b"), 5000.0), None);
+
+        assert!(lookups.take(topic, &Ok(br#"{"Err":"denied"}"#.into())) && !lookups.take(topic, &Ok(Vec::new())));
+        assert_eq!(lookups.applications, Some(Err(Unknown::Denied)));
+        assert_eq!(lookups.due(topic, wanted("a"), 5999.0), None);
+
+        assert_eq!((lookups.due(topic, None, 7000.0), &lookups.applications), (None, &None));
+        assert_eq!(escaped("/a b&锁"), "/a%20b%26%e9%94%81");
+    }
+}
