@@ -116,6 +116,12 @@ pub fn in_tree(tree: &Tree) -> Vec<Lock> {
     find(tree.ephemerals().iter().flat_map(|(owner, paths)| paths.iter().map(|path| (*owner, &**path))))
 }
 
+/// The name that a contender has put into its znode, if that is a line of text. A stream has "…" for hidden data.
+pub fn name_in(data: &[u8]) -> Option<String> {
+    let name = str::from_utf8(data).ok()?;
+    (!matches!(name, "" | "…") && !name.contains(char::is_control)).then(|| name.into())
+}
+
 /// The locks that are worth listing.
 pub fn listed(mut locks: Vec<Lock>) -> Locks {
     let count = locks.len();

@@ -9,6 +9,8 @@ use zebu_core::id::ServerId;
 pub enum Unknown {
     /// The lab has no address at which the server answers.
     NoAddress,
+    /// No server that the lab reads serves clients.
+    NotServing,
     /// The request has failed, with this message.
     Failed(String),
     /// This four-letter word is disabled.

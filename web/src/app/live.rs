@@ -180,6 +180,7 @@ impl App {
         let buttons = [
             (is_behind, "primary", "live.follow", LiveAction::Follow),
             (!is_behind && has_stream, "", "live.replay", LiveAction::Replay),
+            (live.is_opened_file, "", "live.close", LiveAction::Open),
             (has_stream, "", "live.whatif", LiveAction::WhatIf),
             (has_stream, "", "live.explore", LiveAction::Explore),
         ];
@@ -190,7 +191,7 @@ impl App {
 
     fn last_incident(&self, live: &Live) -> Option<Html> {
         let (t, incident) = (&self.state.texts, live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents.first()?);
-        let time = browser::live::date_and_time(incident.from_ms);
+        let time = browser::live::date_and_time(incident.at_ms());
         let label = t.fill("live.last-incident", &[("time", &time), ("what", &incidents::title(t, incident))]);
         Some(html! { <Button class="live-incident" {label} action={Action::View(ViewAction::Show(View::Incidents))}/> })
     }
@@ -204,7 +205,7 @@ impl App {
         let earlier =
             chronicle.incidents.iter().filter(|incident| incident.from_ms < kept.start).take(LISTED_INCIDENTS);
         earlier
-            .map(|one| format!("{} · {}", browser::live::date_and_time(one.from_ms), incidents::title(t, one)))
+            .map(|one| format!("{} · {}", browser::live::date_and_time(one.at_ms()), incidents::title(t, one)))
             .collect()
     }
 

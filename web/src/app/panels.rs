@@ -98,7 +98,14 @@ impl App {
     fn panel(&self, panel: Panel) -> Html {
         let state = &self.state;
         let (now, flow) = (state.timeline().moment(), state.timeline().history().flow());
+        let left_out = knowledge::without_details(state.mirror());
+        let has_no_stream = !left_out.is_empty() && left_out.len() == state.view.servers.len();
+
         match panel {
+            Panel::Logs | Panel::Events if has_no_stream && (panel == Panel::Logs || self.entries().is_empty()) => {
+                let servers = state.texts.servers(&left_out);
+                html! { <p class="live-gap">{ state.texts.fill("live.needs-stream", &[("servers", &servers)]) }</p> }
+            }
             Panel::Clients => html! {
                 <Clients clients={state.view.clients.clone()} servers={state.servers()} free={state.free_client()}
                     left={self.left_of_sessions()} recipes={state.spec().protocol.is_zookeeper() && state.live.is_none()}/>
@@ -127,7 +134,7 @@ impl App {
 
         html! {
             <>
-                { mirror.map(|mirror| live::server::overview(&state.texts, mirror, &state.view, server)) }
+                { mirror.map(|mirror| live::server::overview(state, mirror, server)) }
                 if knowledge::has_details(mirror, server.id) {
                     <Inspector server={server.clone()} differs={differences(&state.scene(), state.selected)} owners={self.owners()} now={state.view.at} {totals}/>
                 }

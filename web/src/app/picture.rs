@@ -107,7 +107,7 @@ impl App {
     fn real_menu(&self, target: Target) -> Html {
         let s = &self.state;
         let (Target::Server(id), Some(mirror)) = (target, s.mirror()) else { return Html::default() };
-        live::server::can_stop(&s.texts, mirror, &s.view, id)
+        live::server::can_stop(s, mirror, id)
     }
 
     fn place_of(&self, target: Target) -> Option<Point> {

@@ -118,7 +118,8 @@ impl Past<'_> {
         let found: Vec<&Incident> = self.shown().filter(|incident| count(incident) > 0).collect();
         let least = (self.span.end - self.span.start) / MOST_COLUMNS + 1;
         let column = |incident: &&Incident| {
-            let time = self.time_of(incident);
+            let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.is_outage());
+            let time = expiry.map_or_else(|| self.time_of(incident), |at_ms| at_ms..at_ms);
             let start = time.start.min(self.span.end - least);
             (unsigned(start..time.end.max(start + least)), 1.0)
         };

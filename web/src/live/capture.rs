@@ -1,5 +1,8 @@
 //! The steps that the page has received, or has read from a file.
 
+use bytes::Bytes;
+use std::collections::BTreeSet;
+use std::slice::Chunks;
 use zebu_core::sim::origin::{Origin, Settings};
 use zebu_core::stream::{self, Annex, Decoder, ExtendedStep, Flights, FormatError, Header, Item, Record, Source};
 use zebu_core::time::Instant;
@@ -11,8 +14,11 @@ const FULL_BYTES: usize = 24 << 20;
 /// The most steps that are read from a file.
 const MAX_STEPS: usize = 120_000;
 
-/// The recordings of an ensemble are usually copied within this time.
-const ENDING: std::time::Duration = std::time::Duration::from_secs(30);
+/// The decoder copies what it gets, so it gets this much at a time.
+const PIECE_BYTES: usize = 1 << 20;
+
+/// The recordings of an ensemble usually begin within this time, and are copied within it.
+const TOGETHER: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// A capture.
 #[derive(Default)]
@@ -27,10 +33,10 @@ pub struct Capture {
     pub incidents: Option<Vec<u8>>,
     /// The key of a text that says what could not be read.
     pub flaw: Option<&'static str>,
-    /// The records as they were received.
-    bytes: Vec<u8>,
-    /// The size of the first response.
-    first_bytes: usize,
+    /// The records of each response as they were received. One buffer would take twice their size as it grows.
+    responses: Vec<Bytes>,
+    /// The size of those after the first.
+    added_bytes: usize,
     flights: Flights,
     /// When each message arrived, by its id.
     arrivals: Vec<Option<Instant>>,
@@ -41,16 +47,17 @@ impl Capture {
     ///
     /// # Errors
     /// The bytes are not a stream. Nothing has changed then.
-    pub fn read(&mut self, bytes: &[u8]) -> Result<bool, FormatError> {
-        let mut decoder = Decoder::default();
-        decoder.push(bytes);
-        let mut next = decoder.next_record()?;
-        let records = bytes.get(stream::begin().len()..).ok_or(FormatError::NoStream)?;
+    pub fn read(&mut self, bytes: &Bytes) -> Result<bool, FormatError> {
+        let (mut decoder, mut pieces) = (Decoder::default(), bytes.chunks(PIECE_BYTES));
+        let mut next = next_record(&mut decoder, &mut pieces)?;
+        let records = bytes.slice_ref(bytes.get(stream::begin().len()..).ok_or(FormatError::NoStream)?);
         let is_continued = Capture::continues(bytes);
-        if !is_continued {
-            *self = Capture { first_bytes: bytes.len(), ..Capture::default() };
+        if is_continued {
+            self.added_bytes += records.len();
+        } else {
+            *self = Capture::default();
         }
-        self.bytes.extend_from_slice(records);
+        self.responses.push(records);
         let mut has_header = false;
         while let Some((record, _)) = next.take_if(|_| self.steps.len() < MAX_STEPS) {
             match record {
@@ -66,7 +73,7 @@ impl Capture {
                 Record::Origin(origin) => self.origin = Some((origin, decoder.take_settings().unwrap_or_default())),
             }
             // The rest of a damaged stream counts as truncated.
-            next = decoder.next_record().unwrap_or_default();
+            next = next_record(&mut decoder, &mut pieces).unwrap_or_default();
         }
         for (applies, flaw) in [
             (decoder.is_truncated() || decoder.skipped() > 0, "live.damaged"),
@@ -105,7 +112,7 @@ impl Capture {
 
     /// Whether it should not grow any more.
     pub fn is_full(&self) -> bool {
-        self.header.is_continued && (self.steps.len() > FULL_STEPS || self.bytes.len() > FULL_BYTES + self.first_bytes)
+        self.header.is_continued && (self.steps.len() > FULL_STEPS || self.added_bytes > FULL_BYTES)
     }
 
     /// The first moment with a true picture. A capture that has dropped older steps begins with the state of each server,
@@ -115,10 +122,18 @@ impl Capture {
         self.steps.iter().take_while(|step| Some(step.at) == first).count().max(1) as u64
     }
 
+    /// The first moment after the recordings have begun, one after the other.
+    pub fn first_full_moment(&self) -> u64 {
+        let Some(begin) = self.steps.first().map(|step| step.at) else { return 1 };
+        let early = (1..).zip(&self.steps).take_while(|(_, step)| step.at.since(begin) < TOGETHER);
+        let mut seen = BTreeSet::new();
+        early.filter(|(_, step)| seen.insert(step.server)).fold(1, |_, (moment, _)| moment)
+    }
+
     /// The last moment before the recordings end, one after the other.
     pub fn last_full_moment(&self) -> u64 {
         let Some(end) = self.steps.last().map(|step| step.at) else { return 1 };
-        let late = self.steps.iter().enumerate().rev().take_while(|(_, step)| end.since(step.at) < ENDING);
+        let late = self.steps.iter().enumerate().rev().take_while(|(_, step)| end.since(step.at) < TOGETHER);
         late.filter(|(_, step)| step.items.contains(&Item::Stopped)).last().map_or(self.steps.len(), |(index, _)| index)
             as u64
     }
@@ -133,8 +148,18 @@ impl Capture {
         let mut out = stream::begin();
         Header { source: Source::Files, is_continued: false, open_at: Some(at), ..self.header.clone() }
             .encode_with(incidents.map(|json| Annex::Incidents(json.into())).as_ref(), &mut out);
-        out.extend_from_slice(&self.bytes);
+        self.responses.iter().for_each(|records| out.extend_from_slice(records));
         out
+    }
+}
+
+fn next_record(decoder: &mut Decoder, pieces: &mut Chunks<'_, u8>) -> Result<Option<(Record, usize)>, FormatError> {
+    loop {
+        if let Some(record) = decoder.next_record()? {
+            return Ok(Some(record));
+        }
+        let Some(piece) = pieces.next() else { return Ok(None) };
+        decoder.push(piece);
     }
 }
 
@@ -152,10 +177,21 @@ mod tests {
     }
 
     #[test]
+    fn recordings_are_full_when_those_that_begin_together_have_begun() {
+        let mut bytes = stream::begin();
+        for (second, id) in [(0, 2), (1, 2), (2, 1), (3, 2), (600, 3)] {
+            Step { at: Instant(second * 1_000_000), server: ServerId(id), items: vec![Item::Gap] }.encode(&mut bytes);
+        }
+        let mut capture = Capture::default();
+        capture.read(&bytes.into()).unwrap();
+        assert_eq!(capture.first_full_moment(), 3);
+    }
+
+    #[test]
     fn a_flawed_file_shows_as_much_as_possible_and_says_why() {
         let read = |bytes: &[u8]| {
             let mut capture = Capture::default();
-            capture.read(bytes).map(|_| (capture.steps.len(), capture.flaw))
+            capture.read(&Bytes::copy_from_slice(bytes)).map(|_| (capture.steps.len(), capture.flaw))
         };
         let mut three = file(3);
         assert_eq!(read(&three), Ok((3, None)));

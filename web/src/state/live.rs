@@ -9,6 +9,7 @@ use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
 use crate::state::State;
 use crate::texts::Texts;
+use bytes::Bytes;
 use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
@@ -62,6 +63,8 @@ pub struct Live {
     pub lookups: Lookups,
     /// The time of a recording that the page has to load, in milliseconds since 1970.
     pub to_load: Option<i64>,
+    /// The user has opened a file in place of what the page came with.
+    pub is_opened_file: bool,
     /// The collector has dropped the steps that would come next.
     is_outdated: bool,
 }
@@ -170,7 +173,7 @@ impl State {
                 Some(before) => self.enter(before.0, Some(before.1)),
                 None => self.enter(Live::default(), None),
             },
-            LiveAction::Received(bytes) => return self.receive(&bytes),
+            LiveAction::Received(bytes) => return self.receive(&bytes.into()),
             LiveAction::Failed(why) => {
                 let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
                 let has_none = why.is_empty() && live.connection == Connection::Opening;
@@ -178,8 +181,8 @@ impl State {
             }
             LiveAction::Refused(what) => self.notify("live.refused", vec![("what", what)]),
             LiveAction::OpenFile(bytes) => {
-                let mut live = Live { connection: Connection::Complete, ..Live::default() };
-                let result = live.capture.borrow_mut().read(&bytes);
+                let mut live = Live { connection: Connection::Complete, is_opened_file: true, ..Live::default() };
+                let result = live.capture.borrow_mut().read(&bytes.into());
                 live.take_incidents_of_file();
                 match result {
                     Ok(_) => self.enter(live, None),
@@ -230,7 +233,7 @@ impl State {
         self.seek(self.timeline.moment());
     }
 
-    fn receive(&mut self, bytes: &[u8]) -> bool {
+    fn receive(&mut self, bytes: &Bytes) -> bool {
         let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
         live.is_outdated = !live.follows && self.timeline.moment() > 0 && !Capture::continues(bytes);
         if live.is_outdated {
@@ -277,10 +280,11 @@ impl State {
         };
         if live.connection == Connection::Complete {
             let capture = live.capture.borrow();
-            let (wanted, last) = (capture.header.open_at.map(|at| capture.moment_at(at)), capture.last_full_moment());
+            let wanted = capture.header.open_at.map(|at| capture.moment_at(at));
+            let (first, last) = (capture.first_full_moment(), capture.last_full_moment());
             drop(capture);
             self.pause();
-            self.seek(wanted.unwrap_or(self.last_change().map_or(last, |change| change.min(last))));
+            self.seek(wanted.unwrap_or(self.last_change().map_or(last, |change| change.max(first).min(last))));
         } else if played == 0 {
             return false;
         }

@@ -97,6 +97,7 @@ impl State {
         if topic == Topic::Part {
             live.to_load = None;
             self.reduce_live(response.map_or_else(LiveAction::Refused, LiveAction::OpenFile));
+            self.live.iter_mut().for_each(|live| live.is_opened_file = false);
         }
         true
     }

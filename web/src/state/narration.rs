@@ -7,7 +7,12 @@ use crate::history::playback::player::Told;
 use crate::state::State;
 use crate::texts::{Caption, Lang, Texts, captions, obstacles, seat};
 use std::rc::Rc;
+use std::time::Duration;
 use zebu_core::stream::Presence;
+use zebu_core::time::Instant;
+
+/// If Live catches up with more than this at once, those events get no caption. It would tell them as the present.
+const NEWS: Duration = Duration::from_secs(3);
 
 impl State {
     /// The caption of this moment. While writes fail, their obstacle comes before the last event.
@@ -70,12 +75,20 @@ impl State {
     /// Plays a frame. Returns whether the picture or its caption has changed.
     pub(super) fn narrated_frame(&mut self, seconds: f64, limit: usize) -> bool {
         let (told, commentary) = (self.told(), self.current_commentary());
+        let before = self.timeline.world().now();
         let has_moved = self.frame(seconds, limit);
 
         let seconds = seconds * 2f64.powi(self.player.speed().max(0).into());
-        let commentary = commentary.filter(|_| self.player.is_playing());
+        let commentary = commentary.filter(|_| self.player.is_playing() && !self.has_passed_old_events(before));
         self.commentary = commentary.map(|commentary| commentary.after(seconds, &self.timeline, &self.texts));
         has_moved || told != self.told()
+    }
+
+    /// Whether Live is catching up with the present, from this time.
+    fn has_passed_old_events(&self, before: Instant) -> bool {
+        let world = self.timeline.world();
+        self.live().is_some_and(|live| live.follows)
+            && (world.now().since(before) > NEWS || world.next_event_time().is_some())
     }
 
     /// Playback will go on with the caption of the last event.

@@ -60,8 +60,8 @@ fn stop_key(why: StandDown) -> &'static str {
     }
 }
 
-/// What it meant for writes. `now_ms` is the end of what is known.
-pub fn writes(t: &Texts, incident: &Incident, now_ms: i64) -> String {
+/// What it meant for writes. `from` is its start in words, and `now_ms` the end of what is known.
+pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String {
     let key = match (incident.writes, incident.to_ms) {
         (Writes::LeaderStayed, _) => "incident.writes.stayed",
         (Writes::Unknown, _) => "incident.writes.unknown",
@@ -69,7 +69,8 @@ pub fn writes(t: &Texts, incident: &Incident, now_ms: i64) -> String {
         (Writes::Failed, Some(_)) => "incident.writes.failed",
         (Writes::FailedAtMost, Some(_)) => "incident.writes.at-most",
     };
-    t.fill(key, &[("time", &length(t, incident.to_ms.unwrap_or(now_ms).saturating_sub(incident.from_ms)))])
+    let time = length(t, incident.to_ms.unwrap_or(now_ms).saturating_sub(incident.from_ms));
+    t.fill(key, &[("time", &time), ("from", &from)])
 }
 
 /// A length of time from milliseconds to hours.

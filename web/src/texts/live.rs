@@ -85,6 +85,7 @@ pub fn verdict(t: &Texts, verdict: &Verdict) -> String {
 pub fn unknown(t: &Texts, why: &Unknown) -> String {
     match why {
         Unknown::NoAddress => t.t("unknown.no-address"),
+        Unknown::NotServing => t.t("unknown.not-serving"),
         Unknown::Failed(why) if why.is_empty() => t.t("live.lost"),
         Unknown::Failed(why) => t.fill("unknown.failed", &[("why", why)]),
         Unknown::Disabled(word) => t.fill("unknown.disabled", &[("word", word)]),

@@ -28,7 +28,7 @@ pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
     let mut sweep = Sweep::default();
     entries.iter().for_each(|entry| sweep.take(entry));
 
-    let mut all = sweep.finish();
+    let mut all = sweep.finish(&entries);
     all.sort_by_key(|incident| std::cmp::Reverse(incident.from_ms));
     let mut counts = HashMap::new();
     all.retain(|incident| {
@@ -57,9 +57,7 @@ impl<'a> Sweep<'a> {
         match &entry.event {
             Event::Started => {
                 self.serving.remove(&server);
-                if self.absence(server).is_none() {
-                    self.others.push(moment(Kind::Started(server), entry));
-                }
+                self.others.push(moment(Kind::Started(server), entry));
             }
             Event::Serving { leader } => self.serves(entry, *leader),
             Event::StoppedServing { .. } | Event::Unreachable { .. } => {
@@ -73,6 +71,7 @@ impl<'a> Sweep<'a> {
                 let incident = self.incident_of_expiry(entry);
                 let room = MOST_SESSIONS.saturating_sub(incident.sessions.len());
                 incident.sessions.extend(sessions.iter().take(room).map(|session| (*session).into()));
+                incident.first_expiry_ms.get_or_insert(entry.at_ms);
                 incident.expired = incident.expired.saturating_add(*count);
             }
             Event::SlowSync { took_ms } => self.slow_sync(entry, *took_ms),
@@ -91,8 +90,12 @@ impl<'a> Sweep<'a> {
             let has_stopped = self.stops.contains_key(&entry.server);
             // A follower that starts, or the first sample, may find a leader that was elected long ago.
             let is_news = is_own_word || has_stopped || (self.epoch.is_some() && leader == entry.server);
-            if Some(epoch) > self.epoch && is_news {
-                self.elect(entry, Kind::Election { leader, epoch });
+            // A follower's clock may be behind that of its new leader.
+            let kind = Kind::Election { leader, epoch };
+            let is_untold =
+                is_own_word && Some(epoch) == self.epoch && self.elections.iter().all(|told| told.kind != kind);
+            if (Some(epoch) > self.epoch && is_news) || is_untold {
+                self.elect(entry, kind);
             }
             if let Some(election) = self.elections.last_mut().filter(|_| is_own_word)
                 && election.kind == (Kind::Election { leader, epoch })
@@ -170,7 +173,7 @@ impl<'a> Sweep<'a> {
         self.others.push(moment(Kind::SlowSyncs { server: entry.server, longest_ms: took_ms }, entry));
     }
 
-    fn finish(mut self) -> Vec<Incident> {
+    fn finish(mut self, entries: &[Entry]) -> Vec<Incident> {
         if let Some(first) = self.outage().filter(|_| self.serving.is_empty()) {
             // Servers that merely can't be reached may be working well.
             let is_sure = self.stops.values().any(|stop| matches!(stop.event, Event::StoppedServing { .. }));
@@ -179,7 +182,7 @@ impl<'a> Sweep<'a> {
         }
 
         for election in &mut self.elections {
-            self.others.retain(|other| !is_part_of(other, election));
+            self.others.retain(|other| !is_part_of(other, election, entries));
             let causes = self.others.iter().filter(|other| may_have_caused(other, election));
             if let Some(cause) = causes.min_by_key(|cause| cause.from_ms) {
                 election.first = cause.first.clone();
@@ -189,18 +192,32 @@ impl<'a> Sweep<'a> {
     }
 }
 
-/// In an election every server is out for a moment.
-fn is_part_of(other: &Incident, election: &Incident) -> bool {
-    let to = election.to_ms.map_or(i64::MAX, |to| to.saturating_add(TOGETHER_MS));
-    match other.kind {
-        Kind::Lost(_) if matches!(other.first.event, Event::LearnerLost(_)) => {
-            (election.from_ms..=election.to_ms.unwrap_or(i64::MAX)).contains(&other.from_ms)
-        }
-        // Other servers and samples may notice the same a little earlier or later.
-        Kind::Lost(_) => (election.from_ms.saturating_sub(TOGETHER_MS)..=to).contains(&other.from_ms),
-        Kind::Started(_) => (election.from_ms.saturating_sub(CAUSE_MS)..=to).contains(&other.from_ms),
-        _ => false,
+/// In an election every server is out for a moment. A follower that is gone without a word is an incident of its own.
+fn is_part_of(other: &Incident, election: &Incident, entries: &[Entry]) -> bool {
+    let Kind::Lost(server) = other.kind else { return false };
+    let is_leaders_word = matches!(other.first.event, Event::LearnerLost(_));
+    let end = election.to_ms.unwrap_or(i64::MAX);
+    // Other servers and samples may notice the same a little earlier or later.
+    let time = election.from_ms.saturating_sub(TOGETHER_MS)..=end.saturating_add(if is_leaders_word {
+        0
+    } else {
+        TOGETHER_MS
+    });
+    if !time.contains(&other.from_ms) {
+        return false;
     }
+
+    let before = &entries[..entries.partition_point(|entry| entry.at_ms < election.first.at_ms)];
+    let old_leader = before.iter().rev().find_map(|entry| match entry.event {
+        Event::Serving { leader } => leader.map(|(leader, _)| leader),
+        _ => None,
+    });
+    let has_stopped = entries.iter().any(|entry| {
+        entry.server == server && time.contains(&entry.at_ms) && matches!(entry.event, Event::StoppedServing { .. })
+    });
+    let is_dismissed = is_leaders_word && other.first.at_ms >= election.first.at_ms;
+    let is_all_silence = election.kind == Kind::NoLeader && election.writes == Writes::Unknown;
+    old_leader == Some(server) || has_stopped || is_dismissed || is_all_silence
 }
 
 fn may_have_caused(other: &Incident, election: &Incident) -> bool {
@@ -228,7 +245,16 @@ fn end(incident: &Incident) -> i64 {
 
 fn lasting(kind: Kind, first: &Entry) -> Incident {
     let (writes, sessions) = (Writes::LeaderStayed, Vec::new());
-    Incident { kind, from_ms: began(first), to_ms: None, first: first.clone(), writes, sessions, expired: 0 }
+    Incident {
+        kind,
+        from_ms: began(first),
+        to_ms: None,
+        first: first.clone(),
+        writes,
+        sessions,
+        expired: 0,
+        first_expiry_ms: None,
+    }
 }
 
 fn moment(kind: Kind, entry: &Entry) -> Incident {

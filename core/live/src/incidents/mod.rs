@@ -54,6 +54,19 @@ pub struct Incident {
     /// The first of the sessions that expired, and the number of all.
     pub sessions: Vec<Client>,
     pub expired: usize,
+    pub first_expiry_ms: Option<i64>,
+}
+
+impl Incident {
+    /// When it happened. An election ends its outage.
+    pub fn at_ms(&self) -> i64 {
+        self.to_ms.filter(|_| matches!(self.kind, Kind::Election { .. })).unwrap_or(self.from_ms)
+    }
+
+    /// Whether the ensemble was without a leader.
+    pub fn is_outage(&self) -> bool {
+        matches!(self.kind, Kind::Election { .. } | Kind::NoLeader)
+    }
 }
 
 /// The kinds of incidents.

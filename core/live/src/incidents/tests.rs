@@ -47,6 +47,37 @@ fn the_survivors_tell_one_election_with_its_sessions() {
 }
 
 #[test]
+fn a_restart_of_all_servers_is_an_election_even_if_a_follower_tells_it_first() {
+    let started = |id, serves_at| {
+        let mut journal = Journal::new(ServerId(id), HOUR, false);
+        journal.add(HOUR, Event::Started);
+        journal.add(serves_at, serves(3, 5));
+        journal
+    };
+    let journals = [started(1, HOUR + 299), started(3, HOUR + 300)];
+    let kinds: Vec<Kind> = outline(&journals).into_iter().map(|(kind, ..)| kind).collect();
+    assert_eq!(kinds, [elected(3, 5), Kind::Started(ServerId(1)), Kind::Started(ServerId(3))]);
+}
+
+#[test]
+fn followers_that_die_are_incidents_beside_the_election_but_those_that_take_part_are_not() {
+    let lost = |id| Event::LearnerLost(ServerId(id));
+    let leader = [
+        (HOUR, lost(1)),
+        (HOUR + 9, lost(2)),
+        (HOUR + 2000, stops(StandDown::LostQuorum, 1991)),
+        (HOUR + 9000, serves(3, 2)),
+    ];
+    let journals =
+        [follower(3, leader), follower(2, [(HOUR + 20, stops(StandDown::LeaderGone, 0)), (HOUR + 9001, serves(3, 2))])];
+
+    let incidents = Chronicle::of(journals.iter()).incidents;
+    let kinds: Vec<&Kind> = incidents.iter().map(|incident| &incident.kind).collect();
+    assert_eq!(kinds, [&elected(3, 2), &Kind::Lost(ServerId(1)), &elected(3, 1)]);
+    assert_eq!((incidents[0].at_ms(), &incidents[0].first.event), (HOUR + 9000, &lost(1)));
+}
+
+#[test]
 fn writes_fail_from_the_moment_when_the_leader_fell_silent() {
     let events = [(HOUR, stops(StandDown::LeaderSilent, 10_000)), (HOUR + 300, serves(2, 2))];
     assert_eq!(outline(&[follower(2, events)]), [(elected(2, 2), HOUR - 10_000, Some(HOUR + 300), Writes::Failed)]);

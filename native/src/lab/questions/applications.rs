@@ -68,7 +68,7 @@ impl Questions {
 
     async fn locks(&self) -> Known<Locks> {
         self.check_znodes()?;
-        let mut ephemerals = Err(Unknown::NoAddress);
+        let mut ephemerals = Err(Unknown::NotServing);
         for remote in self.readable(None) {
             ephemerals = self.reports.ephemerals(&remote).await;
             if ephemerals.is_ok() {
@@ -103,8 +103,7 @@ impl Questions {
         }));
         for (contender, listing) in contenders.into_iter().zip(listings.await) {
             let znode = listing.ok().and_then(|listing| listing.znode).filter(|znode| znode.has_whole_data());
-            let name = znode.and_then(|znode| String::from_utf8(znode.data?.0).ok());
-            contender.name = name.filter(|name| !name.is_empty() && !name.contains(char::is_control));
+            contender.name = znode.and_then(|znode| locks::name_in(&znode.data?.0));
         }
     }
 

@@ -31,8 +31,11 @@ pub struct Questions {
     names: Arc<reader::NameCache>,
     packets: Arc<applications::PacketCounts>,
     /// The clients of expired sessions. The servers forget them after a while.
-    expired: Arc<Mutex<BTreeMap<SessionId, Client>>>,
+    expired: Arc<Mutex<BTreeMap<SessionId, Found>>>,
 }
+
+/// A client, and the servers that were asked for its address.
+type Found = (Client, Vec<ServerId>);
 
 /// A parameter of a question is invalid.
 #[derive(Debug, thiserror::Error)]
@@ -83,15 +86,23 @@ impl Questions {
         let sessions = chronicle.incidents.iter().flat_map(|incident| &incident.sessions).map(|client| client.session);
         let sessions: Vec<SessionId> = sessions.take(MOST_EXPIRED).collect();
 
-        let new: Vec<SessionId> =
-            sessions.iter().copied().filter(|session| !self.expired.lock().contains_key(session)).collect();
+        // A server that is read later may know an address that the others lack.
+        let readable: Vec<ServerId> =
+            self.readable(None).iter().filter(|remote| remote.has_live_commands()).map(|remote| remote.id).collect();
+        let is_new = |session: &SessionId| {
+            self.expired
+                .lock()
+                .get(session)
+                .is_none_or(|(client, asked)| client.connection.is_none() && *asked != readable)
+        };
+        let new: Vec<SessionId> = sessions.iter().copied().filter(is_new).collect();
         let found = self.clients(&new).await;
         let mut expired = self.expired.lock();
         expired.retain(|session, _| sessions.contains(session));
-        expired.extend(new.iter().map(|session| (*session, found.of(*session))));
+        expired.extend(new.iter().map(|session| (*session, (found.of(*session), readable.clone()))));
 
         for client in chronicle.incidents.iter_mut().flat_map(|incident| &mut incident.sessions) {
-            client.connection = expired.get(&client.session).and_then(|known| known.connection.clone());
+            client.connection = expired.get(&client.session).and_then(|(known, _)| known.connection.clone());
         }
         chronicle
     }

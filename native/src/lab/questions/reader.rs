@@ -43,11 +43,14 @@ pub(super) struct Reader {
 impl Questions {
     /// The best server to read. It is another than the wanted one if that can't be read.
     pub(super) fn reader(&self, wanted: Option<ServerId>) -> Known<Reader> {
-        let mut readers = self.readable(wanted).into_iter().filter_map(|remote| {
+        let readable = self.readable(wanted);
+        let why = if readable.is_empty() { Unknown::NotServing } else { Unknown::NoAddress };
+
+        let mut readers = readable.into_iter().filter_map(|remote| {
             let session = if remote.has_live_commands() { None } else { Some(remote.session().ok()?) };
             Some(Reader { remote, session, names: self.names.clone() })
         });
-        readers.next().ok_or(Unknown::NoAddress)
+        readers.next().ok_or(why)
     }
 }
 

@@ -7,6 +7,7 @@ use crate::state::State;
 use crate::texts::{Texts, live};
 use yew::prelude::*;
 use zebu_core::stream::{Mirror, Presence};
+use zebu_core::tree::Tree;
 use zebu_live::applications::{Applications, Locks, Rate};
 use zebu_live::locks::{self, Contender, Lock, Wish};
 use zebu_live::unknown::Gathered;
@@ -45,10 +46,18 @@ fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
     });
 
     let locks = match newest {
-        Some(server) => queues(t, &locks::listed(locks::in_tree(&server.tree))),
+        Some(server) => queues(t, &named_locks(&server.tree)),
         None => vec![gap(t.t("apps.locks.not-kept"))],
     };
     vec![section(t, "locks", locks), gap(t.t("apps.only-now"))]
+}
+
+fn named_locks(tree: &Tree) -> Locks {
+    let mut all = locks::listed(locks::in_tree(tree));
+    for contender in all.locks.iter_mut().flat_map(|lock| &mut lock.contenders) {
+        contender.name = tree.get(&contender.path).and_then(|znode| locks::name_in(znode.data_slice()?));
+    }
+    all
 }
 
 fn section(t: &Texts, name: &'static str, parts: Vec<Html>) -> Html {

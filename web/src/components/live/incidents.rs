@@ -146,16 +146,15 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
     }
     let (expired, count) = past.chronicle.expired_with(incident);
     if !matches!(incident.kind, Kind::Started(_)) {
-        rows.push(("past.writes.fact", incidents::writes(t, incident, past.now_ms)));
+        rows.push(("past.writes.fact", incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
         rows.push(("past.sessions", sessions(past, incident, count)));
     }
 
-    let is_grave = matches!(incident.kind, Kind::Election { .. } | Kind::NoLeader);
     html! {
-        <li class={classes!(is_grave.then_some("is-grave"), is_chosen.then_some("is-chosen"))} data-from={incident.from_ms.to_string()}>
+        <li class={classes!(incident.is_outage().then_some("is-grave"), is_chosen.then_some("is-chosen"))} data-from={incident.from_ms.to_string()}>
             <header>
                 <h3>{ incidents::title(t, incident) }</h3>
-                <time>{ date_and_time(incident.from_ms) }</time>
+                <time>{ date_and_time(incident.at_ms()) }</time>
                 { show_button(t, props, first.at_ms.saturating_sub(1)) }
             </header>
             { facts(t, rows) }
@@ -166,7 +165,10 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
 
 fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {
     let from = if incident.writes == Writes::LeaderStayed { incident.from_ms } else { past.time_of(incident).end };
-    let to = from.saturating_add(AFTERMATH_MS);
+    let end = from.saturating_add(AFTERMATH_MS);
+    // Later expiries belong to the next outage.
+    let outages = past.chronicle.incidents.iter().filter(|other| other.is_outage()).map(|other| other.from_ms);
+    let to = outages.filter(|next| *next > incident.from_ms).fold(end, i64::min);
     // The servers' clocks and their answers are a little apart.
     let covers = |(begun, ended): &(i64, i64)| {
         *begun <= from.saturating_add(SLACK_MS) && *ended >= to.min(past.now_ms) - SLACK_MS
@@ -175,8 +177,12 @@ fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {
     match count {
         0 if !past.chronicle.terms.iter().any(covers) => past.t.t("past.sessions.unknown"),
         0 if past.now_ms < to => past.t.t("past.sessions.none-yet"),
+        0 if to < end => past.t.t("past.sessions.none-before"),
         0 => past.t.t("past.sessions.none"),
-        count => past.t.fill("past.sessions.expired", &[("n", &count)]),
+        count => match incident.first_expiry_ms {
+            Some(at_ms) => past.t.fill("past.sessions.expired-at", &[("n", &count), ("time", &time_of_day(at_ms))]),
+            None => past.t.fill("past.sessions.expired", &[("n", &count)]),
+        },
     }
 }
 

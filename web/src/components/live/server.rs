@@ -2,30 +2,37 @@
 
 use super::{facts, gap, heading};
 use crate::live::knowledge;
+use crate::state::State;
+use crate::state::live::Live;
 use crate::texts::states::state_key;
 use crate::texts::{Texts, live};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{ServerView, WorldView};
+use zebu_core::sim::view::ServerView;
 use zebu_core::stream::{Mirror, Presence, Sample};
+use zebu_live::stopping::{Answer, Verdict};
 
 /// The answer to "Can I stop this server now?". A server that is down has none.
-pub fn can_stop(t: &Texts, mirror: &Mirror, view: &WorldView, id: ServerId) -> Html {
+pub fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
+    let (t, is_now) = (&state.texts, state.live().is_some_and(Live::is_now));
     if mirror.presence(id) == Presence::Down {
         return Html::default();
     }
 
-    let verdict = knowledge::can_stop(mirror, view, id);
-    let answer = verdict.answer().name();
+    // Another server may have failed since the moment of the picture.
+    let verdict = is_now.then(|| knowledge::can_stop(mirror, &state.view, id));
+    let answer = verdict.as_ref().map_or(Answer::Unknown, Verdict::answer).name();
+    let reason = verdict.map_or_else(|| t.t("stop.not-now"), |verdict| live::verdict(t, &verdict));
     html! {
         <p class="can-stop" data-testid="can-stop" data-answer={answer}>
-            { t.t("stop.question") }{ " " }<b>{ t.t(&format!("stop.{answer}")) }</b>{ " " }<span>{ live::verdict(t, &verdict) }</span>
+            { t.t("stop.question") }{ " " }<b>{ t.t(&format!("stop.{answer}")) }</b>{ " " }<span>{ reason }</span>
         </p>
     }
 }
 
 /// The top of a server's panel.
-pub fn overview(t: &Texts, mirror: &Mirror, view: &WorldView, server: &ServerView) -> Html {
+pub fn overview(state: &State, mirror: &Mirror, server: &ServerView) -> Html {
+    let t = &state.texts;
     let (source, help) = match mirror.presence(server.id) {
         Presence::Streamed => (t.t("live.source.stream"), None),
         Presence::Sampled => (t.t("live.source.samples"), Some(t.t("live.source.samples.help"))),
@@ -35,10 +42,10 @@ pub fn overview(t: &Texts, mirror: &Mirror, view: &WorldView, server: &ServerVie
 
     let (is_unknown, has_details) =
         (knowledge::is_unknown(Some(mirror), server.id), knowledge::has_details(Some(mirror), server.id));
-    let state = (!has_details).then(|| t.t(if is_unknown { "server.unknown" } else { state_key(server.state) }));
+    let role = (!has_details).then(|| t.t(if is_unknown { "server.unknown" } else { state_key(server.state) }));
     let known = [
         ("live.fact.host", knowledge::host(mirror, server.id)),
-        ("inspect.state", state),
+        ("inspect.state", role),
         ("live.fact.source", Some(source)),
         ("live.fact.others", is_unknown.then(|| live::hearsay(t, mirror, server.id)).flatten()),
     ];
@@ -46,7 +53,7 @@ pub fn overview(t: &Texts, mirror: &Mirror, view: &WorldView, server: &ServerVie
 
     html! {
         <section class="live-server" data-testid="real-server">
-            { can_stop(t, mirror, view, server.id) }
+            { can_stop(state, mirror, server.id) }
             { facts(t, known.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()) }
             { help.map(gap) }
             { sample.map(|_| heading(t.t("live.sample"))) }
