@@ -1,14 +1,16 @@
 // The pictures in docs/images/, and the animation in the README: node web/tests/docs.mjs [folder] [name ...]
 //
-// What is on them is a real run; nothing is arranged. WebP keeps the whole folder small. The picture `live` starts
-// real servers, so it needs the program `zebu`, as the browser tests do.
+// What is on them is a real run; nothing is arranged. WebP keeps the whole folder small. The pictures of Live start
+// real servers, so they need the program `zebu` and kazoo, as the browser tests do.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { animatedWebp } from './animation.mjs';
+import { application, ensemble } from './ensemble.mjs';
 import { Lab, folder, launch, newPage, serveDist } from './page.mjs';
 import { finishPassage, standStill } from './passages.mjs';
-import { zebuDemo } from './real.mjs';
+import { zebuDemo, zebuLab } from './real.mjs';
 
 const SCREEN = { width: 1280, height: 720 };
 const ANIMATION = { width: 1024, height: 640 };
@@ -26,7 +28,9 @@ const PICTURES = {
   'compare-light': comparison,
   'first-screen': () => firstScreen('en-GB'),
   'first-screen-zh': () => firstScreen('zh-CN'),
-  live,
+  live: () => withProcesses(live),
+  applications: () => withProcesses(applications),
+  incidents: () => withProcesses(incidents),
 };
 
 const [into = folder('docs'), ...names] = process.argv.slice(2);
@@ -119,23 +123,48 @@ function manualClock() {
   };
 }
 
-// Three real servers, after their leader was killed.
-async function live() {
+async function withProcesses(picture) {
   const stops = [];
   try {
-    const demo = await zebuDemo({ after: (stop) => stops.push(stop) });
-    const lab = await Lab.open(browser, demo.url, { viewport: SCREEN, hash: '#/live' });
-    const first = await lab.leader();
-    await demo.cli('create /x before');
-
-    process.kill(demo.leaderPid, 'SIGKILL');
-    await lab.leader({ after: first.epoch });
-    await lab.pause();
-    await standStill(lab.page);
-    return await take(lab.page);
+    return await picture({ after: (stop) => stops.push(stop) });
   } finally {
     for (const stop of stops) await stop();
   }
+}
+
+// Three real servers, after their leader was killed.
+async function live(context) {
+  const demo = await zebuDemo(context);
+  const lab = await Lab.open(browser, demo.url, { viewport: SCREEN, hash: '#/live' });
+  const first = await lab.leader();
+  await demo.cli('create /x before');
+
+  process.kill(demo.leaderPid, 'SIGKILL');
+  await lab.leader({ after: first.epoch });
+  await lab.pause();
+  await standStill(lab.page);
+  return take(lab.page);
+}
+
+async function watchApplication(context, view) {
+  const real = await ensemble(context, { 11: 'zebu', 22: 'zebu', 33: 'zebu' });
+  await application(context, real.clients, 1000);
+  const lab = await Lab.open(browser, (await zebuLab(context, '-s', real.admin(11))).address, { viewport: SCREEN, hash: '' });
+  await lab.leader();
+  await lab.view(view);
+  await sleep(8000);
+  return { real, lab };
+}
+
+async function applications(context) {
+  return take((await watchApplication(context, 'applications')).lab.page);
+}
+
+async function incidents(context) {
+  const { real, lab } = await watchApplication(context, 'incidents');
+  await real.kill(await real.leader());
+  await sleep(15_000);
+  return take(lab.page);
 }
 
 async function take(page) {

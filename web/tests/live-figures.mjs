@@ -1,4 +1,4 @@
-// Measures the live mode with three real servers: node web/tests/live-figures.mjs [delay] [cost] [memory] [data]
+// Measures the live mode with three real servers: node web/tests/live-figures.mjs [delay] [cost] [memory] [data] [large] [later]
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -14,6 +14,12 @@ const ROUNDS = Number(process.env.ROUNDS ?? 7);
 const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 const megabytes = (pid) => Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1000);
 const open = (browser, address) => Lab.open(browser, address, { hash: '', viewport: { width: 1366, height: 768 } });
+
+/** The memory of the page's program and of its JavaScript heap, in MB. */
+const pageMegabytes = (lab) => lab.page.evaluate(async () => {
+  const { memory } = await (await import(window.zebuFiles[0])).default();
+  return Math.round((memory.buffer.byteLength + performance.memory.totalJSHeapSize) / 1e6);
+});
 
 // Gives a measurement three servers that nobody watches yet.
 function measure(name, body) {
@@ -110,9 +116,8 @@ measure('memory', async ({ demo, browser, servers, watch }) => {
   const load = bench(demo, 'mix', '--reads', 0, '--size', 100, '--duration', 600);
   for (let minute = 1; minute <= 10; minute += 1) {
     await sleep(60_000);
-    const page = await lab.page.evaluate(async () => (await (await import(window.zebuFiles[0])).default()).memory.buffer.byteLength);
     const sizes = servers.map((server) => megabytes(server.pid)).join(' ');
-    console.log(`minute ${minute}, MB: servers ${sizes}, zebu lab ${megabytes(watcher.pid)}, page ${Math.round(page / 1e6)}`);
+    console.log(`minute ${minute}, MB: servers ${sizes}, zebu lab ${megabytes(watcher.pid)}, page ${await pageMegabytes(lab)}`);
   }
   console.log(await load);
 });
@@ -133,4 +138,51 @@ measure('data', async ({ context, demo, browser, servers }) => {
     console.log(`100,000 znodes: served after ${served} ms, a simulated leader after ${Date.now() - begun} ms`);
     await page.close();
   }
+});
+
+measure('large', async ({ demo, browser, watch }) => {
+  await bench(demo, 'memory', '--znodes', 1_000_000, '--keep');
+  const page = await browser.newPage();
+  await sleep(1000);
+  const begun = Date.now();
+  const { address } = await watch();
+  await page.goto(address);
+  await page.waitForFunction(() => /leading/.test(document.querySelector('[data-testid="servers"]')?.textContent));
+  console.log(`the first picture after ${Date.now() - begun} ms`);
+  await page.close();
+
+  const lab = await open(browser, address);
+  await lab.view('tree');
+  const times = [];
+  for (let round = 0; round < ROUNDS; round += 1) {
+    await sleep(1300);
+    times.push(await lab.page.evaluate(async () => {
+      const paths = () => [...document.querySelectorAll('.tree-znode')].map((znode) => znode.dataset.key);
+      const widest = [...document.querySelectorAll('.tree-more')].toSorted((a, b) => /\d+$/.exec(b.textContent.trim()) - /\d+$/.exec(a.textContent.trim()))[0];
+      const [before, clicked] = [paths(), performance.now()];
+      widest.dispatchEvent(new MouseEvent('click', { bubbles: true }));
+      while (paths().every((path) => before.includes(path))) await new Promise(requestAnimationFrame);
+      return Math.round(performance.now() - clicked);
+    }));
+  }
+  console.log(`a branch, ms: ${times.join(' ')}`);
+
+  await bench(demo, 'mix', '--reads', 0, '--rate', 1000, '--duration', 180, '--root', '/load');
+  console.log(`the page after three minutes of writes: ${await pageMegabytes(lab)} MB`);
+});
+
+measure('later', async ({ demo, browser, servers, watch }) => {
+  const states = await Promise.all(IDS.map(async (id) => (await demo.mntr(id)).zk_server_state));
+  const killedAt = Date.now();
+  await servers[states.indexOf('leader')].stop('SIGKILL');
+  await sleep(1000);
+  const running = demo.servers.split(',').filter((_, index) => states[index] !== 'leader').join(',');
+  const { throughput } = await bench({ servers: running }, 'mix', '--reads', 0, '--rate', 1000, '--duration', 600);
+
+  const lab = await open(browser, (await watch()).address);
+  await lab.view('incidents');
+  const card = lab.page.locator('.incident-list > li', { hasText: 'was elected' }).first();
+  const late = (await card.getAttribute('data-from')) - killedAt;
+  console.log(`after ten minutes of ${Math.round(throughput)} writes/s, ${late} ms after the kill: ${await card.textContent()}`);
+  await lab.page.screenshot({ path: join(folder('live'), 'later.png') });
 });

@@ -24,7 +24,7 @@ export async function eventually(what, find) {
 }
 
 // The first of `count` free ports, below those that the system gives to outgoing connections.
-async function freePorts(count) {
+export async function freePorts(count) {
   const isFree = (port) => new Promise((done) => {
     const server = createServer().once('error', () => done(false));
     server.listen(port, '127.0.0.1', () => server.close(() => done(true)));
@@ -34,9 +34,9 @@ async function freePorts(count) {
   }
 }
 
-// A `zebu` process that is stopped at the end of the test.
-export function run(context, args) {
-  const child = spawn(zebu, args.map(String));
+// A process, by default `zebu`, that is stopped at the end of the test.
+export function run(context, args, program = zebu) {
+  const child = spawn(program, args.map(String));
   // A test file that takes too long exits without running its hooks.
   const terminate = () => child.kill('SIGTERM');
   process.once('exit', terminate);
@@ -45,13 +45,13 @@ export function run(context, args) {
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data));
   const stop = (signal) => {
     child.kill(signal);
-    return inTime(`zebu ${args[0]} ends after ${signal}\n${output}`, ended);
+    return inTime(`${program} ${args[0]} ends after ${signal}\n${output}`, ended);
   };
   context.after(() => stop('SIGTERM'));
   const says = (pattern) => eventually(pattern, () => pattern.exec(output)).catch((error) => {
     throw new Error(`${error.message}\n${output}`);
   });
-  return { pid: child.pid, stop, says, output: () => output };
+  return { pid: child.pid, stdin: child.stdin, stop, says, output: () => output };
 }
 
 export async function zebuLab(context, ...args) {

@@ -6,6 +6,7 @@ mod clients;
 mod faults;
 mod kazoo;
 mod kerberos;
+mod live;
 mod mixed;
 mod platforms;
 mod power;
@@ -49,6 +50,7 @@ pub const STAGES: &[Stage] = &[
         about: "mixed ensembles, files and backups with Apache ZooKeeper 3.9",
         run: mixed::run_3_9,
     },
+    Stage { name: "live", about: "the lab's Live view of a mixed ensemble, and of Apache's", run: live::run },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
     Stage { name: "wine", about: "the program for Windows, under Wine", run: platforms::wine },
     Stage { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },

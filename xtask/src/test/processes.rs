@@ -28,8 +28,8 @@ const KAZOO_DIR: &str = "native/tests/kazoo";
 /// These files run alone. They rely on timeouts of a few seconds or less, or on what a server does in a given time.
 const KAZOO_ALONE: [&str; 4] = ["test_nodes.py", "test_secure_peers.py", "test_sessions.py", "test_slow_disks.py"];
 
-/// This file runs alone, because its page has to keep up with real servers.
-const BROWSER_ALONE: &str = "live.test.mjs";
+/// These files run alone, because their pages have to keep up with real servers.
+const BROWSER_ALONE: [&str; 2] = ["live.test.mjs", "live-truth.test.mjs"];
 
 /// The time limit of one file of browser tests. Node then names the file, and continues with the next one.
 const BROWSER_FILE_TIMEOUT: Duration = Duration::from_secs(1200);
@@ -113,17 +113,17 @@ pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
     let (alone, together): (Vec<_>, Vec<_>) = walk(&root().join("web/tests"))?
         .into_iter()
         .filter(|name| name.ends_with(".test.mjs"))
-        .partition(|name| name == BROWSER_ALONE);
+        .partition(|name| BROWSER_ALONE.contains(&name.as_str()));
 
     let mut outcome = Outcome::default();
-    for files in [together, alone] {
+    for (files, workers) in [(together, MAX_WORKERS.min(cores())), (alone, 1)] {
         let mut command = Command::new("node");
         command.current_dir(root()).args(["--test", "--test-reporter=tap"]);
-        command.arg(format!("--test-concurrency={}", MAX_WORKERS.min(cores())));
+        command.arg(format!("--test-concurrency={workers}"));
         command.arg(format!("--test-timeout={}", BROWSER_FILE_TIMEOUT.as_millis()));
         command.args(files.iter().map(|name| format!("web/tests/{name}")));
         command.env("ZEBU_CHROMIUM", &chromium).env("ZEBU_NODE_TOOLS", &tools);
-        command.env("ZEBU", &zebu).env("ZEBU_TEST_DIR", &dir);
+        command.env("ZEBU", &zebu).env("ZEBU_TEST_DIR", &dir).env("ZEBU_PYTHON", setup::python(progress)?);
 
         let finished = run::capture(&mut command, progress, COMMAND_TIMEOUT)?;
         let Outcome { count, output } = Outcome::counted(finished, count::node_test);

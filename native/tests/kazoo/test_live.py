@@ -1,0 +1,241 @@
+"""What `zebu lab` and `zebu status` find out about real servers. The browser tests cover the page."""
+
+import base64
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+
+import raw
+from backups import admin_port
+from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, synced, wait_for
+from kazoo.security import make_acl, make_digest_acl
+
+SETTINGS = {
+    "admin.enableServer": "true",
+    "admin.serverPort": lambda server: server.admin_port,
+    "4lw.commands.whitelist": "*",
+}
+ADD_WATCH = 106
+
+
+def get(url, **headers):
+    """The status and the JSON of a response. Other text stays text."""
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=PATIENCE)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        text = response.read().decode()
+        return response.status, json.loads(text) if text.startswith("{") else text
+
+
+class ServerWithSwitches(Server):
+    def command(self):
+        return ["env", f"LD_PRELOAD={self.folder.parent}/disk.so", f"DISK_SWITCHES={self.folder}", *super().command()]
+
+
+class EnsembleWithSwitches(Ensemble):
+    server_class = ServerWithSwitches
+
+
+class LiveTest(EnsembleTest):
+    def begin(self, size=3, **settings):
+        self.ensemble = EnsembleWithSwitches(self._testMethodName, size, **SETTINGS, **settings)
+        self.addCleanup(self.ensemble.close)
+        source = pathlib.Path(__file__).with_name("slow_disk.c")
+        subprocess.run(["cc", "-shared", "-fPIC", source, "-o", self.ensemble.folder / "disk.so"], check=True)
+        return self.ensemble.start()
+
+    def lab(self, *options, port=admin_port):
+        """Starts `zebu lab` for all running servers. Returns a function that asks it."""
+        servers = ",".join(f"127.0.0.1:{port(server)}" for server in self.ensemble.servers.values() if server.alive())
+        command = [os.environ["ZEBU"], "lab", "--http", "127.0.0.1:0", "-s", servers, *options]
+        process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(process.kill)
+        address, key = re.search(r"(http://\S+/)(?:\?key=(\w+))?#", process.stdout.readline().decode()).groups()
+
+        def ask(question, **query):
+            url = f"{address}live/{question}?{urllib.parse.urlencode(query)}"
+            status, answer = get(url, **{"zebu-lab": key or "1"})
+            return answer.get("Ok", answer) if status == 200 else (status, answer)
+
+        wait_for("a server can be read", lambda: ask("tree").get("Err") not in ("no_address", "not_serving"))
+        return ask
+
+
+class Znodes(LiveTest):
+    def test_200000_children_come_page_by_page_at_both_ports(self):
+        client = self.begin(size=1, standaloneEnabled="false").client(timeout=60)
+        client.create("/big")
+        for start in range(0, 200_000, 2000):
+            transaction = client.transaction()
+            for number in range(start, start + 2000):
+                transaction.create(f"/big/{199_999 - number:06}")
+            transaction.commit()
+
+        for ask in [self.lab(), self.lab(port=lambda server: server.client_port)]:
+            znodes = ask("tree", open="/big", **{"from": 199_990})["znodes"]
+            self.assertEqual([z["path"] for z in znodes], ["/", "/big", *(f"/big/19999{n}" for n in range(10))])
+            self.assertEqual(znodes[1]["stat"]["num_children"], 200_000)
+            self.assertEqual(ask("tree", search="/big/123456")["found"]["paths"], ["/big/123456"])
+            self.assertEqual(ask("tree", open="big"), (400, "invalid parameter open"))
+
+    def test_only_the_users_credentials_open_a_protected_znode(self):
+        client = self.begin().client(auth_data=[("digest", "owner:password")])
+        client.create("/private/child", b"secret", acl=[make_digest_acl("owner", "password", all=True)], makepath=True)
+        for server in self.ensemble.servers.values():
+            synced(self.ensemble.client(server))
+
+        for port in [admin_port, lambda server: server.client_port]:
+            anybody, owner = self.lab(port=port), self.lab("--auth", "digest:owner:password", port=port)
+            self.assertNotIn("/private/child", json.dumps(anybody("tree", open="/private")))
+            self.assertEqual(anybody("tree", search="child")["found"] | {"searched": 0},
+                             {"paths": [], "matches": 0, "searched": 0, "is_complete": False})
+            hidden = anybody("znode", path="/private/child")
+            self.assertEqual((hidden["znode"]["data"], hidden["znode"]["acl"]), (None, None))
+            self.assertIn("Err", hidden["history"])
+
+            znode = owner("znode", path="/private/child")["znode"]
+            self.assertEqual((base64.b64decode(znode["data"]), znode["acl"][0]["id"]["id"]), (b"secret", "owner:x"))
+
+    def test_the_commands_have_the_rules_of_the_stream_and_write_nothing(self):
+        server = self.begin()[1]
+        client = self.ensemble.client(server)
+        client.create("/a", b"1")
+        before, url = server.zxid(), f"http://127.0.0.1:{admin_port(server)}/commands"
+        names = ["activity", "incidents", "session_clients", "znode", "znode_changes", "znode_search", "znode_watchers"]
+
+        def statuses(**headers):
+            return {get(f"{url}/{name}?text=a", **headers)[0] for name in names}
+
+        self.assertEqual((statuses(), statuses(Authorization="ip")), ({401}, {200}))
+        for query in ["path=a", "children=201", "children=1&data_bytes=5000", "from=-1"]:
+            self.assertEqual(get(f"{url}/znode?{query}", Authorization="ip")[0], 400, query)
+        ask = self.lab()
+        self.assertEqual([ask("znode", path="/a")["path"], ask("applications")["locks"]["Ok"]["count"]], ["/a", 0])
+        self.assertEqual(server.zxid(), before)
+
+        client.set_acls("/", [make_acl("world", "anyone", read=True)])
+        self.assertEqual(statuses(Authorization="ip"), {403})
+
+    def test_the_options_of_the_lab_limit_what_is_read(self):
+        client = self.begin().client()
+        client.create("/app/a", b"0123456789", makepath=True)
+        client.set("/app", b"above")
+        for server in self.ensemble.servers.values():
+            synced(self.ensemble.client(server))
+
+        ask = self.lab("--path", "/app/a", "--data-bytes", "4")
+        self.assertEqual({z["path"]: z["data"] for z in ask("tree", open="/")["znodes"]},
+                         {"/": "", "/app": "", "/app/a": base64.b64encode(b"0123").decode()})
+        self.assertEqual(ask("znode", path="/app"), {"Err": {"filtered": "--path"}})
+        self.assertEqual(ask("znode", path="/app/a")["shortened_by"], "--data-bytes")
+        self.assertEqual(self.lab("--znodes", "0")("tree"), {"Err": {"filtered": "--znodes"}})
+
+    def test_changes_and_watches_name_their_clients_even_after_they_have_left(self):
+        ensemble = self.begin()
+        watcher, writer = raw.RawClient(ensemble[1].client_port, timeout_ms=10_000), ensemble.client(ensemble[2])
+        self.addCleanup(watcher.close)
+        writer.create("/a/b", makepath=True)
+        writer.set("/a/b", b"1")
+        writer.create("/a/b/c", ephemeral=True)
+        session = writer.client_id[0]
+        writer.stop()
+        watcher.request(1, ADD_WATCH, raw.string("/a") + (1).to_bytes(4))
+
+        ask = self.lab()
+        details = wait_for("all is known", lambda: (found := ask("znode", path="/a/b"))["watches"] == 1
+                           and len(found["history"].get("Ok", {}).get("changes", [])) == 4
+                           and found["history"]["Ok"]["changes"][0]["client"]["connection"] and found)
+        changes = details["history"]["Ok"]["changes"]
+        self.assertEqual([(change["kind"], change["child"]) for change in changes],
+                         [("session_ended", "c"), ("created", "c"), ("data_set", None), ("created", None)])
+        authors = {(c["client"]["session"], c["client"]["connection"]["server"]) for c in changes}
+        self.assertEqual(authors, {(session, 2)})
+        self.assertEqual([(w["kind"], w["path"]) for w in details["watchers"]["entries"]], [("recursive", "/a")])
+
+
+class Incidents(LiveTest):
+    def test_a_lab_that_starts_later_has_each_kind_of_incident(self):
+        ensemble = self.begin(reconfigEnabled="true", skipACL="yes", **{"fsync.warningthresholdms": 700})
+        leader, (slow, lost) = ensemble.leader(), ensemble.followers()
+        client = ensemble.client(leader)
+
+        silent = raw.RawClient(slow.client_port, timeout_ms=1000)
+        self.addCleanup(silent.close)
+        leader.wait_for_log("expired")
+        (slow.folder / "hung").touch()
+        client.create("/a")
+        time.sleep(1)
+        (slow.folder / "hung").unlink()
+        killed_ms = time.time() * 1000
+        lost.kill()
+        client.reconfig(joining=None, leaving=str(lost.id), new_members=None)
+
+        ask = self.lab()
+
+        def all_kinds():
+            incidents = ask("incidents")["incidents"]
+            found = {next(iter(i["kind"])) if isinstance(i["kind"], dict) else i["kind"]: i for i in incidents[::-1]}
+            expiry = next((i for i in incidents if i["expired"] and i["sessions"][0]["connection"]), None)
+            has_all = {"election", "lost", "slow_syncs", "reconfiguration"} <= found.keys()
+            return expiry and has_all and (incidents, expiry)
+
+        incidents, expiry = wait_for("all kinds of incidents", all_kinds)
+        self.assertEqual((expiry["expired"], expiry["sessions"][0]["connection"]["server"]), (1, slow.id))
+        absence = next(incident for incident in incidents if incident["kind"] == {"lost": lost.id})
+        self.assertAlmostEqual(absence["from_ms"], killed_ms, delta=2000)
+        self.assertIn({"reconfiguration": {"voters": sorted([leader.id, slow.id]), "observers": []}},
+                      [incident["kind"] for incident in incidents])
+
+    def test_writes_fail_from_the_moment_when_the_leader_freezes(self):
+        leader = self.begin().leader()
+        time.sleep(0.5)
+        frozen_ms = time.time() * 1000
+        leader.process.send_signal(signal.SIGSTOP)
+        others = [server for server in self.ensemble.servers.values() if server is not leader]
+        wait_for("a new leader", lambda: {server.mode() for server in others} == {"leader", "follower"})
+        leader.kill()
+
+        ask = self.lab()
+        election = wait_for("the election", lambda: [i for i in ask("incidents")["incidents"]
+                                                     if i["writes"] == "failed"])[0]
+        self.assertEqual(election["first"]["event"]["stopped_serving"]["why"], "leader-silent")
+        self.assertAlmostEqual(election["from_ms"], frozen_ms, delta=2000)
+
+
+class CanStop(LiveTest):
+    def answer(self, servers, target=""):
+        command = [os.environ["ZEBU"], "status", ",".join(server.address for server in servers), f"--can-stop={target}"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        return done.returncode, (done.stdout + done.stderr).splitlines()[-1]
+
+    def test_a_rolling_restart_is_held_up_until_the_last_server_is_back(self):
+        servers = list(self.begin().servers.values())
+        leader, (first, second) = self.ensemble.leader(), self.ensemble.followers()
+        self.assertRegex(self.answer(servers, leader.id)[1], "yes: .*writes pause for an election")
+        self.assertEqual(self.answer([first])[0], 3, "the others have other ports")
+        self.assertEqual(self.answer(servers, 9), (2, "zebu status: server 9 is no member of this ensemble"))
+
+        first.stop()
+        code, line = self.answer(servers, second.address)
+        self.assertEqual((code, line.split(": ")[-1]), (1, f"server {first.id}"))
+        self.assertEqual(self.answer(servers, first.address)[0], 0, "it is down already")
+
+        first.start()
+        wait_for("the second may stop", lambda: self.answer(servers, second.address)[0] == 0)
+
+    def test_weights_count(self):
+        servers = list(self.begin(**{"group.1": "1:2:3", "weight.1": 3}).servers.values())
+        self.assertEqual([self.answer(servers, server.id)[0] for server in servers], [1, 0, 0])
+
+    def test_a_standalone_server_is_never_free_to_stop(self):
+        code, line = self.answer([self.begin(size=1)[1]])
+        self.assertEqual((code, "no quorum without it" in line), (1, True))
