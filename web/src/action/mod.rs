@@ -286,7 +286,7 @@ pub enum LiveAction {
     Restart,
     /// Open the deployment of this moment in Explore.
     Explore,
-    /// The response to a question, or the server's reason why there is none.
+    /// The response to a question, or the error that the server sent.
     Answered(Topic, Result<Vec<u8>, String>),
     /// Show this znode in the tree, with its details.
     ShowZnode(String),

@@ -79,7 +79,7 @@ impl Scene<'_> {
         Scene { view: &detailed, ..*self }.draw_all(view)
     }
 
-    /// A picture that only says why there is none.
+    /// A sentence in place of a picture that cannot be drawn.
     fn sentence(&self, view: View, words: &str) -> Group {
         let (mut root, size) = (Group::new(view.name(), ""), self.type_size(44.0, 20.0));
         for (row, line) in text::wrap(words, size, self.size.0 - size * 2.0, 6).iter().enumerate() {
