@@ -91,7 +91,8 @@ impl World {
         if timeout / 3 + tick + trip * 4 >= timeout {
             return false;
         }
-        let calm = timeout + sync_timeout(&self.spec) + tick;
+        // If only its answers are lost, a follower still gets pings until the leader has given up on it.
+        let calm = timeout + sync_timeout(&self.spec) * 2 + tick;
         let since = |at| self.now.since(at) > calm;
         if !self.net.links.is_empty() || !since(self.links_touched) {
             return false;
