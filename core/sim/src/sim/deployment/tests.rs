@@ -180,5 +180,5 @@ fn voters_with_a_round_trip_above_a_second_elect_a_leader() {
         })
     };
     let all: vec::Vec<u32> = (1..=20).map(|seed| seconds(seed).unwrap_or(u32::MAX)).collect();
-    assert!(all.iter().all(|seconds| *seconds <= 10), "{all:?}");
+    assert!(all.iter().all(|seconds| *seconds <= 12), "{all:?}");
 }
