@@ -138,7 +138,8 @@
 //! ```
 //!
 //! With reconfiguration, the last `Record::Membership` gives the members in the [`Config`](config::Config). With
-//! [`start_with_lineage`](server::Server::start_with_lineage), the server also recognises other ensembles' data.
+//! [`start_with_lineage`](server::Server::start_with_lineage), the server also recognises other ensembles' data and
+//! restores. It then takes members that differ from those in its data for an operator's, so the record must be stored.
 //!
 //! # Connections between servers
 //!
@@ -181,8 +182,8 @@ mod renamed;
 pub use zebu_client::{client, recipe};
 #[doc(inline)]
 pub use zebu_protocol::{
-    auth, client_conn, config, disk, disk_integrity, effect, error, id, input, lineage, processor, protocol_event,
-    server, status, time, tree, wire, zab,
+    auth, client_conn, config, disk, disk_integrity, edition, effect, error, id, input, lineage, processor,
+    protocol_event, server, status, time, tree, wire, zab,
 };
 #[doc(hidden)]
 pub use zebu_protocol::{collections, rng, state_hash};

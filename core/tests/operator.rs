@@ -143,6 +143,43 @@ fn a_restored_ensemble_has_the_state_of_its_backup() {
 }
 
 #[test]
+fn a_member_that_was_left_out_of_a_restore_does_not_undo_it() {
+    for (left_out, has_lineage) in [(1, true), (3, true), (3, false)] {
+        let (mut script, restored) = (Script::running(json!({}), THREE), without(THREE, left_out));
+        script.operate(&[1], json!("backup")).press(json!({ "connect": { "client": "A", "server": 1 } }));
+        script.press(json!({ "ask": { "client": "A", "line": "delete /w1" } }));
+        script.until(json!({ "absent": { "at": at(THREE), "path": "/w1" } })).stop(THREE);
+
+        if !has_lineage {
+            script.operate(&[left_out], json!("delete-lineage"));
+        }
+        script.operate(&[left_out], json!("leave-behind")).operate(&restored, json!("restore"));
+        script.start(THREE).write(&restored).until(json!({ "not": { "serving": left_out } })).play();
+    }
+}
+
+#[test]
+fn a_member_that_once_ran_alone_is_not_taken_for_the_only_copy() {
+    let mut script = Script::running(json!({}), THREE);
+    script.stop(&[1]).operate(&[1], json!("standalone")).start(&[1]).stop(&[1]).start_with(&[1], THREE);
+    script.until(json!({ "serving": at(THREE) })).stop(&[1]).write(&[2, 3]).stop(&[2, 3]);
+
+    // Only server 3 still has the last write.
+    script.press(json!({ "damage": { "server": 2, "what": "everything" } })).start(&[1, 2]).run(30_000);
+    script.step(json!({ "expect": { "not": { "serving": 1 } } })).start(&[3]).write(THREE).play();
+}
+
+#[test]
+fn members_that_an_operator_writes_into_the_files_count_against_the_data() {
+    let mut script = Script::running(json!({ "reconfig": true }), THREE);
+    script.start_with(&[4], &FIVE[..4]).operate(&[1], json!({ "reconfig": { "voters": &FIVE[..4] } }));
+    script.run(1000).write(&FIVE[..4]).stop(&FIVE[..4]);
+
+    script.start_with(&[1, 2], THREE).write(&[1, 2]);
+    script.stop(&[1, 2]).start(&[1, 2]).write(&[1, 2]).play();
+}
+
+#[test]
 fn an_action_that_does_not_fit_is_refused() {
     for (what, why) in [
         (json!("restore"), "make a backup first"),

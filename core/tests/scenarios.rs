@@ -5,6 +5,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use zebu_core::compare::AnyWorld;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Extras, Player, Scenario, Step, StepAction, Text};
 use zebu_core::sim::command::Command;
@@ -74,6 +75,23 @@ fn every_scenario_meets_its_expectations() {
         fs::write(&golden, &lines).unwrap();
     }
     assert_eq!(fs::read_to_string(&golden).unwrap_or_default(), lines, "UPDATE_GOLDEN=1 updates the golden file");
+}
+
+/// With another seed, another server may win, so that a story goes wrong. But no seed may leave a quorum without a
+/// leader, or break a rule by surprise.
+#[test]
+fn no_lesson_stalls_with_other_seeds() {
+    for (scenario, extras) in lessons().into_iter().filter(|(scenario, _)| scenario.world.protocol.is_zookeeper()) {
+        for seed in 101..=150 {
+            let world = WorldSpec { seed, init_limit: 300, ..scenario.world.clone() };
+            let mut player = Player::with_extras(Scenario { world, ..scenario.clone() }, extras.clone());
+            let Err(error) = player.run_to_end() else { continue };
+
+            let AnyWorld::ZooKeeper(world) = player.world() else { continue };
+            assert!(world.committing_leader().is_some() || world.possible_leader().is_none(), "seed {seed}: {error}");
+            assert!(scenario.breaks_a_rule() || world.checks().first().is_none(), "seed {seed}: {error}");
+        }
+    }
 }
 
 #[test]

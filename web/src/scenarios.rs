@@ -4,6 +4,7 @@
 use crate::sharing::scenario_file;
 use crate::storyboard::Lesson;
 use std::sync::OnceLock;
+use zebu_core::edition::Edition;
 use zebu_core::scenario::Scenario;
 
 /// The lesson that the first screen leads to. The program always contains it.
@@ -11,6 +12,9 @@ pub const FIRST: &str = env!("ZEBU_FIRST_LESSON");
 
 /// The names and texts of the scenarios in the program.
 static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+
+/// Lessons as they were before the third edition. Links count the steps of these.
+static EARLIER: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/earlier-scenarios.rs"));
 
 /// The names and texts of those that were loaded.
 static LOADED: OnceLock<Vec<(String, String)>> = OnceLock::new();
@@ -47,7 +51,14 @@ pub fn find(name: &str) -> Option<Scenario> {
 /// The scenario `name` with its pictures; `None` if it doesn't exist.
 pub fn lesson(name: &str) -> Option<Lesson> {
     let (_, text) = files().find(|(other, _)| *other == name)?;
-    scenario_file::read(text).ok()
+    scenario_file::read_bundled(text).ok()
+}
+
+/// Like [`lesson`], with the steps and the rules of any edition.
+pub fn lesson_in(name: &str, edition: Edition) -> Option<Lesson> {
+    let earlier = EARLIER.iter().find(|(other, _)| *other == name && edition < Edition::Third);
+    let lesson = earlier.map_or_else(|| lesson(name), |(_, text)| scenario_file::read_bundled(text).ok());
+    lesson.map(|lesson| lesson.in_edition(edition))
 }
 
 /// All scenarios that can be read.

@@ -1,6 +1,7 @@
 //! The settings of simulated servers. New runs have those of a real server. Links from before that change count the
 //! events of a run without them, so they keep the earlier settings.
 
+use zebu_core::edition::Edition;
 use zebu_core::scenario::Scenario;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::{FirstVote, Protocol};
@@ -12,35 +13,24 @@ const SEED: u64 = 22;
 const FIRST_SEEDS: [(&str, u64); 4] =
     [("lock-queue", 16), ("majority-in-order", 11), ("one-after-the-other", 11), ("zxid-beats-id", 2)];
 
-/// Which settings a short address stands for. Long links and saved runs contain their own.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Edition {
-    /// The defaults of [`WorldSpec`].
-    First,
-    /// Those of a real server: `v=2`.
-    #[default]
-    Second,
+/// The world of free mode that a short address stands for. Long links and saved runs contain their own.
+pub fn free_world(edition: Edition, protocol: Protocol) -> WorldSpec {
+    if edition > Edition::First && protocol.is_zookeeper() {
+        new_world()
+    } else {
+        WorldSpec { protocol, ..WorldSpec::default() }
+    }
 }
 
-impl Edition {
-    /// The world of free mode.
-    pub fn free_world(self, protocol: Protocol) -> WorldSpec {
-        match self {
-            Edition::Second if protocol.is_zookeeper() => new_world(),
-            Edition::First | Edition::Second => WorldSpec { protocol, ..WorldSpec::default() },
-        }
+/// The world of a built-in lesson that a short address stands for.
+pub fn lesson_world(edition: Edition, lesson: &Scenario) -> WorldSpec {
+    let world = lesson.world.clone();
+    if edition > Edition::First {
+        return world;
     }
 
-    /// The world of a built-in lesson.
-    pub fn lesson_world(self, lesson: &Scenario) -> WorldSpec {
-        let world = lesson.world.clone();
-        if self == Edition::Second {
-            return world;
-        }
-
-        let seed = FIRST_SEEDS.iter().find(|(name, _)| *name == lesson.name).map_or(world.seed, |(_, seed)| *seed);
-        WorldSpec { seed, settles_early: false, first_vote: FirstVote::Old, history_from_disk: false, ..world }
-    }
+    let seed = FIRST_SEEDS.iter().find(|(name, _)| *name == lesson.name).map_or(world.seed, |(_, seed)| *seed);
+    WorldSpec { seed, settles_early: false, first_vote: FirstVote::Old, history_from_disk: false, ..world }
 }
 
 /// The world of a new run.

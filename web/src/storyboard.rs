@@ -3,6 +3,7 @@
 
 use crate::action::{Highlight, View};
 use serde_json::Value;
+use zebu_core::edition::Edition;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::scenario::{Extras, Player, Scenario};
 use zebu_core::sim::WorldSpec;
@@ -24,6 +25,12 @@ impl Lesson {
     /// Its run, at the beginning.
     pub fn player(&self) -> Player {
         Player::with_extras(self.scenario.clone(), self.extras.clone())
+    }
+
+    /// The same lesson with the rules of another edition.
+    #[must_use]
+    pub fn in_edition(self, edition: Edition) -> Lesson {
+        Lesson { extras: self.extras.in_edition(edition), ..self }
     }
 }
 

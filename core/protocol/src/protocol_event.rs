@@ -176,7 +176,7 @@ pub enum ProtocolEvent {
     /// Another server reported a newer configuration that can't be a successor of the one known here.
     #[serde(rename = "members-doubted")]
     ConfigRejected { from: ServerId, version: Zxid },
-    /// The server votes for a candidate that a quorum can elect, since other servers can't connect to the one before.
+    /// The server votes for a candidate that a quorum can elect, since the one before has not become the leader.
     CandidateGivenUp { over: Vote, vote: Vote },
 }
 
@@ -276,7 +276,7 @@ impl fmt::Display for ProtocolEvent {
                  ensemble uses that address, correct the members in the configuration file"
             ),
             ProtocolEvent::CandidateGivenUp { over, vote } => {
-                write!(f, "voting for {} instead of {}, which other servers can't reach", show(vote), show(over))
+                write!(f, "voting for {} instead of {}, which has not become the leader", show(vote), show(over))
             }
         }
     }

@@ -1,8 +1,9 @@
-//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000`.
+//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&v=3`.
 
 use crate::extras::{preset_of, to_json};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use serde_json::Value;
+use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
@@ -12,9 +13,15 @@ use zebu_core::sim::timed_fault::{Failure, TimedFault};
 pub const PREFIX: &str = "#/run/";
 
 /// The part of the lab's address from `#` on that opens an experiment shortly before its first fault.
-pub fn link(Experiment { deployment, seed, faults }: &Experiment) -> String {
+pub fn link(experiment: &Experiment) -> String {
+    link_in(experiment, Edition::CURRENT)
+}
+
+/// Like [`link`], with the rules of any edition.
+pub fn link_in(Experiment { deployment, seed, faults }: &Experiment, edition: Edition) -> String {
     let mut options = vec![format!("seed={seed}")];
     options.extend(faults.iter().map(|fault| write_fault(fault, deployment)));
+    options.extend((edition != Edition::unnamed()).then(|| format!("v={}", edition.number())));
     format!("{PREFIX}{}?{}", write_deployment(deployment), options.join("&"))
 }
 
@@ -23,18 +30,29 @@ pub fn link(Experiment { deployment, seed, faults }: &Experiment) -> String {
 /// # Errors
 /// The part that can't be understood.
 pub fn parse(hash: &str) -> Result<Experiment, &str> {
+    parse_with_edition(hash).map(|(experiment, _)| experiment)
+}
+
+/// The reverse of [`link_in`]. An address without a seed names no particular run, so it has the present rules.
+///
+/// # Errors
+/// Like [`parse`].
+pub fn parse_with_edition(hash: &str) -> Result<(Experiment, Edition), &str> {
     let rest = hash.strip_prefix(PREFIX).ok_or(hash)?;
     let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
     let deployment = read_deployment(path.trim_end_matches('/')).ok_or(path)?;
 
-    let (mut seed, mut faults) = (1, Vec::new());
+    let (mut seed, mut edition, mut faults) = (None, None, Vec::new());
     for option in query.split('&').filter(|option| !option.is_empty()) {
         match option.split_once('=').ok_or(option)? {
-            ("seed", number) => seed = number.parse().map_err(|_| option)?,
+            ("seed", number) => seed = Some(number.parse().map_err(|_| option)?),
+            ("v", number) => edition = Some(number.parse().ok().and_then(Edition::numbered).ok_or(option)?),
             (name, parts) => faults.push(read_fault(name, parts, &deployment).ok_or(option)?),
         }
     }
-    Ok(Experiment { deployment, seed, faults })
+
+    let edition = edition.unwrap_or(if seed.is_some() { Edition::unnamed() } else { Edition::CURRENT });
+    Ok((Experiment { deployment, seed: seed.unwrap_or(1), faults }, edition))
 }
 
 fn write_deployment(deployment: &Deployment) -> String {

@@ -6,6 +6,7 @@ use crate::refusal;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use zebu_core::edition::Edition;
 use zebu_core::scenario::Extras;
 use zebu_core::sim::PublishedBug;
 use zebu_core::sim::deployment::{Deployment, Preset};
@@ -26,6 +27,10 @@ pub fn take(json: &mut Value, text: &str) -> Result<Extras, Problem> {
     if let Some(written) = json.as_object_mut().and_then(|fields| fields.remove("bug")) {
         extras.bug = read_bug(&written, text)?;
     }
+    let written = json.as_object_mut().and_then(|fields| fields.remove("edition"));
+    let unknown = || Problem::at(text, "/edition", Mistake::Range(1, Edition::CURRENT.number()));
+    extras.edition =
+        written.map_or(Some(Edition::unnamed()), |number| Edition::numbered(number.as_u64()?)).ok_or_else(unknown)?;
 
     let steps = json.get_mut("steps").and_then(Value::as_array_mut);
     for (index, step) in steps.into_iter().flatten().enumerate() {
@@ -47,6 +52,9 @@ pub fn write(extras: &Extras, json: &mut Value) {
     }
     if let Some(bug) = extras.bug {
         json["bug"] = bug.name().into();
+    }
+    if extras.edition != Edition::unnamed() {
+        json["edition"] = extras.edition.number().into();
     }
 
     for (index, command) in &extras.fault_steps {

@@ -52,7 +52,7 @@ pub(crate) fn invariants(protocol: Protocol) -> Vec<String> {
 /// The names of the extras that a file may have where the core's types know these names.
 pub(crate) fn extras_beside(known: &[&str]) -> &'static [&'static str] {
     match known {
-        [.., "steps"] => &["deployment", "bug"],
+        [.., "steps"] => &["deployment", "bug", "edition"],
         [.., "give"] => &FAULT_ACTIONS,
         _ => &[],
     }

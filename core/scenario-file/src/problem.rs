@@ -47,6 +47,8 @@ pub enum Mistake {
     Deployment(DeploymentError),
     /// The deployment decides this setting of the world.
     Overridden,
+    /// The file passes only with earlier rules than those of this edition.
+    EarlierRules(u64),
 }
 
 /// A wrong name, and the right ones.
@@ -132,6 +134,7 @@ impl Mistake {
             Mistake::Answer(choices) => say("answer", &(choices - 1).to_string()),
             Mistake::Deployment(error) => say("deployment", &quote(&error.to_string())),
             Mistake::Overridden => say("overridden", ""),
+            Mistake::EarlierRules(edition) => say("earlier-rules", &edition.to_string()),
             Mistake::NoPassage => say("no-passage", ""),
         }
     }

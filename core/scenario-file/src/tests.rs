@@ -76,6 +76,25 @@ fn a_mistake_that_was_accepted_before_is_a_warning() {
 }
 
 #[test]
+fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
+    let edition = |more: &str, steps: &str| {
+        let file = read(&format!(r#"{{ "name": "n", "title": "t", "world": {{}}, {more} "steps": [{steps}] }}"#))?;
+        Ok((file.extras.edition, file.warnings.iter().map(english).collect::<String>()))
+    };
+    let stall = r#"{ "do": { "until": { "condition": "agreed", "within_ms": 5000 } } },
+        { "do": { "press": { "cut": { "from": "1,2,3", "to": 5, "both": true } } } },
+        { "do": { "press": { "cut": { "from": 1, "to": 2, "both": true } } } },
+        { "do": { "press": { "kill": "all" } } }, { "do": { "press": { "restart": "all" } } },
+        { "do": { "run": { "ms": 4000 } } }, { "do": { "expect": { "not": { "leader": {} } } } }"#;
+
+    assert_eq!(edition("", r#"{ "do": { "run": { "ms": 9 } } }"#), Ok((Edition::CURRENT, String::new())));
+    assert_eq!(edition("", r#"{ "do": { "events": 9 } }"#), Ok((Edition::Second, String::new())));
+    assert_eq!(edition(r#""edition": 3,"#, stall), Ok((Edition::Third, String::new())));
+    assert!(matches!(edition("", stall), Ok((Edition::Second, warning)) if warning.contains("earlier releases")));
+    assert!(matches!(edition(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 3), .. })));
+}
+
+#[test]
 fn bundled_scenarios_have_no_warnings_and_send_only_known_messages() {
     for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../static/scenarios")).unwrap() {
         let file = read(&std::fs::read_to_string(entry.unwrap().path()).unwrap()).unwrap();

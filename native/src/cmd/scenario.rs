@@ -67,7 +67,9 @@ fn names() -> Vec<String> {
 }
 
 fn read(which: &str) -> Result<ScenarioFile, String> {
-    let bytes = if let Some(bundled) = Bundled::get(&format!("{which}.json")) {
+    let bundled = Bundled::get(&format!("{which}.json"));
+    let read = if bundled.is_some() { zebu_scenario_file::read_bundled } else { zebu_scenario_file::read };
+    let bytes = if let Some(bundled) = bundled {
         bundled.data.into_owned()
     } else if Path::new(which).exists() {
         fs::read(which).map_err(|e| format!("can't read {which}: {e}"))?
@@ -79,8 +81,7 @@ fn read(which: &str) -> Result<ScenarioFile, String> {
     };
 
     let text = zebu_scenario_file::decode(&bytes);
-    let mut file = zebu_scenario_file::read(&text)
-        .map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem)))?;
+    let mut file = read(&text).map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem)))?;
     if text.len() > LARGEST {
         file.warnings.push(Problem::of_file(Mistake::TooLarge));
     }

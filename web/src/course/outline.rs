@@ -86,7 +86,7 @@ pub static CHAPTERS: [Chapter; 8] = [
             "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one",
         ),
         cover: "leader-in-minority",
-        optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link slow-follower",
+        optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
     },
     Chapter {
         main: section(

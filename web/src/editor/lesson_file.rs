@@ -10,6 +10,7 @@ use crate::state::State;
 use crate::storyboard::Lesson;
 use crate::texts::Lang;
 use serde_json::{Value, json};
+use zebu_core::edition::Edition;
 use zebu_core::scenario::{Extras, Player, Progress, Scenario, Step, StepAction};
 use zebu_core::state_hash::StateHash;
 
@@ -87,10 +88,12 @@ pub fn export(draft: &Draft) -> serde_json::Result<String> {
     let mut json = scenario_file::to_json(&scenario, &extras)?;
 
     // A student's answers and progress are kept by name, so each version needs its own.
-    let written_extras = if extras == Extras::default() { String::new() } else { json.to_string() };
+    let written_extras =
+        if extras == Extras::default().in_edition(Edition::unnamed()) { String::new() } else { json.to_string() };
     let mut hash = StateHash::new();
     hash.value(&(serde_json::to_string(&scenario)? + &written_extras));
     json["name"] = format!("lesson-{:08x}", hash.finish() >> 32).into();
+    json["edition"] = extras.edition.number().into();
 
     for (index, show) in pictures.into_iter().filter(|(_, show)| !show.is_null()) {
         json["steps"][index]["show"] = show;

@@ -10,10 +10,11 @@ use crate::action::{Action, TimeAction, View};
 use crate::history::importance::{Importance, importance};
 use crate::history::run_until::Goal;
 use crate::scenarios;
-use crate::server_settings::Edition;
+use crate::server_settings::free_world;
 use crate::sharing::scenario_file;
 use crate::state::State;
 use crate::storyboard::{Lesson, view_named};
+use zebu_core::edition::Edition;
 use zebu_core::sim::WorldSpec;
 
 /// The most changes that can be undone.
@@ -84,7 +85,7 @@ impl Editor {
             Edit::ShowDrafts => self.screen = Screen::Drafts(self.drafts.list()),
             Edit::Record(protocol, servers) => {
                 self.drafts.close();
-                self.open(Draft::new(WorldSpec { servers, ..Edition::default().free_world(protocol) }), state);
+                self.open(Draft::new(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) }), state);
             }
             Edit::CopyLesson(name) => match scenarios::lesson(&name) {
                 Some(lesson) => self.import(&lesson, false, state),

@@ -175,9 +175,23 @@ pub static LADDER: [Puzzle; 12] = [
         )
     },
     Puzzle {
+        requests: &[(A, WRITE)],
         allows_other_writes: true,
         // Longer than two attempts to join a leader, so that an ordinary election doesn't count.
         lasts: 15,
-        ..puzzle("puzzle-stop-all-writes", &[Cut(1, 2), Cut(1, 5), Cut(2, 5), Cut(3, 5)])
+        ..puzzle(
+            "puzzle-stop-all-writes",
+            &[
+                Cut(1, 5),
+                Cut(2, 5),
+                Ask(A, WRITE),
+                Until(|view| count(view, |server| has_on_disk(server, "/x")) == 3),
+                Cut(3, 5),
+                Cut(3, 4),
+                Cut(1, 4),
+                Cut(2, 4),
+                Cut(1, 3),
+            ],
+        )
     },
 ];

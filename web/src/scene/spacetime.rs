@@ -374,7 +374,12 @@ mod tests {
 
     #[test]
     fn the_scale_ends_now_and_shades_the_wait_for_a_better_vote() {
-        let t = run(160);
+        // The others wait for a server that they can't reach.
+        let mut t = run(0);
+        t.command(Command::Partition { groups: vec![vec![ServerId(1)], (2..=5).map(ServerId).collect()] }).unwrap();
+        while t.world().now().millis() < 260 {
+            t.step().unwrap();
+        }
         let d = diagram(&t, None);
         assert_eq!(d.ticks[0], (d.now, t.world().now()));
         assert!(d.ticks.len() > 5);

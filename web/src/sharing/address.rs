@@ -1,7 +1,7 @@
 //! Parses the part of the address after `#`, and names what is wrong with it.
 
-use crate::server_settings::Edition;
 use crate::texts::protocols::PROTOCOLS;
+use zebu_core::edition::Edition;
 use zebu_core::sim::spec::{ElectionTimeout, Protocol};
 
 /// What to show.
@@ -20,7 +20,7 @@ pub struct Settings {
     pub servers: Option<u32>,
     /// Observers.
     pub observers: Option<u32>,
-    /// The settings of the servers.
+    /// The rules and settings of the servers.
     pub edition: Edition,
     /// The seed.
     pub seed: Option<u64>,
@@ -66,7 +66,7 @@ pub fn parse(hash: &str) -> Result<Route, String> {
         },
     };
     let mut settings = Settings::default();
-    let (mut timeout, mut names_edition) = (None, false);
+    let (mut timeout, mut edition) = (None, None);
     for pair in query.split('&').filter(|p| !p.is_empty()) {
         let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
         let wrong = || shorten(pair);
@@ -78,7 +78,7 @@ pub fn parse(hash: &str) -> Result<Route, String> {
             "seed" => settings.seed = Some(value.parse().map_err(|_| wrong())?),
             "step" => settings.step = Some(value.parse().ok().filter(|n| *n <= FURTHEST).ok_or_else(wrong)?),
             "run" if value == "end" => settings.run_to_end = true,
-            "v" if value == "2" => names_edition = true,
+            "v" => edition = Some(value.parse().ok().and_then(Edition::numbered).ok_or_else(wrong)?),
             "paused" => settings.paused = true,
             "memory" => settings.memory = within(MEMORY.0, MEMORY.1)?.and_then(|mb| usize::try_from(mb).ok()),
             "protocol" => settings.protocol = PROTOCOLS.iter().find(|(name, _)| *name == value).ok_or_else(wrong)?.1,
@@ -93,9 +93,8 @@ pub fn parse(hash: &str) -> Result<Route, String> {
     }
 
     // Only a seed or a step names one particular run, which has to stay as it was released.
-    if !names_edition && (settings.seed.is_some() || settings.step.is_some()) {
-        settings.edition = Edition::First;
-    }
+    let names_run = settings.seed.is_some() || settings.step.is_some();
+    settings.edition = edition.unwrap_or(if names_run { Edition::First } else { Edition::CURRENT });
 
     match (&mut settings.protocol, timeout) {
         (Protocol::Raft { timeout_ms, .. }, Some((timeout, _))) => *timeout_ms = timeout,

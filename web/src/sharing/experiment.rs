@@ -1,6 +1,6 @@
 //! Runs of deployments whose faults are all planned at the beginning. They have a readable address.
 
-pub use zebu_scenario_file::experiment::{PREFIX, link, parse};
+pub use zebu_scenario_file::experiment::{PREFIX, link, link_in, parse, parse_with_edition};
 
 use crate::history::intervention::Intervention;
 use crate::sharing::run_text::Run;
@@ -20,6 +20,7 @@ pub fn planned_faults(commands: &[(u64, Intervention)]) -> Vec<TimedFault> {
 /// The experiment that a run with these commands is, if it is nothing more.
 pub(super) fn of_run(run: &Run, commands: &[(u64, Intervention)]) -> Option<Experiment> {
     let (deployment, faults) = (run.extras.deployment()?.clone(), planned_faults(commands));
-    let is_plain = run.spec.broken.is_none() && Extras::deployed(deployment.clone()).as_ref() == Ok(&run.extras);
+    let plain = Extras::deployed(deployment.clone()).ok()?.in_edition(run.extras.edition);
+    let is_plain = run.spec.broken.is_none() && plain == run.extras;
     (is_plain && faults.len() == commands.len()).then_some(Experiment { deployment, seed: run.spec.seed, faults })
 }

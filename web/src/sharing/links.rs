@@ -2,11 +2,12 @@
 
 use crate::action::view_options::Places;
 use crate::scenarios;
-use crate::server_settings::Edition;
+use crate::server_settings::{free_world, lesson_world};
 use crate::sharing::address::{FURTHEST, OBSERVERS, SERVERS};
 use crate::sharing::experiment;
 use crate::sharing::run_text::Run;
 use crate::texts::protocols::PROTOCOLS;
+use zebu_core::edition::Edition;
 use zebu_core::scenario::Extras;
 use zebu_core::sim::WorldSpec;
 
@@ -20,14 +21,16 @@ pub fn short(run: &Run) -> Option<String> {
     }
 
     if let Some(experiment) = experiment::of_run(run, &branch.commands) {
-        let link = experiment::link(&experiment);
+        let link = experiment::link_in(&experiment, run.extras.edition);
         return Some(if (1..=FURTHEST).contains(&run.moment) { format!("{link}&step={}", run.moment) } else { link });
     }
-    if !branch.commands.is_empty() || run.extras != Extras::default() || run.moment > FURTHEST {
+    let edition = run.extras.edition;
+    if !branch.commands.is_empty() || run.extras != Extras::default().in_edition(edition) || run.moment > FURTHEST {
         return None;
     }
 
-    [Edition::Second, Edition::First].into_iter().find_map(|edition| in_edition(run, edition))
+    // The first two editions differ only in their settings.
+    in_edition(run, edition).or_else(|| in_edition(run, Edition::First).filter(|_| edition == Edition::Second))
 }
 
 /// The short address, if the run has the settings of this edition.
@@ -35,9 +38,9 @@ fn in_edition(run: &Run, edition: Edition) -> Option<String> {
     let spec = &run.spec;
     let mut settings = Vec::new();
     let (path, usual) = match &run.scenario {
-        Some(name) => (format!("s/{name}"), edition.lesson_world(&scenarios::find(name)?)),
+        Some(name) => (format!("s/{name}"), lesson_world(edition, &scenarios::lesson_in(name, edition)?.scenario)),
         None => {
-            let usual = edition.free_world(spec.protocol);
+            let usual = free_world(edition, spec.protocol);
             let known = (SERVERS.0..=SERVERS.1).contains(&spec.servers) && spec.observers <= OBSERVERS;
             let (protocol, _) = PROTOCOLS.iter().find(|(_, protocol)| known && *protocol == spec.protocol)?;
             settings.push(format!("servers={}", spec.servers));
@@ -62,8 +65,9 @@ fn in_edition(run: &Run, edition: Edition) -> Option<String> {
     if run.moment > 0 || edition == Edition::First {
         settings.push(format!("step={}", run.moment));
     }
-    if edition == Edition::Second && spec.protocol.is_zookeeper() && (names_seed || run.moment > 0) {
-        settings.push("v=2".into());
+    let is_implied = edition == Edition::First || (edition == Edition::CURRENT && !names_seed && run.moment == 0);
+    if spec.protocol.is_zookeeper() && !is_implied {
+        settings.push(format!("v={}", edition.number()));
     }
 
     let question_mark = if settings.is_empty() { "" } else { "?" };

@@ -52,7 +52,7 @@ pub struct Run {
     pub file: Option<Lesson>,
     /// The world's settings.
     pub spec: WorldSpec,
-    /// Those of free mode. A scenario has its own.
+    /// Those of free mode. A scenario has its own, except for the edition.
     pub extras: Extras,
     /// All branches.
     pub branches: Vec<BranchLog>,

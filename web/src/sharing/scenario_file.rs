@@ -103,14 +103,26 @@ pub fn read(text: &str) -> Result<Lesson, FileError> {
     open(text).map(|(lesson, _)| lesson)
 }
 
+/// Like [`read`], for a lesson of this release.
+///
+/// # Errors
+/// What is wrong with it.
+pub fn read_bundled(text: &str) -> Result<Lesson, FileError> {
+    lesson_of(&zebu_scenario_file::read_bundled(text).map_err(FileError::Scenario)?)
+}
+
 /// Like [`read`], together with the file's JSON and warnings.
 ///
 /// # Errors
 /// What is wrong with it.
 pub fn open(text: &str) -> Result<(Lesson, ScenarioFile), FileError> {
     let file = read_within_limits(text).map_err(FileError::Scenario)?;
+    Ok((lesson_of(&file)?, file))
+}
+
+fn lesson_of(file: &ScenarioFile) -> Result<Lesson, FileError> {
     let storyboard = Storyboard::read(&file.scenario, &file.extras, &file.json).map_err(FileError::Show)?;
-    Ok((Lesson { scenario: file.scenario.clone(), extras: file.extras.clone(), storyboard }, file))
+    Ok(Lesson { scenario: file.scenario.clone(), extras: file.extras.clone(), storyboard })
 }
 
 fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
@@ -118,12 +130,13 @@ fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
         return Err(Problem::of_file(Mistake::TooLarge));
     }
 
-    let file = zebu_scenario_file::read(text)?;
     // A deployment has its own limits.
-    match setting_out_of_range(&file.scenario.world).filter(|_| file.extras.deployment().is_none()) {
-        Some((field, low, high)) => Err(Problem::at(text, &format!("/world/{field}"), Mistake::Range(low, high))),
-        None => Ok(file),
-    }
+    zebu_scenario_file::read_checked(text, |file| {
+        match setting_out_of_range(&file.scenario.world).filter(|_| file.extras.deployment().is_none()) {
+            Some((field, low, high)) => Err(Problem::at(text, &format!("/world/{field}"), Mistake::Range(low, high))),
+            None => Ok(()),
+        }
+    })
 }
 
 #[cfg(test)]

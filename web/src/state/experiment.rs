@@ -7,6 +7,7 @@ use crate::sharing::address::{FURTHEST, shorten, take_option};
 use crate::sharing::experiment;
 use crate::state::{PendingRun, Return, State};
 use crate::texts::deployments;
+use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
 use zebu_core::scenario::Extras;
 use zebu_core::sim::deployment::Deployment;
@@ -36,8 +37,8 @@ impl State {
         let (hash, paused) = take_option(&hash, "paused");
         let step = step.map(|text| text.parse().ok().filter(|step| *step <= FURTHEST).ok_or(text)).transpose();
 
-        match (experiment::parse(&hash), step) {
-            (Ok(experiment), Ok(step)) => self.begin_experiment(experiment, step),
+        match (experiment::parse_with_edition(&hash), step) {
+            (Ok((experiment, edition)), Ok(step)) => self.begin_experiment(experiment, edition, step),
             (Err(what), _) | (_, Err(what)) => {
                 self.begin(new_world(), None);
                 self.notify("err.link", vec![("what", shorten(what))]);
@@ -49,11 +50,11 @@ impl State {
         }
     }
 
-    fn begin_experiment(&mut self, experiment: Experiment, step: Option<u64>) {
+    fn begin_experiment(&mut self, experiment: Experiment, edition: Edition, step: Option<u64>) {
         let Experiment { deployment, seed, faults } = experiment.clone();
         let spec = deployment.world_spec(seed);
         match Extras::deployed(deployment) {
-            Ok(extras) => self.begin_with(spec, extras, None),
+            Ok(extras) => self.begin_with(spec, extras.in_edition(edition), None),
             Err(error) => {
                 self.begin(new_world(), None);
                 return self

@@ -32,7 +32,7 @@ mod wording_tests;
 
 use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction, View};
 use crate::history::importance::importance;
-use crate::server_settings::new_world;
+use crate::server_settings::{free_world, lesson_world, new_world};
 use lesson::Guide;
 pub use lesson::Pause;
 pub use navigation::{Onward, Position, Screen};
@@ -445,18 +445,18 @@ impl State {
         let settings = route.settings;
         match route.scenario {
             None => {
-                let usual = settings.edition.free_world(settings.protocol);
+                let usual = free_world(settings.edition, settings.protocol);
                 let spec = WorldSpec {
                     servers: settings.servers.unwrap_or(usual.servers),
                     observers: settings.observers.unwrap_or(0),
                     seed: settings.seed.unwrap_or(usual.seed),
                     ..usual
                 };
-                self.begin(spec, None);
+                self.begin_with(spec, Extras::default().in_edition(settings.edition), None);
             }
-            Some(name) => match scenarios::lesson(&name) {
+            Some(name) => match scenarios::lesson_in(&name, settings.edition) {
                 Some(lesson) => {
-                    let usual = settings.edition.lesson_world(&lesson.scenario);
+                    let usual = lesson_world(settings.edition, &lesson.scenario);
                     self.begin(WorldSpec { seed: settings.seed.unwrap_or(usual.seed), ..usual }, Some(lesson));
                 }
                 None => {

@@ -29,7 +29,8 @@ pub struct Navigation {
 
 impl Navigation {
     pub(super) fn begin(&mut self, lesson: Option<&Lesson>) {
-        self.is_built_in = lesson.is_some_and(|own| scenarios::lesson(&own.scenario.name).as_ref() == Some(own));
+        self.is_built_in = lesson
+            .is_some_and(|own| scenarios::lesson_in(&own.scenario.name, own.extras.edition).as_ref() == Some(own));
     }
 }
 

@@ -5,10 +5,11 @@ use super::{Action, Dialog, LiveAction, State, Target, Theme, TimeAction};
 use crate::action::TreeAction;
 use crate::action::view_options::ViewAction;
 use crate::history::run_until::Goal;
-use crate::server_settings::{Edition, new_world};
+use crate::server_settings::{free_world, new_world};
 use crate::sharing::address::{self, OBSERVERS, Route, SERVERS};
 use crate::sharing::experiment::planned_faults;
 use crate::texts::Texts;
+use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Extras;
 use zebu_core::sim::PublishedBug;
@@ -78,7 +79,7 @@ impl State {
             Action::Members { join, leave } => self.change_members(join, leave),
 
             Action::Setup { servers, observers, seed, broken, bug, protocol, reconfig } => {
-                let usual = Edition::default().free_world(protocol);
+                let usual = free_world(Edition::CURRENT, protocol);
                 self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual }, bug)
             }
             Action::Reset => self.reset(),

@@ -253,11 +253,15 @@ impl State {
         let index = |line: u32| numbers.iter().position(|n| *n == line).and_then(|i| u32::try_from(i).ok());
         let marks = self.time.bookmarks.iter();
         let bookmarks = marks.filter_map(|b| Some(Bookmark { line: index(b.line)?, ..b.clone() })).collect();
+        let edition = self.extras.edition;
+        let built_in = |name| scenarios::lesson_in(name, edition);
+        let file = self.lesson();
+        let is_built_in = file.as_ref().is_some_and(|own| built_in(&own.scenario.name).as_ref() == Some(own));
         Run {
             scenario: self.scenario.as_ref().map(|l| l.name.clone()),
-            file: self.lesson().filter(|own| scenarios::lesson(&own.scenario.name).as_ref() != Some(own)),
+            file: file.filter(|_| !is_built_in),
             spec: self.spec.clone(),
-            extras: if self.scenario.is_some() { Extras::default() } else { self.extras.clone() },
+            extras: if self.scenario.is_some() { Extras::default().in_edition(edition) } else { self.extras.clone() },
             branches,
             current,
             moment: self.timeline.moment(),
@@ -314,7 +318,7 @@ impl State {
     fn open_run(&mut self, run: Run) {
         let scenario = match &run.scenario {
             Some(_) if run.file.is_some() => run.file,
-            Some(name) => match scenarios::lesson(name) {
+            Some(name) => match scenarios::lesson_in(name, run.extras.edition) {
                 Some(scenario) => Some(scenario),
                 None => {
                     self.begin(WorldSpec { ..run.spec }, None);
@@ -324,6 +328,7 @@ impl State {
             },
             None => None,
         };
+        let scenario = scenario.map(|lesson| lesson.in_edition(run.extras.edition));
         self.begin_with(run.spec, run.extras, scenario);
         self.view_options.take_places(&run.places);
         self.pause();

@@ -2,7 +2,7 @@
 //!
 //! Zxids don't show that. Every ensemble begins with 1:1, and a member that was started alone uses the next epoch, as
 //! the others do. A cluster id would tell the first case but not the second, and Apache's leader would never assign one.
-//! So these facts come from the data itself:
+//! So most facts come from the data itself. `identity.rs` has the others.
 //!
 //! * An epoch has one leader, and so one first transaction. Servers that know the same one share everything before it.
 //! * A leader proposes only after its initial history is committed. So the transaction before the first one of an epoch
@@ -12,6 +12,7 @@
 //! Facts about one history never contradict each other, however old they are. So a lineage may be incomplete, and it
 //! may be stored late. A [`Conflict`] proves that there are two histories.
 
+mod identity;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -22,6 +23,7 @@ use crate::tree::Tree;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt;
+pub(crate) use identity::{DiskId, Identity};
 use serde::{Deserialize, Serialize};
 pub use text::InvalidLineage;
 
@@ -60,6 +62,8 @@ pub struct Lineage {
     pub(crate) oldest: OldestZnodes,
     /// Epochs and last zxids of other servers that a leader has shown not to be of this history.
     disproved: Vec<(Epoch, Zxid)>,
+    #[serde(default)]
+    pub(crate) identity: Identity,
 }
 
 /// The first transaction of an epoch.
@@ -92,6 +96,8 @@ pub enum Conflict {
     Skipped(Zxid),
     /// One has this epoch, which the other's quorum has never promised.
     UnknownEpoch(Epoch),
+    /// One began with the restore of a backup, which the other server was left out of.
+    Restored,
 }
 
 /// What two lineages show about each other.
@@ -114,7 +120,8 @@ impl Lineage {
     /// Compares two lineages. Both servers come to the same kind of result.
     pub(crate) fn relation_to(&self, other: &Lineage) -> Relation {
         let shared = self.last_shared_epoch(other);
-        let conflict = self.different_epoch(other, shared).or_else(|| {
+        let restore = self.restore_without(other).or_else(|| other.restore_without(self)).filter(|_| shared.is_none());
+        let conflict = restore.or_else(|| self.different_epoch(other, shared)).or_else(|| {
             self.skipped_by(other, shared).or_else(|| other.skipped_by(self, shared)).map(Conflict::Skipped)
         });
         if let Some(conflict) = conflict {
@@ -199,11 +206,31 @@ impl Lineage {
     pub(crate) fn learn_from(&mut self, other: &Lineage) {
         other.epochs.iter().for_each(|(epoch, start)| self.add_epoch(*epoch, *start));
         other.disproved.iter().for_each(|claim| self.disprove(*claim));
+        self.learn_restore_from(other);
+    }
+
+    /// The data is now that of `other`, so it comes from the same restore.
+    pub(crate) fn learn_restore_from(&mut self, other: &Lineage) {
+        let base = |lineage: &Lineage| lineage.identity.restore.map(|restore| restore.base);
+        if base(other).is_some() && base(other) != base(self) {
+            self.identity.restore = other.identity.restore;
+        }
+    }
+
+    /// Forgets all that came from the data. The disk and its members stay the same.
+    pub(crate) fn forget_history(&mut self) {
+        *self = Lineage { identity: core::mem::take(&mut self.identity), ..Lineage::default() };
+    }
+
+    /// Whether the server shows neither a transaction nor an epoch.
+    pub fn is_blank(&self) -> bool {
+        self.last == Zxid::ZERO && self.current.is_none_or(|epoch| epoch == Epoch(0))
     }
 
     /// Forgets the transactions after `last`.
     pub(crate) fn truncate(&mut self, last: Zxid) {
         self.epochs.retain(|epoch, _| epoch.start() < last);
+        self.identity.restore.take_if(|restore| !restore.allows(last));
         if self.committed > last {
             self.committed = if self.committed.epoch() == last.epoch() { last } else { Zxid::ZERO };
         }
@@ -214,10 +241,12 @@ impl Lineage {
 
     /// Whether the history is complete, and no ensemble of several voters has added to its end.
     pub(crate) fn ends_alone(&self) -> bool {
-        // Epoch 0 is that of a restored backup, and of Apache's standalone server.
+        // Only a standalone server of Apache writes in epoch 0. Older versions restored a backup there.
         let epoch = self.last.epoch();
         let is_alone = epoch == Epoch(0) || self.epochs.get(&epoch).is_some_and(|start| start.alone);
-        self.current.is_some() && self.last > Zxid::ZERO && (is_alone || self.led_alone.is_some())
+        self.current.is_some()
+            && self.last > Zxid::ZERO
+            && (is_alone || self.led_alone.is_some() || self.is_just_restored())
     }
 }
 
@@ -250,6 +279,7 @@ impl fmt::Display for Conflict {
             Conflict::Different(zxid) => write!(f, "the two histories differ at transaction {zxid}"),
             Conflict::Skipped(zxid) => write!(f, "one history has continued without transaction {zxid} of the other"),
             Conflict::UnknownEpoch(epoch) => write!(f, "the quorum has never agreed on epoch {epoch}"),
+            Conflict::Restored => f.write_str("a backup was restored on only one of the two servers"),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! A lineage as one line of text: words of the form `key=number,number`, with hexadecimal numbers.
 
+use super::identity::{DiskId, Identity, Restore};
 use super::{EpochStart, Lineage, ZNODES_MAX};
-use crate::id::{Epoch, Zxid};
+use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -52,6 +53,13 @@ impl Lineage {
                 self.oldest.created.push((Zxid(zxid), time));
             }
             ("disproved", &[number, last]) => self.disprove((epoch(number)?, Zxid(last))),
+            ("disk", &[server, id]) => self.identity.own = Some((ServerId(server), DiskId(id.cast_unsigned()))),
+            ("member", &[server, id]) => drop(self.identity.remember(ServerId(server), DiskId(id.cast_unsigned()))),
+            ("restore", &[base, skipped, id]) => {
+                let (base, skipped, disk) = (Zxid(base), epoch(skipped)?, DiskId(id.cast_unsigned()));
+                self.identity.restore = Some(Restore { base, skipped, disk });
+            }
+            ("replicated", &[flag]) => self.identity.was_replicated = flag != 0,
             // Later versions may know more facts.
             _ => {}
         }
@@ -70,7 +78,13 @@ impl fmt::Display for Lineage {
 
         write!(f, " tree={:x}", self.oldest.at.0)?;
         self.oldest.created.iter().try_for_each(|(zxid, time)| write!(f, " znode={:x},{time:x}", zxid.0))?;
-        self.disproved.iter().try_for_each(|(epoch, last)| write!(f, " disproved={:x},{:x}", epoch.0, last.0))
+        self.disproved.iter().try_for_each(|(epoch, last)| write!(f, " disproved={:x},{:x}", epoch.0, last.0))?;
+
+        let Identity { own, known, restore, was_replicated } = &self.identity;
+        own.iter().try_for_each(|(server, disk)| write!(f, " disk={:x},{:x}", server.0, disk.0))?;
+        known.iter().try_for_each(|(server, disk)| write!(f, " member={:x},{:x}", server.0, disk.0))?;
+        restore.iter().try_for_each(|r| write!(f, " restore={:x},{:x},{:x}", r.base.0, r.skipped.0, r.disk.0))?;
+        f.write_str(if *was_replicated { " replicated=1" } else { "" })
     }
 }
 

@@ -64,7 +64,7 @@ impl Service {
         if !self.rules().read_only {
             return;
         }
-        if peer.server_state() != ServerState::Looking || peer.has_foreign_data() {
+        if peer.server_state() != ServerState::Looking || peer.has_foreign_data() || peer.lacks_data() {
             self.local.looking_since = None;
             if self.is_read_only() {
                 self.stop_serving(store, fx);

@@ -31,6 +31,7 @@ mod trigger;
 
 use crate::config::{BrokenRule, Config};
 use crate::disk_integrity::DiskIntegrity;
+use crate::edition::Edition;
 use crate::effect::{Effect, Effects};
 use crate::id::{Epoch, Zxid};
 use crate::input::Input;
@@ -109,8 +110,8 @@ impl<R: ReadStore> Server<R> {
         Server::start_with_lineage(config, seed, recovered, None, store, now, fx)
     }
 
-    /// Like [`Server::start`]. With a lineage, the server also recognises the data of other ensembles, and its ensemble
-    /// can grow and shrink by rolling restart. Pass the last [`Peer::lineage`] that was stored, or else the default.
+    /// Like [`Server::start`], with the last [`Peer::lineage`] that was stored. Without one, the server knows only what
+    /// its data shows, and recognises the data of other ensembles less often.
     ///
     /// # Panics
     /// If the recovered log does not ascend from the snapshot.
@@ -123,11 +124,16 @@ impl<R: ReadStore> Server<R> {
         now: Now,
         fx: &mut Effects,
     ) -> Server<R> {
-        let mut server = Server::load(config, seed, recovered, store, now);
-        let Server { peer, service, store, .. } = &mut server;
-        peer.begin(lineage, now, fx, &mut ServiceStateMachine { service, store, now });
-        server.finish_step(now, fx);
-        server
+        Server::load(config, seed, recovered, store, now, Edition::CURRENT).begin(lineage, seed, now, fx)
+    }
+
+    /// The second half of a start, after [`Server::load`].
+    #[doc(hidden)]
+    pub fn begin(mut self, lineage: Option<Lineage>, seed: u64, now: Now, fx: &mut Effects) -> Server<R> {
+        let Server { peer, service, store, .. } = &mut self;
+        peer.begin(lineage, seed, now, fx, &mut ServiceStateMachine { service, store, now });
+        self.finish_step(now, fx);
+        self
     }
 
     /// Starts in the middle of the current epoch, without an election. This is only safe in a simulation.
@@ -141,7 +147,7 @@ impl<R: ReadStore> Server<R> {
         now: Now,
         fx: &mut Effects,
     ) -> Server<R> {
-        let mut server = Server::load(config, seed, recovered, store, now);
+        let mut server = Server::load(config, seed, recovered, store, now, Edition::CURRENT);
         let Server { peer, service, store, .. } = &mut server;
         peer.resume(from, now, fx, &mut ServiceStateMachine { service, store, now });
         server.finish_step(now, fx);
@@ -155,14 +161,23 @@ impl<R: ReadStore> Server<R> {
         server
     }
 
-    fn load(config: Config, seed: u64, recovered: Recovered, mut store: R, now: Now) -> Server<R> {
+    /// The first half of a start. The simulator uses it to repeat the runs of earlier editions.
+    #[doc(hidden)]
+    pub fn load(
+        config: Config,
+        seed: u64,
+        recovered: Recovered,
+        mut store: R,
+        now: Now,
+        edition: Edition,
+    ) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
         let mut service = Service::new(&config, seed, now);
         service.local.is_state_unconfirmed = accepted > current || integrity.is_incomplete();
         service.count_replayed(replayed);
         let history = History::new(snapshot, entries);
         ServiceStateMachine { service: &mut service, store: &mut store, now }.replace(tree);
-        let peer = Peer::new(config, (accepted, current), history, integrity);
+        let peer = Peer::new(config, (accepted, current), history, integrity, edition);
         Server { peer, service, store, last_step: now.mono, halted: false }
     }
 

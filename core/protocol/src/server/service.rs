@@ -241,6 +241,19 @@ impl Service {
         }
     }
 
+    /// Like [`Service::show_members`], but also replaces members that an operator has changed in the files.
+    pub(super) fn correct_members(&self, tree: &mut Tree, wall_ms: i64) {
+        let members = &self.config.ensemble;
+        let data = tree.get(path::CONFIG).and_then(|node| node.data_now()).unwrap_or_default();
+        let shown = core::str::from_utf8(&data).ok().and_then(|text| Ensemble::parse(text).ok());
+
+        let is_edited = |shown: &Ensemble| !shown.is_like(members) && [0, shown.version()].contains(&members.version());
+        if shown.as_ref().is_some_and(is_edited) {
+            tree.install_config(members.text().into(), members.version(), wall_ms);
+        }
+        self.show_members(tree, wall_ms);
+    }
+
     pub(super) fn access(&self) -> Arc<AccessRules> {
         self.config.access.clone()
     }

@@ -169,6 +169,6 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
     fn members_changed(&mut self, members: &Ensemble) {
         self.service.members_changed(members);
         let (service, wall_ms) = (&*self.service, self.now.wall_ms);
-        self.store.apply(|state, _| service.show_members(&mut state.tree, wall_ms));
+        self.store.apply(|state, _| service.correct_members(&mut state.tree, wall_ms));
     }
 }

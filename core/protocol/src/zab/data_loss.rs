@@ -30,6 +30,9 @@
 //! None of this may rely on an old notification. What a server said before this one started may have changed since, with
 //! this server's help. Only notifications that were certainly written later count ([`crate::zab::freshness`]).
 //!
+//! An epoch without transactions is no history. So an empty server keeps its vote beside the founders of a new ensemble,
+//! unless one of them has known it with [another disk](crate::lineage). Then it may have acknowledged what they lack.
+//!
 //! A server that has lost everything gets its vote back at once if no other server has a transaction. That is the state of
 //! an ensemble that was stopped during its first start.
 //! * Every other voter must have said so since this server started. A vote for another server proves as much as a vote for
@@ -51,12 +54,20 @@ use crate::wire::notification::{Notification, ServerState, Vote};
 use crate::zab::election::{Election, ReceivedNotification};
 use crate::zab::{Peer, PeerState, Role, StepContext};
 
-/// Whether a notification comes from a server that has a history, or knows of one.
-fn proves_history(notification: &Notification) -> bool {
-    notification.vote.epoch > Epoch(0) || notification.vote.zxid > Zxid::ZERO
-}
-
 impl PeerState {
+    /// Whether a notification shows a history to which this empty server may have belonged.
+    fn proves_history(&self, from: ServerId, notification: &Notification) -> bool {
+        let Vote { epoch, zxid, .. } = notification.vote;
+        let theirs = self.peers.get(&from).map(|info| &info.lineage).filter(|theirs| theirs.identity.own.is_some());
+        match theirs.zip(self.lineage.as_ref()).filter(|_| self.edition.records_identity()) {
+            Some((theirs, own)) => {
+                let was_member = epoch > Epoch(0) && theirs.identity.knew_earlier_disk_of(&own.identity);
+                was_member || zxid > Zxid::ZERO || theirs.last > Zxid::ZERO
+            }
+            None => epoch > Epoch(0) || zxid > Zxid::ZERO,
+        }
+    }
+
     /// Whether this server counts for a quorum.
     pub(super) fn has_vote(&self) -> bool {
         self.is_voter() && !self.integrity.is_lost()
@@ -132,6 +143,12 @@ impl PeerState {
 }
 
 impl Peer {
+    /// Whether this server knows that its disk lacks data: it has lost some, or it has none while others do.
+    pub fn lacks_data(&self) -> bool {
+        let others_have_data = self.state.peers.values().any(|info| info.lineage.last > Zxid::ZERO);
+        !self.state.has_complete_history() || (self.state.history.last() == Zxid::ZERO && others_have_data)
+    }
+
     /// An empty server learns from a notification that a history exists, or that no server has one. Returns true if the
     /// election was restarted.
     pub(super) fn update_integrity(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> bool {
@@ -140,7 +157,7 @@ impl Peer {
         if self.state.breaks(BrokenRule::IgnoreEpoch) || !self.state.is_voter() {
             return false;
         }
-        if self.state.integrity == DiskIntegrity::Empty && proves_history(notification) {
+        if self.state.integrity == DiskIntegrity::Empty && self.state.proves_history(*from, notification) {
             self.state.integrity = DiskIntegrity::Lost { known: Zxid::ZERO };
             voting.reset_vote(self.state.config.id, self.state.own_vote());
         }

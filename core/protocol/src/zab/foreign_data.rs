@@ -9,7 +9,6 @@
 //! * A server has an epoch only after a quorum has promised it, and that quorum follows no earlier leader. So if a leader
 //!   hears of a later epoch, and a quorum still answers its pings after that, the epoch is not of this history.
 
-use crate::effect::Effect;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::lineage::{Conflict, Relation};
 use crate::protocol_event::PhaseName;
@@ -111,10 +110,10 @@ impl Peer {
         }
     }
 
-    fn show_lineage(&self, to: ServerId, cx: &mut StepContext<'_>) {
+    fn show_lineage(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
         // An election that has not started has no vote to send.
         if !matches!(&self.role, Role::Looking(election) if election.is_waiting()) {
-            cx.fx.push(Effect::Notify { to, notification: self.notification() });
+            self.send_vote(to, cx);
         }
     }
 

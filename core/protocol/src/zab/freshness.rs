@@ -8,7 +8,6 @@
 
 use crate::collections::BTreeSet;
 use crate::disk_integrity::DiskIntegrity;
-use crate::effect::Effect;
 use crate::id::ServerId;
 use crate::zab::election::Election;
 use crate::zab::{Peer, Role, StepContext};
@@ -56,6 +55,11 @@ impl Freshness {
         }
     }
 
+    /// Whether a decided election has waited for answers in this round.
+    pub(super) fn has_asked_in(&self, round: i64) -> bool {
+        self.asked_in == Some(round)
+    }
+
     /// Servers that still know their promises.
     pub(super) fn knowing_promises(&self) -> &BTreeSet<ServerId> {
         &self.knowing_promises
@@ -69,7 +73,7 @@ impl Peer {
         self.unreachable.remove(with);
         // An election that has not started yet will send its vote to everyone when it does.
         if !matches!(&self.role, Role::Looking(Election::Waiting { .. })) {
-            cx.fx.push(Effect::Notify { to: with, notification: self.notification() });
+            self.send_vote(with, cx);
         }
     }
 
@@ -78,11 +82,6 @@ impl Peer {
     pub(super) fn needs_fresh_notifications(&self) -> bool {
         let has_no_promises = matches!(self.state.integrity, DiskIntegrity::Lost { .. } | DiskIntegrity::Empty);
         has_no_promises && self.freshness.sees_connections
-    }
-
-    /// Asks `to` for its current notification.
-    pub(super) fn request_notification(&self, to: ServerId, cx: &mut StepContext<'_>) {
-        cx.fx.push(Effect::Notify { to, notification: self.notification().inquiry() });
     }
 
     /// Whether this server may accept the election of `leader` by `voters` (`None`: by servers that already follow it).
@@ -95,26 +94,30 @@ impl Peer {
         voters: Option<&BTreeSet<ServerId>>,
         cx: &mut StepContext<'_>,
     ) -> bool {
+        let unconfirmed = self.unconfirmed(leader, voters);
+        unconfirmed.iter().for_each(|server| self.request_notification(*server, cx));
+        unconfirmed.is_empty()
+    }
+
+    /// The servers that [`Peer::is_confirmed`] has to ask.
+    pub(super) fn unconfirmed(&self, leader: ServerId, voters: Option<&BTreeSet<ServerId>>) -> BTreeSet<ServerId> {
         if self.state.integrity != DiskIntegrity::Empty || !self.freshness.sees_connections {
-            return true;
+            return BTreeSet::new();
         }
+
         let is_known = |server: &ServerId| *server == self.state.config.id || self.freshness.confirmed.contains(server);
         let known = |voters: &BTreeSet<ServerId>| voters.iter().copied().filter(is_known).collect();
         if is_known(&leader) && voters.is_none_or(|voters| self.state.members.has_quorum(&known(voters))) {
-            return true;
+            return BTreeSet::new();
         }
-        let all: BTreeSet<ServerId> = voters.into_iter().flatten().copied().chain([leader]).collect();
-        for server in all.into_iter().filter(|server| !is_known(server)) {
-            self.request_notification(server, cx);
-        }
-        false
+        voters.into_iter().flatten().copied().chain([leader]).filter(|server| !is_known(server)).collect()
     }
 
     /// Waits once for answers after the election is decided. After that it restarts the election, since servers that
     /// don't answer may be down.
     pub(super) fn wait_for_answers(&mut self, cx: &mut StepContext<'_>) {
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
-        if self.freshness.asked_in == Some(self.round) {
+        if self.freshness.has_asked_in(self.round) {
             self.role = Role::Looking(Election::waiting(None));
             self.begin_election(cx);
         } else {

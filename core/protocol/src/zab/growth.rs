@@ -3,10 +3,11 @@
 //! An empty server has no vote once it knows that a history exists, because it may have lost a part of that history
 //! (`data_loss.rs`). Then one server could never grow to three. It gets its vote back if it can have lost nothing:
 //!
-//! * The other server was the only voter in the last epoch that it has promised. So no quorum of this history has
-//!   included the empty server since, and the other server has everything that was committed.
-//! * Or the other server's last transaction is from such a time, and every voter says that it has no later one. If one
-//!   disk is lost, a committed transaction is still on another one. This covers a growth that was interrupted.
+//! * The other server has always been the only voter. So no quorum of this history has included the empty server, and
+//!   the other server has everything that was committed.
+//! * Or the other server's history ends in a time when it was alone, or with a restore, and every voter says that it has
+//!   no more. If one disk is lost, a committed transaction is still on another one. This covers a growth that was
+//!   interrupted, and a former member that was started alone while the others went on.
 //!
 //! Empty servers that were started first may already have a leader. If they have no transaction yet, they leave it.
 
@@ -38,7 +39,8 @@ impl PeerState {
 
         let copies = fresh().filter(|info| info.state == ServerState::Looking && info.list.is_none());
         let mut copies = copies.map(|info| &info.lineage).filter(|copy| copy.ends_alone());
-        copies.find(|copy| (copy.led_alone.is_some() || all_answered) && self.contains_all(copy)).map(|copy| copy.last)
+        let was_always_alone = |copy: &Lineage| copy.led_alone.is_some() && !copy.identity.was_replicated;
+        copies.find(|copy| (was_always_alone(copy) || all_answered) && self.contains_all(copy)).map(|copy| copy.last)
     }
 
     /// Whether no voter is known to have a transaction that `copy` lacks.

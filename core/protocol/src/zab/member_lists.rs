@@ -90,10 +90,11 @@ impl PeerState {
         self.shorter_lists().any(|(_, info, list)| info.looking_until.is_some() && !list.is_voter(server))
     }
 
-    /// Voters that have been silent for long no longer limit who may lead.
+    /// Voters that have been silent for long no longer count as heard, and no longer limit who may lead.
     pub(super) fn forget_silent_voters(&mut self, now: Instant) {
         for info in self.peers.values_mut() {
             info.looking_until.take_if(|until| *until <= now);
+            info.heard_at.take_if(|at| *at + self.config.silence_limit() <= now);
         }
     }
 

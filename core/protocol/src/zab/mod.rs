@@ -21,9 +21,11 @@ mod growth;
 #[doc(hidden)]
 pub mod history;
 pub mod leader;
+mod leaderless;
 pub mod learner;
 mod member_lists;
 mod own_lineage;
+mod patience;
 mod peers;
 mod reconfig;
 mod renamed;
@@ -40,6 +42,7 @@ mod unreachable;
 use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership, Reconfig};
 pub use crate::disk_integrity;
+use crate::edition::Edition;
 use crate::effect::{DropReason, Effect, Effects, HaltReason};
 use crate::error::ZkError;
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
@@ -57,10 +60,14 @@ use bytes::Bytes;
 use disk_integrity::DiskIntegrity;
 use disk_lag::DiskLag;
 use election::Election;
+use election::contact::Contact;
+use election::first_hand::Doubts;
 use freshness::Freshness;
 use history::History;
 use leader::Leader;
+pub use leaderless::NoLeader;
 use learner::Learner;
+use patience::Patience;
 #[doc(hidden)]
 pub use renamed::*;
 pub use state::{PeerEvent, PeerState, RoleOutcome, StateMachine, StepContext};
@@ -90,6 +97,11 @@ pub struct Peer {
     round: i64,
     freshness: Freshness,
     unreachable: Unreachable,
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    doubts: Doubts,
+    /// Set from the end of an election until the role is established.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    patience: Option<Patience>,
     /// How often in a row this server led or followed without a quorum in time.
     failed_elections: u32,
     /// The vote that this server shows while it is not looking.
@@ -111,8 +123,8 @@ impl Peer {
         fx: &mut Effects,
         state_machine: &mut dyn StateMachine,
     ) -> Peer {
-        let mut peer = Peer::new(config, epochs, history, integrity);
-        peer.begin(None, now, fx, state_machine);
+        let mut peer = Peer::new(config, epochs, history, integrity, Edition::CURRENT);
+        peer.begin(None, 0, now, fx, state_machine);
         peer
     }
 
@@ -121,6 +133,7 @@ impl Peer {
         (accepted, current): (Epoch, Epoch),
         history: History,
         integrity: DiskIntegrity,
+        edition: Edition,
     ) -> Peer {
         // After a crash between writing an epoch's history and writing the epoch, the log is ahead of both epoch files.
         let accepted = accepted.max(current).max(history.last().epoch());
@@ -144,6 +157,9 @@ impl Peer {
             peers: BTreeMap::new(),
             refused_leader: None,
             only_copy: None,
+            has_slow_disks: false,
+            overruled_members: None,
+            edition,
         };
         let final_vote = state.own_vote();
         Peer {
@@ -152,6 +168,8 @@ impl Peer {
             round: 0,
             freshness: Freshness::default(),
             unreachable: Unreachable::default(),
+            doubts: Doubts::default(),
+            patience: None,
             failed_elections: 0,
             final_vote,
             waiting: BTreeMap::new(),
@@ -164,13 +182,15 @@ impl Peer {
     pub(crate) fn begin(
         &mut self,
         lineage: Option<Lineage>,
+        seed: u64,
         now: Now,
         fx: &mut Effects,
         state_machine: &mut dyn StateMachine,
     ) {
-        if let Some(stored) = lineage {
-            self.state.recover_lineage(stored, state_machine);
-        }
+        // A driver that stores no lineage may not store the members either.
+        let has_member_files = lineage.is_some() && self.state.edition.records_identity();
+        // A driver may pass the same seed at every start.
+        self.state.recover_lineage(lineage, seed ^ now.wall_ms.cast_unsigned(), state_machine);
 
         let PeerState { accepted, current, integrity, .. } = self.state;
         fx.report(|| ProtocolEvent::Recovered {
@@ -185,7 +205,7 @@ impl Peer {
         self.report_phase(fx);
 
         self.with(now, fx, state_machine, |peer, cx| {
-            peer.state.recover_config(cx);
+            peer.state.recover_config(has_member_files, cx);
             peer.begin_election(cx);
         });
     }
@@ -196,9 +216,15 @@ impl Peer {
             return;
         }
         self.with(now, fx, state_machine, |peer, cx| {
-            let was_serving = peer.phase() == PhaseName::Broadcast;
+            // Most inputs are packets and syncs, which only matter for the contacts if they change the phase.
+            let is_news = matches!(input, Input::Tick | Input::Notification { .. } | Input::Refused { .. });
+            let before = peer.phase();
             peer.dispatch(input, cx);
-            if !was_serving && peer.phase() == PhaseName::Broadcast {
+
+            if (is_news && before != PhaseName::Broadcast) || peer.phase() != before {
+                peer.send_news(cx);
+            }
+            if before != PhaseName::Broadcast && peer.is_established() {
                 peer.on_broadcast_begun(cx);
             }
         });
@@ -259,7 +285,10 @@ impl Peer {
             }
             Input::Progress { conn } => match &mut self.role {
                 Role::Leading(l) => l.on_progress(&self.state, conn, cx),
-                Role::Learning(l) => l.on_progress(&self.state, conn, cx),
+                Role::Learning(l) => {
+                    l.on_progress(&self.state, conn, cx);
+                    self.patience.iter_mut().for_each(|patience| patience.on_sign_of_life(cx.now.mono));
+                }
                 Role::Looking(_) => {}
             },
             Input::HistoryBegun { conn, kind } => {
@@ -317,7 +346,10 @@ impl Peer {
             // Ignore packets that were still in flight on a dropped connection.
             Role::Leading(l) if !admitted && !l.has(conn) => Ok(()),
             Role::Leading(l) => l.on_packet(&mut self.state, conn, msg, cx),
-            Role::Learning(l) => l.on_packet(&mut self.state, conn, msg, cx),
+            Role::Learning(l) => {
+                self.patience.iter_mut().for_each(|patience| patience.on_sign_of_life(cx.now.mono));
+                l.on_packet(&mut self.state, conn, msg, cx)
+            }
             Role::Looking(_) => Ok(()),
         };
         self.apply_outcome(outcome, cx);
@@ -362,6 +394,7 @@ impl Peer {
 
     fn on_tick(&mut self, cx: &mut StepContext<'_>) {
         self.ask_supporters(cx);
+        self.check_patience(cx);
         let outcome = match &mut self.role {
             Role::Leading(l) => l.on_tick(&mut self.state, cx),
             Role::Learning(l) => l.on_tick(cx),
@@ -381,6 +414,12 @@ impl Peer {
             return None;
         }
         let next = l.next_zxid()?;
+        if let Some(zxid) = next.filter(|zxid| *zxid <= self.state.history.last()) {
+            // Only a broken rule gives a leader an epoch that is older than its log.
+            let what = format!("the leader's next zxid {zxid} is not after {}", self.state.history.last());
+            self.with(now, fx, state_machine, |peer, cx| peer.halt(HaltReason::Invariant(what), cx));
+            return None;
+        }
         if next.is_none() {
             self.with(now, fx, state_machine, |peer, cx| peer.stand_down(StandDown::CounterUsedUp, cx));
         }
@@ -546,6 +585,10 @@ impl Peer {
         }
     }
 
+    fn is_established(&self) -> bool {
+        self.phase() == PhaseName::Broadcast
+    }
+
     /// The epoch being agreed on or established. While looking: the current epoch.
     pub fn epoch(&self) -> Epoch {
         match &self.role {
@@ -587,11 +630,13 @@ impl Peer {
         if self.halted {
             return None;
         }
-        match &self.role {
-            Role::Looking(e) => e.next_deadline(),
-            Role::Leading(l) => Some(l.next_deadline()),
-            Role::Learning(l) => Some(l.next_deadline()),
-        }
+        let of_role = match &self.role {
+            Role::Looking(e) => return e.next_deadline(self.state.next_silence()),
+            Role::Leading(l) => l.next_deadline(),
+            Role::Learning(l) => l.next_deadline(),
+        };
+        let check = self.patience.as_ref().map(Patience::next_check).filter(|at| *at < of_role.0);
+        Some(check.map_or(of_role, |at| (at, Deadline::Notifications)))
     }
 
     /// All running timers, for display. See also [`Peer::next_deadline`].
@@ -606,8 +651,9 @@ impl Peer {
         }
     }
 
-    fn notification(&self) -> Notification {
+    fn notification(&self, contact: Option<Contact>) -> Notification {
         let config = self.state.members.committed.text();
+        let config = contact.map(|contact| contact.attach(&config)).unwrap_or(config);
         Notification {
             state: self.server_state(),
             vote: self.vote(),

@@ -2,32 +2,52 @@
 
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::lineage::{EpochStart, Lineage, Relation};
+use crate::lineage::{DiskId, EpochStart, Identity, Lineage, Relation};
 use crate::zab::{Peer, PeerState, StateMachine};
 use bytes::Bytes;
 
 impl PeerState {
-    /// Sets the lineage at the start: what the data shows, and what was stored if that is about the same data.
-    pub(super) fn recover_lineage(&mut self, mut stored: Lineage, state_machine: &dyn StateMachine) {
+    /// Sets the lineage at the start: what the data shows, and what was stored if that is about the same data. `seed`
+    /// gives a new disk its id.
+    pub(super) fn recover_lineage(&mut self, stored: Option<Lineage>, seed: u64, state_machine: &dyn StateMachine) {
+        let Some(stored) = stored.or_else(|| self.edition.has_one_set_of_rules().then(Lineage::default)) else {
+            return;
+        };
+
         let mut own = self.lineage_in_data(state_machine);
         if self.integrity.is_incomplete() {
             // Damaged data still belongs to its history.
             own.learn_from(&stored);
+            own.identity = stored.identity;
         } else if self.has_complete_history() {
-            // Other programs don't update the stored lineage when they truncate or replace the data.
-            stored.truncate(own.last);
-            stored.current = None;
-            if !matches!(own.relation_to(&stored), Relation::Foreign(_)) {
-                own.learn_from(&stored);
-                own.committed = stored.committed;
-                own.led_alone = stored.led_alone.filter(|epoch| *epoch == self.accepted);
-                own.oldest = core::cmp::max_by_key(stored.oldest, own.oldest, |oldest| oldest.at);
-            }
-            if own.led_alone.is_some() || own.last.epoch() == Epoch(0) {
-                own.committed = own.last;
-            }
+            self.take_over_stored(&mut own, stored);
+        }
+
+        let me = self.config.id;
+        if self.edition.records_identity() && own.identity.own.is_none_or(|(server, _)| server != me) {
+            own.identity.own = Some((me, DiskId::draw(seed)));
+            self.lineage_version += 1;
         }
         self.lineage = Some(own);
+    }
+
+    fn take_over_stored(&self, own: &mut Lineage, mut stored: Lineage) {
+        let was_emptied = self.integrity == DiskIntegrity::Empty && !stored.is_blank();
+
+        // Other programs don't update the stored lineage when they truncate or replace the data.
+        stored.truncate(own.last);
+        stored.current = None;
+        if !matches!(own.relation_to(&stored), Relation::Foreign(_)) {
+            own.learn_from(&stored);
+            own.committed = stored.committed;
+            own.led_alone = stored.led_alone.filter(|epoch| *epoch == self.accepted);
+            own.oldest = core::cmp::max_by_key(stored.oldest, own.oldest.clone(), |oldest| oldest.at);
+            own.identity = if was_emptied { Identity::default() } else { stored.identity };
+        }
+
+        if own.led_alone.is_some() || own.last.epoch() == Epoch(0) {
+            own.committed = own.last;
+        }
     }
 
     fn lineage_in_data(&self, state_machine: &dyn StateMachine) -> Lineage {
@@ -88,11 +108,38 @@ impl PeerState {
         }
     }
 
+    /// This server takes part in the epoch of another leader, or of several voters. It is not the only voter any more.
+    pub(super) fn record_company(&mut self) {
+        let is_news = |own: &Lineage| own.led_alone.is_some() || !own.identity.was_replicated;
+        if self.edition.records_identity() && self.lineage.as_ref().is_some_and(is_news) {
+            self.change_lineage(|lineage| (lineage.led_alone, lineage.identity.was_replicated) = (None, true));
+        }
+    }
+
+    /// Remembers the disk of a member. An empty one doesn't replace the disk that may have acknowledged something.
+    pub(super) fn record_disk_of(&mut self, server: ServerId) {
+        let is_member = self.edition.records_identity() && self.members.member(server).is_some();
+        let info = self.peers.get(&server).filter(|info| is_member && info.conflict().is_none());
+        let Some((info, own)) = info.zip(self.lineage.as_mut()) else { return };
+        let Some((_, disk)) = info.lineage.identity.own else { return };
+
+        let keeps_known = info.lineage.is_blank() && self.current > Epoch(0) && own.identity.knows(server);
+        self.lineage_version += u64::from(!keeps_known && own.identity.remember(server, disk));
+    }
+
     /// The state of `leader` has replaced the data. The old facts hold only if both had the same history.
     pub(super) fn record_snapshot(&mut self, leader: ServerId) {
-        let is_shared = self.peers.get(&leader).is_some_and(|info| info.relation == Relation::Shared);
-        let last = self.history.last();
-        self.change_lineage(|lineage| if is_shared { lineage.truncate(last) } else { *lineage = Lineage::default() });
+        let info = self.peers.get(&leader);
+        let is_shared = info.is_some_and(|info| info.relation == Relation::Shared);
+        let (theirs, last) = (info.map(|info| info.lineage.clone()).unwrap_or_default(), self.history.last());
+
+        self.change_lineage(|lineage| {
+            if !is_shared {
+                lineage.forget_history();
+            }
+            lineage.learn_restore_from(&theirs);
+            lineage.truncate(last);
+        });
     }
 
     /// This server has the history of `leader`, so the leader's facts hold here too.
@@ -105,8 +152,8 @@ impl PeerState {
 }
 
 impl Peer {
-    /// What to pass to [`crate::server::Server::start_with_lineage`] at the next start. `None` if the server was started
-    /// without a lineage.
+    /// What to pass to [`crate::server::Server::start_with_lineage`] at the next start. `None` only in an earlier
+    /// [edition](crate::edition).
     pub fn lineage(&self) -> Option<Lineage> {
         self.state.present_lineage()
     }

@@ -1,15 +1,15 @@
 //! What the other servers have said about their data and their member lists, in their last notifications.
 //!
 //! Zab assumes that all servers have one history and one configuration. Operators can break both. The rules for that
-//! are in `foreign_data.rs`, `growth.rs` and `member_lists.rs`. A server that was started without a lineage records
-//! nothing here, so none of these rules applies.
+//! are in `foreign_data.rs`, `growth.rs` and `member_lists.rs`.
 
 use crate::config::Ensemble;
 use crate::id::ServerId;
 use crate::lineage::{Conflict, Lineage, Relation};
 use crate::time::Instant;
-use crate::wire::notification::{Notification, ServerState};
+use crate::wire::notification::{Notification, ServerState, Vote};
 use crate::zab::election::ReceivedNotification;
+use crate::zab::election::contact::Contact;
 use crate::zab::{Peer, PeerState, StepContext};
 
 /// What is known about another server.
@@ -28,6 +28,18 @@ pub(super) struct PeerInfo {
     pub(super) looking_until: Option<Instant>,
     /// While this server leads: the round of pings that will disprove the epoch of this peer.
     pub(super) disproved_by: Option<u64>,
+    /// When its last notification came. `None` if its election port has refused a connection since.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) heard_at: Option<Instant>,
+    /// When it last sent a notification that explains why its quorum connection is silent.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) excused_at: Option<Instant>,
+    /// How it stands to this server, if it says so.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) contact: Option<Contact>,
+    /// Its last vote.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) vote: Option<Vote>,
 }
 
 impl PeerInfo {
@@ -40,8 +52,8 @@ impl PeerInfo {
 }
 
 impl PeerState {
-    /// Whether the rules for an operator's changes apply. Recordings and saved runs from before these rules must still
-    /// have the same steps.
+    /// Whether this server records what its peers say. That is always so, except in an earlier
+    /// [edition](crate::edition::Edition::has_one_set_of_rules).
     pub(super) fn knows_peers(&self) -> bool {
         self.lineage.is_some()
     }
@@ -55,13 +67,21 @@ impl PeerState {
         let ReceivedNotification { from, notification, is_fresh } = received;
         let before = self.peers.get(from);
         let (told, config) = Lineage::detach(&notification.config);
+        let (contact, config) = Contact::detach(config);
         let lineage = told.unwrap_or_else(|| lineage_in_vote(*from, notification, before));
+
+        let is_in_contact = contact.is_some() && self.edition.has_contacts();
+        let silence_limit = if is_in_contact { self.config.silence_limit() } else { self.config.init_time() };
 
         // Servers send inquiries in every state.
         let (state, looking_until) = match (notification.is_inquiry(), notification.state) {
             (true, state) => before.map_or((state, None), |before| (before.state, before.looking_until)),
-            (false, state) => (state, (state == ServerState::Looking).then(|| now + self.config.init_time())),
+            (false, ServerState::Looking) => (ServerState::Looking, Some(now + silence_limit)),
+            // Its leader may not have won the election yet.
+            (false, state) => (state, before.and_then(|before| before.looking_until).filter(|_| is_in_contact)),
         };
+        let heard_at = self.edition.has_contacts().then_some(now);
+        let is_busy = contact.is_none_or(|contact| contact.is_busy);
         PeerInfo {
             state,
             relation: before.map_or(Relation::Unknown, |before| before.relation),
@@ -70,6 +90,14 @@ impl PeerState {
             looking_until,
             disproved_by: before.filter(|before| before.lineage == lineage).and_then(|before| before.disproved_by),
             lineage,
+            heard_at,
+            excused_at: if is_busy { heard_at } else { before.and_then(|before| before.excused_at) },
+            contact,
+            vote: if notification.is_inquiry() {
+                before.and_then(|before| before.vote)
+            } else {
+                Some(notification.vote)
+            },
         }
     }
 }
@@ -99,6 +127,7 @@ impl Peer {
 
         self.support_only_copy(cx);
         self.state.compare_lineages(cx.state_machine);
+        self.state.record_disk_of(from);
         self.on_lineage(received, was_foreign, cx);
         self.on_member_list(received, cx);
         self.restart_outdated_election(cx);

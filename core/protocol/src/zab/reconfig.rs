@@ -2,10 +2,12 @@
 //!
 //! The configuration is part of the history. A reconfiguration is a transaction like any other. The newest one in the
 //! log is the *proposed* configuration until it is committed, and until then every decision needs a quorum of both
-//! configurations. The configuration files only matter for servers without a log, and for Apache's server.
+//! configurations. A server writes each one to its configuration files before it stores the transaction.
 //!
-//! There is one exception: the first configuration has version 0. The first leader gives it the start of its epoch as
-//! version, so that it takes precedence over the member lists with which later servers start.
+//! So if the history has members that the files don't know of, an operator has written the files, and they count. That
+//! may be a copy of the data, which must never contact the original's members. An operator's list has version 0. The first
+//! leader gives it the start of its epoch as version, so that it takes precedence over everything in the history, and
+//! over the member lists with which later servers start.
 //!
 //! An open reconfiguration has a cost: a leader needs a quorum of both configurations, and nobody in these quorums may
 //! have a longer history. Suppose that the longest history is on a future member that the proposed configuration needs
@@ -14,37 +16,61 @@
 //! reconfiguration was committed and its leader died before the others heard of it. The future member itself can't be
 //! elected either, because the current members may not know yet that it becomes a voter.
 
-use crate::config::{Ensemble, Member, MemberKind};
+use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::protocol_event::ProtocolEvent;
-use crate::zab::state::{PeerState, StateMachine, StepContext, change_in};
+use crate::zab::Peer;
+use crate::zab::state::{PeerState, StateMachine, StepContext};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 impl PeerState {
-    /// Sets the configuration at startup: the newer one of the configuration file and the history.
-    pub(super) fn recover_config(&mut self, cx: &mut StepContext<'_>) {
+    /// Sets the configuration at startup. The history shows how far the changes in the files have come.
+    pub(super) fn recover_config(&mut self, has_member_files: bool, cx: &mut StepContext<'_>) {
         if !self.config.reconfig.is_enabled() {
             return;
         }
+
         let told = self.members.clone();
-        self.review_config(cx.state_machine);
+        let newest = self.changes_in_history(cx.state_machine).max_by_key(Ensemble::version);
+        self.overruled_members = newest.filter(|newest| has_member_files && !told.announces(newest));
+        if self.overruled_members.is_some() {
+            self.members.committed = told.committed.clone().with_version(0);
+            self.members.proposed.take_if(|proposed| !is_first(proposed));
+        } else {
+            self.derive_config(self.changes_in_history(cx.state_machine).collect());
+        }
+
         if self.members != told {
             self.store_config(cx.fx);
         }
         self.notify_state_machine(cx);
     }
 
+    /// The configuration in the state, and those in the transactions after it.
+    fn changes_in_history<'a>(&'a self, state_machine: &'a dyn StateMachine) -> impl Iterator<Item = Ensemble> + 'a {
+        let open = self.history.after(self.history.committed()).filter_map(|entry| {
+            let text = state_machine.membership_in(&entry.txn)?;
+            Some(Ensemble::parse(&text).ok()?.with_version(entry.zxid.0))
+        });
+        state_machine.membership_held().and_then(|text| Ensemble::parse(&text).ok()).into_iter().chain(open)
+    }
+
+    /// Whether a configuration in the history is from before the operator's list.
+    pub(super) fn is_overruled(&self, change: &Ensemble) -> bool {
+        self.edition.records_identity()
+            && self.members.committed.version() == 0
+            && Zxid(change.version()).epoch() < self.accepted
+            && self.members.last_seen().version() != change.version()
+    }
+
     /// Derives the configurations from the history again. The newest one that is not committed is the proposed one.
     /// That includes one inside the snapshot, until a leader says that the snapshot is committed. All older ones are
     /// committed, since no leader proposes a reconfiguration while another is open.
-    pub(super) fn review_config(&mut self, state_machine: &dyn StateMachine) {
+    fn derive_config(&mut self, mut changes: Vec<Ensemble>) {
         let committed = self.members.committed.version();
-        let open = self.history.after(self.history.committed());
-        let open = open.filter_map(|e| change_in(self, state_machine, e.zxid, &e.txn).ok().flatten()).map(|e| *e);
-        let held = state_machine.membership_held().and_then(|text| Ensemble::parse(&text).ok());
-        let mut changes: Vec<_> = held.into_iter().chain(open).filter(|e| e.version() > committed).collect();
+        changes.retain(|change| change.version() > committed);
         changes.sort_by_key(Ensemble::version);
         let first = self.members.proposed.take().filter(|e| is_first(e) && committed == 0);
         self.members.proposed = changes.pop().or(first);
@@ -60,7 +86,8 @@ impl PeerState {
             return;
         }
         let before = self.members.clone();
-        self.review_config(cx.state_machine);
+        let changes = self.changes_in_history(cx.state_machine).filter(|change| !self.is_overruled(change));
+        self.derive_config(changes.collect());
         if before != self.members {
             self.store_config(cx.fx);
             self.notify_state_machine(cx);
@@ -120,8 +147,12 @@ impl PeerState {
         self.store(Record::Membership(members), fx);
     }
 
-    fn notify_state_machine(&self, cx: &mut StepContext<'_>) {
-        cx.state_machine.members_changed(&self.members.committed);
+    /// Makes the state show the committed members. An open change in the state must stay there.
+    pub(super) fn notify_state_machine(&self, cx: &mut StepContext<'_>) {
+        let is_first_change = self.members.committed.version() == 0 && !is_first(self.members.last_seen());
+        if self.config.reconfig.is_enabled() && !is_first_change {
+            cx.state_machine.members_changed(&self.members.committed);
+        }
     }
 
     /// The first leader gives the initial configuration the start of its epoch as version.
@@ -222,6 +253,24 @@ impl PeerState {
             able = still;
         }
         able.last().copied().unwrap_or(me)
+    }
+}
+
+impl Membership {
+    /// Whether files with these members can be those that a server wrote for a history with this change.
+    fn announces(&self, change: &Ensemble) -> bool {
+        let version = change.version();
+        let is_proposed = |next: &Ensemble| next.version() == version || (next.version() > version && !is_first(next));
+        self.committed.version() >= version
+            || self.proposed.as_ref().is_some_and(is_proposed)
+            || self.committed.is_like(change)
+    }
+}
+
+impl Peer {
+    /// The members in the data, if the server has started with other ones from its configuration files.
+    pub fn overruled_members(&self) -> Option<&Ensemble> {
+        self.state.overruled_members.as_ref()
     }
 }
 

@@ -28,6 +28,8 @@ pub type Contact = (ConnId, ServerId, Instant);
 impl Peer {
     /// Takes the place of [`Peer::begin`].
     pub(crate) fn resume(&mut self, from: &Resumption, now: Now, fx: &mut Effects, machine: &mut dyn StateMachine) {
+        self.state.recover_lineage(None, now.wall_ms.cast_unsigned(), machine);
+
         // These commits are in the past, so they aren't reported.
         self.with(now, &mut Effects::quiet(), machine, |peer, cx| peer.state.commit_upto(from.committed, cx));
 

@@ -7,14 +7,13 @@ use crate::protocol_event::{PhaseName, ProtocolEvent, StandDown};
 use crate::rng::Rng;
 use crate::time::Instant;
 use crate::zab::election::Election;
+use crate::zab::election::first_hand::Doubts;
 use crate::zab::leader::Leader;
 use crate::zab::learner::Learner;
+use crate::zab::patience::Patience;
 use crate::zab::unreachable::Unreachable;
 use crate::zab::{Peer, PeerEvent, Role, RoleOutcome, StepContext};
 use core::time::Duration;
-
-/// After this many elections in a row without success, servers wait for different times before the next one.
-const FAILED_ELECTIONS_MAX: u32 = 3;
 
 impl Peer {
     /// Handles the result of a role's handler: carries on, or stands down.
@@ -36,12 +35,21 @@ impl Peer {
 
     /// This server is established as the leader, or in sync with one.
     pub(super) fn on_broadcast_begun(&mut self, cx: &mut StepContext<'_>) {
+        (self.doubts, self.patience, self.state.has_slow_disks) = (Doubts::default(), None, false);
         self.complete_lineage(cx);
+        // Old transactions may have put members into the state that an operator has changed since.
+        self.state.notify_state_machine(cx);
         self.state.forget_old_lists(self.final_vote.leader);
     }
 
     pub(super) fn stand_down(&mut self, why: StandDown, cx: &mut StepContext<'_>) {
         cx.fx.report(|| ProtocolEvent::StoodDown { why });
+        self.patience = None;
+        self.doubts.stood_down_at = self.state.edition.has_contacts().then_some(cx.now.mono);
+        // A leader that has found no quorum must not stand again before it has one. It may be deaf.
+        let lacks_quorum = matches!(why, StandDown::LostQuorum | StandDown::NoQuorumInTime | StandDown::OtherLeader);
+        self.doubts.has_waited |= lacks_quorum && matches!(self.role, Role::Leading(_));
+
         if self.phase() == PhaseName::Broadcast {
             self.unreachable = Unreachable::default();
             self.state.peers.values_mut().for_each(|info| info.disproved_by = None);
@@ -106,8 +114,7 @@ impl Peer {
     }
 
     /// How long a server that has lost its leader waits before it looks for one. Observers wait so that not all of them
-    /// connect at once. Leaders wait only after several times without a quorum: without it, some servers could follow one
-    /// leader while the others elect the next, again and again. Server id and round are a sufficient seed.
+    /// connect at once. Server id and round are a sufficient seed.
     fn pause(&self, cx: &StepContext<'_>) -> Option<Instant> {
         let config = &self.state.config;
         if self.state.refused_leader.is_some() {
@@ -116,8 +123,7 @@ impl Peer {
         }
         let most = match self.state.joins_as() {
             MemberKind::Observer => config.observer_wait,
-            MemberKind::Participant if self.failed_elections >= FAILED_ELECTIONS_MAX => 2 * config.min_notification,
-            MemberKind::Participant => Duration::ZERO,
+            MemberKind::Participant => self.longest_pause_after_failures(),
         };
         if most.is_zero() {
             return None;
@@ -136,6 +142,8 @@ impl Peer {
             self.begin_election(cx);
             return;
         }
+        self.patience = self.state.edition.has_contacts().then(|| Patience::new(&self.state, cx.now.mono));
+
         let waiting = core::mem::take(&mut self.waiting);
         if leader == self.state.config.id {
             let mut role = Leader::new(&self.state, cx.now.mono);

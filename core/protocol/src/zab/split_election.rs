@@ -1,10 +1,8 @@
-//! Elections that not all voters have ended with the same leader.
+//! A part of rule 12: elections that not all voters have ended with the same leader.
 //!
 //! An election can end early ([`crate::zab::election`]). A voter may then vote for another server a moment later, and
 //! servers wait for each other without need: a learner for a server that follows another one, or an elected server for
-//! voters that follow another one. Without a check, they would wait for initLimit, and be missing if one more server
-//! stopped. So a learner that can't connect, and an elected server without a quorum, ask the others for their current
-//! notification, and look for a leader again at once if it shows that waiting is useless.
+//! voters that follow another one. They look for a leader again as soon as a notification shows that.
 
 use crate::protocol_event::StandDown;
 use crate::wire::notification::ServerState;
@@ -36,18 +34,29 @@ impl Peer {
         if !is_fresh || notification.is_inquiry() {
             return false;
         }
+        // The end of a connection can be lost too.
+        let has_given_up =
+            self.patience.is_some() && notification.state == ServerState::Looking && notification.round > self.round;
         let learner = match &mut self.role {
             Role::Leading(leader) => {
                 let outcome = leader.on_notification(&self.state, *from, notification);
+                let outcome = outcome.and_then(|()| self.check_voters(cx.now.mono));
                 let leaves = outcome.is_err();
                 self.apply_outcome(outcome, cx);
                 return leaves;
             }
             Role::Learning(learner) if *from == learner.leader() && learner.awaits_answer() => learner,
+            Role::Learning(learner) if *from == learner.leader() && has_given_up => {
+                self.stand_down(StandDown::NotLeading, cx);
+                return true;
+            }
             Role::Learning(_) | Role::Looking(_) => return false,
         };
         let has_failed = learner.has_failed(cx.now.mono, self.state.config.min_notification);
+        let lacks_quorum =
+            self.patience.is_some_and(|patience| patience.is_without_quorum(&self.state, *from, cx.now.mono));
         let why = match notification.state {
+            ServerState::Looking if lacks_quorum => StandDown::NotLeading,
             // It may not know yet that it is elected, unless it has voted for another server or begun a new round.
             ServerState::Looking if notification.round == self.round && notification.vote.leader == *from => {
                 if has_failed && self.state.config.skip_finalize_wait {

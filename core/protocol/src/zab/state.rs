@@ -3,6 +3,7 @@
 use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership, TextError};
 use crate::disk_integrity::DiskIntegrity;
+use crate::edition::Edition;
 use crate::effect::{DropReason, Effect, Effects, Record};
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
 use crate::lineage::{Lineage, OldestZnodes};
@@ -143,6 +144,15 @@ pub struct PeerState {
     /// The end of the only copy of the data, if this server is new and votes for that copy.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) only_copy: Option<Zxid>,
+    /// The disks of a quorum have taken longer than `syncLimit` to store an epoch. The next attempt gets `initLimit`.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) has_slow_disks: bool,
+    /// The newest members in the history at the start, if the configuration files had others.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) overruled_members: Option<Ensemble>,
+    /// The rules that apply.
+    #[cfg_attr(feature = "checkpoint", serde(default = "Edition::unnamed"))]
+    pub(super) edition: Edition,
 }
 
 /// What a step needs besides the role itself.
@@ -279,8 +289,8 @@ pub(super) fn change_in(
         return Ok(None);
     }
     let Some(text) = state_machine.membership_in(txn) else { return Ok(None) };
-    let next = Ensemble::parse(&text)?;
-    Ok(Some(Box::new(next.with_version(zxid.0))))
+    let next = Ensemble::parse(&text)?.with_version(zxid.0);
+    Ok((!state.is_overruled(&next)).then(|| Box::new(next)))
 }
 
 /// The result of a role's handler. An error ends the role.

@@ -1,14 +1,12 @@
-//! Servers that were elected although we can't connect to them.
+//! Rule 11: servers that were elected although this one can't connect to them.
 //!
-//! A server can be cut off from a quorum and still be elected by it: its notifications may pass where connections to its
-//! quorum port don't, or another server passes its vote on. Without this list, the same servers would elect it again and
-//! again. A server that could not connect to a leader therefore does not vote for it for a while. If a quorum can connect
-//! to that leader, they elect it all the same, and the others join it.
+//! Notifications may pass where connections to the quorum port don't. Without this list, the same servers would elect
+//! that server again and again. So for a while, it is the last choice of a server that could not connect to it. If a
+//! quorum can connect to it, they elect it all the same.
 //!
 //! The list must not delay an election without need. It is cleared when an ensemble has worked since. A server is removed
 //! when a new election connection to it is up, because it may have restarted, and when it followed another server: its
-//! quorum port was closed because it did not lead. And if no quorum is possible without that server, avoiding it can't
-//! help.
+//! quorum port was closed because it did not lead.
 
 use crate::collections::BTreeMap;
 use crate::id::ServerId;

@@ -7,6 +7,7 @@ use crate::sim::{PublishedBug, World, WorldSpec};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use zebu_protocol::edition::Edition;
 
 /// What determines a run besides its options and its steps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,6 +18,8 @@ pub struct Extras {
     pub fault_steps: Vec<(usize, FaultCommand)>,
     /// A bug that all servers have, if they run ZooKeeper's protocol.
     pub bug: Option<PublishedBug>,
+    /// The rules with which the run was made.
+    pub edition: Edition,
 }
 
 impl Extras {
@@ -32,6 +35,12 @@ impl Extras {
     /// Those of a run that has nothing else than this bug, if any.
     pub fn with_bug(bug: Option<PublishedBug>) -> Extras {
         Extras { bug, ..Extras::default() }
+    }
+
+    /// The same, with the rules of another edition.
+    #[must_use]
+    pub fn in_edition(self, edition: Edition) -> Extras {
+        Extras { edition, ..self }
     }
 
     /// The deployment that runs.
@@ -54,8 +63,10 @@ impl Extras {
     /// The world at time 0.
     pub fn world(&self, spec: WorldSpec) -> AnyWorld {
         let world = match self.deployment() {
-            Some(deployment) => World::deployed(deployment, self.spec(spec)).expect("the deployment was validated"),
-            None if spec.protocol.is_zookeeper() => World::new(spec),
+            Some(deployment) => {
+                World::deployed_in(deployment, self.spec(spec), self.edition).expect("the deployment was validated")
+            }
+            None if spec.protocol.is_zookeeper() => World::in_edition(spec, self.edition),
             None => return AnyWorld::new(spec),
         };
         AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))

@@ -7,6 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use serde::Serialize;
+use zebu_protocol::edition::Edition;
 
 /// The last moment that the lab opens.
 pub const LAST_MOMENT: u64 = 200_000;
@@ -29,6 +30,7 @@ pub struct FailedRun {
     /// With it, a lab of another build notices that its run differs.
     #[serde(rename = "d")]
     digest: String,
+    edition: u64,
     #[serde(skip)]
     step: u64,
 }
@@ -43,7 +45,8 @@ impl FailedRun {
     fn new(spec: WorldSpec, step: u64, digest_at: impl FnOnce(u64) -> u64) -> FailedRun {
         let moment = step.saturating_sub(1).min(LAST_MOMENT);
         let digest = format!("{:017x}", digest_at(moment));
-        FailedRun { version: 1, name: None, file: None, spec, branches: [Branch { end: moment }], moment, digest, step }
+        let (branches, edition) = ([Branch { end: moment }], Edition::CURRENT.number());
+        FailedRun { version: 1, name: None, file: None, spec, branches, moment, digest, edition, step }
     }
 
     /// The run of a seed; `None` if it violates nothing. `steps` counts the steps that have begun, so that a caller
@@ -100,7 +103,8 @@ impl FailedRun {
             }
             player.world().view().digest()
         });
-        Some(FailedRun { name: Some(scenario.name.clone()), file: (!is_bundled).then(|| scenario.clone()), ..run })
+        let (name, file) = (Some(scenario.name.clone()), (!is_bundled).then(|| scenario.clone()));
+        Some(FailedRun { name, file, edition: start.extras().edition.number(), ..run })
     }
 
     /// The number of steps from where the lab opens to the failure: 1, unless that is after [`LAST_MOMENT`].

@@ -18,7 +18,6 @@ use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::effect::{CloseReason, Effect, Record, ToClient};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
-use zebu_protocol::lineage::Lineage;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::server::{Recovered, Server, Unshared};
 use zebu_protocol::tree::Tree;
@@ -62,28 +61,28 @@ impl World {
         self.net.refuse_old(self.now, Place::Server(server), &mut self.queue);
         let mut fx = core::mem::take(&mut self.fx);
         let snapshot = recovered.snapshot;
-        let lineage = self.stored_lineage(index);
+        let process = &self.processes[index];
+        let lineage = self.has_lineages().then(|| process.disk.media.lineage.clone());
+        let edition = process.edition.unwrap_or(self.edition);
         let mut started = match resumption {
             Some(from) => Server::resume(config, seed, recovered, from, Unshared::default(), now, &mut fx),
-            None => Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, &mut fx),
+            None => Server::load(config, seed, recovered, Unshared::default(), now, edition)
+                .begin(lineage, seed, now, &mut fx),
         };
         if self.spec.history_from_disk {
             started.offer_disk(snapshot);
             started.offer_snapshot_streams();
         }
         self.processes[index].server = Some(started);
+        self.processes[index].lineage_due = self.stores_lineage_by_time().then_some(self.now);
+        if edition.records_identity() {
+            // The others must not learn the id of a new disk before it is stored.
+            self.processes[index].store_changed_lineage(self.now);
+        }
         let mut inputs = VecDeque::new();
         self.carry_out(index, &mut fx, &mut inputs);
         self.fx = fx;
         self.drive_all(index, inputs);
-    }
-
-    /// Servers have a lineage in a sweep, in a deployment and in a world with an operator. Saved runs of other worlds
-    /// must repeat exactly. The filtered trees of real servers would look like those of different ensembles.
-    fn stored_lineage(&self, index: usize) -> Option<Lineage> {
-        let is_sweep = self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare);
-        (is_sweep || self.has_operator || (self.deployed.is_some() && self.origin.is_none()))
-            .then(|| self.processes[index].disk.media.lineage.clone())
     }
 
     /// Recovers the state from a server's disk.
@@ -264,7 +263,7 @@ impl World {
     pub(super) fn on_server_timer(&mut self, index: usize) -> bool {
         use zebu_protocol::status::Deadline;
         let reason = self.processes[index].server.as_ref().and_then(Server::next_deadline).map(|(_, reason)| reason);
-        self.processes[index].store_changed_lineage();
+        self.processes[index].store_changed_lineage(self.now);
         self.touch_inherited_sessions(index);
         self.drive(index, Input::Tick);
         self.check_stuck_peers(index);
@@ -276,15 +275,16 @@ impl World {
 
     pub(super) fn on_disk_done(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {
         let index = self.current_run(server, run)?;
+        let is_held = self.holds_sync(index);
         let process = &mut self.processes[index];
-        if process.disk.hangs {
+        if process.disk.hangs || is_held {
             process.disk.is_late = true;
             return None;
         }
         let checks = &mut self.checks;
         match process.disk.finish_sync(|media, record| checks.on_durable(index, media, record)) {
             DiskDone::Synced { upto, records } => {
-                process.store_changed_lineage();
+                process.store_changed_lineage(self.now);
                 let (last, records) = (process.disk.media.last(), records as u32);
                 self.record(|| TraceEvent::Synced { server, upto: last, records });
                 self.checks.after_writing(&self.processes);

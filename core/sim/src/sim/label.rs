@@ -9,7 +9,7 @@ use zebu_client::client::command_line;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::effect::Record;
 use zebu_protocol::error::ZkError;
-use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::wire::client::{ReplyHeader, Request, RequestHeader, WatcherEvent, xid};
 use zebu_protocol::wire::notification::Notification;
 use zebu_protocol::wire::op::OpCode;
@@ -105,14 +105,15 @@ pub(crate) fn between_servers(payload: &Payload) -> Described {
     }
 }
 
-/// Describes a notification.
+/// Describes a notification. An inquiry has a question mark instead of a candidate, and a vote for nobody a dash.
 pub(crate) fn vote(note: &Notification) -> Described {
-    Described {
-        kind: "VOTE".into(),
-        label: format!("{} ({})", note.vote.leader, note.vote.zxid),
-        epoch: Some(note.vote.epoch),
-        ..Described::default()
-    }
+    let label = match note.vote.leader {
+        _ if note.is_inquiry() => "?".into(),
+        ServerId::NONE => "–".into(),
+        leader => format!("{leader} ({})", note.vote.zxid),
+    };
+    let epoch = Some(note.vote.epoch).filter(|epoch| epoch.0 >= 0);
+    Described { kind: "VOTE".into(), label, epoch, heartbeat: note.is_inquiry(), ..Described::default() }
 }
 
 /// Describes a packet of a quorum connection.

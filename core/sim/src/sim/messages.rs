@@ -112,10 +112,11 @@ impl World {
 pub(super) fn is_heartbeat(payload: &Payload) -> bool {
     match payload {
         Payload::Packet(PeerMsg::Ping { .. } | PeerMsg::Pong { .. }) | Payload::Syn | Payload::Fin => true,
+        Payload::Notification(note) => note.is_inquiry(),
         Payload::Frame(frame) => {
             // A ping consists of its xid and its opcode. A pong starts with the xid of pings.
             frame.first_chunk::<4>().is_some_and(|b| i32::from_be_bytes(*b) == zebu_protocol::wire::client::xid::PING)
         }
-        _ => false,
+        Payload::Packet(_) => false,
     }
 }

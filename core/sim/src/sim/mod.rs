@@ -19,6 +19,7 @@ mod clock;
 pub mod command;
 pub mod deployment;
 mod disk;
+mod edition;
 mod effects;
 mod election_port;
 mod events;
@@ -34,6 +35,7 @@ pub mod model;
 mod net;
 pub mod origin;
 mod process;
+mod progress;
 mod published_bug;
 mod queue;
 mod renamed;
@@ -42,6 +44,7 @@ mod running_snapshot;
 mod snapshots;
 pub mod spec;
 mod steady;
+mod stepwise;
 pub mod sweep;
 mod sync_from_disk;
 pub mod timed_fault;
@@ -79,6 +82,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::edition::Edition;
 use zebu_protocol::effect::Effects;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
@@ -90,6 +94,7 @@ use zebu_protocol::tree::Tree;
 #[derive(Clone)]
 pub struct World {
     spec: WorldSpec,
+    edition: Edition,
     now: Instant,
     executed: u64,
     queue: Queue,
@@ -146,11 +151,17 @@ enum Next {
 impl World {
     /// A world at time 0, before its first event.
     pub fn new(spec: WorldSpec) -> World {
-        let count = i64::from(spec.servers) + i64::from(spec.observers);
-        World::with_servers(spec, &(1..=count).map(ServerId).collect::<Vec<_>>())
+        let is_bare = spec.sweep.as_ref().is_some_and(|sweep| sweep.bare);
+        World::in_edition(spec, if is_bare { Edition::First } else { Edition::CURRENT })
     }
 
-    fn with_servers(spec: WorldSpec, ids: &[ServerId]) -> World {
+    /// Like [`World::new`], to repeat a run that was made with these rules.
+    pub fn in_edition(spec: WorldSpec, edition: Edition) -> World {
+        let count = i64::from(spec.servers) + i64::from(spec.observers);
+        World::with_servers(spec, edition, &(1..=count).map(ServerId).collect::<Vec<_>>())
+    }
+
+    fn with_servers(spec: WorldSpec, edition: Edition, ids: &[ServerId]) -> World {
         let root = Rng::new(spec.seed);
         let mut clocks = root.fork(1);
         let processes: Vec<Process> =
@@ -167,10 +178,11 @@ impl World {
             }
         }
         let mut world = World {
+            edition,
             now: Instant::ZERO,
             executed: 0,
             queue,
-            net: Net::new(&spec, root.fork(2)),
+            net: Net::new(&spec, edition, root.fork(2)),
             checks: Checks::new(&spec, ids),
             bug: None,
             links_touched: Instant::ZERO,

@@ -15,6 +15,7 @@ use serde::Serialize;
 use zebu_protocol::client_conn::ClientConn;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::{BrokenRule, Ensemble};
+use zebu_protocol::edition::Edition;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::{ClientConnId, Lsn, ServerId, SessionId, Zxid};
 use zebu_protocol::input::Input;
@@ -24,6 +25,9 @@ use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::Request;
 use zebu_protocol::wire::notification::Notification;
+
+/// How often a real server stores its lineage if only the last commit has changed.
+const LINEAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A machine, with the process of its server if that runs.
 #[derive(Clone)]
@@ -69,6 +73,14 @@ pub(crate) struct Process {
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
     pub setup: Setup,
+    /// The release that is installed, if it differs from the world's.
+    pub edition: Option<Edition>,
+    /// When new commits are a reason to store the lineage. `None` if chance decides whether they are stored.
+    pub lineage_due: Option<Instant>,
+    /// The last commit when it was stored.
+    lineage_commit: Zxid,
+    /// A scenario has asked for the end of its sync.
+    pub may_sync: bool,
     /// The version of the lineage that this run has last stored.
     stored_lineage: u64,
     /// An operator's copy of its data directory.
@@ -137,6 +149,10 @@ impl Process {
             committed: Zxid::ZERO,
             own_config: None,
             setup: Setup::World,
+            edition: None,
+            lineage_due: None,
+            lineage_commit: Zxid::ZERO,
+            may_sync: false,
             stored_lineage: 0,
             copy: None,
             stretched: None,
@@ -200,8 +216,14 @@ impl Process {
 
     /// Stores the lineage if its version has changed. A real server does that in the background, so it is late here too:
     /// this is called after a sync or a timer.
-    pub fn store_changed_lineage(&mut self) {
-        if self.lineage_version() != self.stored_lineage {
+    pub fn store_changed_lineage(&mut self, now: Instant) {
+        let Some(peer) = self.server.as_ref().map(Server::peer) else { return };
+        let has_commits = || peer.state().history.committed() != self.lineage_commit;
+        if peer.lineage_version() != self.stored_lineage
+            || (self.lineage_due.is_some_and(|due| due <= now) && has_commits())
+        {
+            self.lineage_commit = peer.state().history.committed();
+            self.lineage_due = self.lineage_due.map(|_| now + LINEAGE_INTERVAL);
             self.store_lineage();
         }
     }
@@ -219,8 +241,8 @@ impl Process {
 
     /// The process ends and loses its memory.
     pub fn forget(&mut self) {
-        // A real server also stores its lineage every few seconds, and when it is stopped.
-        if self.lineage_version() != 0 && self.rng.below(2) == 0 {
+        // A real server also stores its lineage when it is stopped. Sweeps try that too.
+        if self.lineage_due.is_none() && self.lineage_version() != 0 && self.rng.below(2) == 0 {
             self.store_lineage();
         }
         self.stored_lineage = 0;

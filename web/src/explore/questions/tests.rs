@@ -58,7 +58,7 @@ fn only_three_sites_survive_the_loss_of_any_one() {
 fn a_leader_that_receives_nothing_is_replaced_once() {
     let [leader, follower] = outcomes("one-way");
     assert_eq!((leader.elections, follower.elections, follower.outage_us), (1, 0, 0));
-    assert_about(leader.outage_us, 11.0);
+    assert_about(leader.outage_us, 10.3);
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn a_higher_sync_limit_does_not_make_up_for_slow_disks() {
 #[test]
 fn a_shorter_tick_shortens_the_outage_of_distant_sites() {
     let [long, short] = site_losses("timeouts");
-    assert_about(worst_outage_us(&long), 11.2);
+    assert_about(worst_outage_us(&long), 11.1);
     assert_about(worst_outage_us(&short), 3.6);
 }
 
@@ -88,7 +88,8 @@ fn restarting_the_leader_last_saves_an_election() {
 fn a_weight_saves_one_site_and_groups_need_only_four_of_nine() {
     let [grouped, plain] = outcomes("weights");
     assert_eq!(site_losses("weights").map(|rows| survivals(&rows)), [[false, false], [false, true]]);
-    assert_about(grouped.outage_us, 0.0);
+    // A client that connects during the election waits for up to a second before it tries again.
+    assert!(grouped.outage_us < 1_300_000);
     assert_about(plain.outage_us, 30.0);
 }
 

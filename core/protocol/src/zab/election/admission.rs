@@ -47,7 +47,12 @@ impl Peer {
     }
 
     /// An inquiry only asks for this server's vote. It contains none itself.
-    fn answer_inquiry(&self, from: ServerId, notification: &Notification, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+    fn answer_inquiry(
+        &mut self,
+        from: ServerId,
+        notification: &Notification,
+        cx: &mut StepContext<'_>,
+    ) -> ControlFlow<()> {
         if notification.is_inquiry() {
             self.send_vote(from, cx);
             return Break(());
@@ -78,7 +83,7 @@ impl Peer {
     }
 
     /// Only voters count for a quorum. Other servers get an answer, so that they can find the leader.
-    fn require_voter(&self, from: ServerId, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+    fn require_voter(&mut self, from: ServerId, cx: &mut StepContext<'_>) -> ControlFlow<()> {
         if self.state.members.is_voter(from) {
             return Continue(());
         }
@@ -158,7 +163,7 @@ impl Peer {
     }
 
     /// Voters always answer an observer. So an observer must not answer back, or the two would never stop.
-    fn answer_as_voter(&self, to: ServerId, cx: &mut StepContext<'_>) {
+    fn answer_as_voter(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
         if self.state.is_voter() {
             self.send_vote(to, cx);
         }

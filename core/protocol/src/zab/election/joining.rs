@@ -2,7 +2,6 @@
 
 use super::{Ballot, Voting};
 use crate::collections::{BTreeMap, BTreeSet};
-use crate::disk_integrity::DiskIntegrity;
 use crate::id::ServerId;
 use crate::protocol_event::ProtocolEvent;
 use crate::wire::notification::{ServerState, Vote};
@@ -40,22 +39,26 @@ impl Peer {
         let in_this_round = if same_round { quorum_in(&voting.ballots) } else { None };
         let joined = in_this_round.or_else(|| quorum_in(&voting.established_votes));
 
-        let waits_for_leader = joined.is_none() && enough(&Voting::supporters(&voting.ballots, &ballot));
-        if waits_for_leader && self.state.config.skip_finalize_wait {
-            // A quorum follows this leader, but the leader's own notification is missing. It may have ended its
-            // election before it knew of this server. Ask it again soon, however long this election has lasted.
-            voting.resend_interval = self.state.config.min_notification;
-            voting.resend_at = voting.resend_at.min(cx.now.mono + voting.resend_interval);
+        let lacks_leader = enough(&Voting::supporters(&voting.ballots, &ballot));
+        match joined {
+            Some(supporters) => drop(self.join(ballot, supporters, cx)),
+            None if lacks_leader && !self.state.edition.has_contacts() => self.ask_missing_leader(cx),
+            None => {}
+        }
+    }
+
+    /// Ends the election with the leader that `supporters` have. Returns false if it has to be asked again first.
+    pub(super) fn join(&mut self, ballot: Ballot, supporters: BTreeSet<ServerId>, cx: &mut StepContext<'_>) -> bool {
+        let leader = ballot.vote.leader;
+        if !self.is_confirmed(leader, Some(&supporters).filter(|_| leader == self.state.config.id), cx) {
+            return false;
         }
 
-        if let Some(supporters) = joined
-            && self.is_confirmed(leader, Some(&supporters).filter(|_| leader == me), cx)
-        {
-            self.round = ballot.round;
-            self.final_vote = ballot.vote;
-            cx.fx.report(|| ProtocolEvent::JoinsLeader { leader, voters: supporters.into_iter().collect() });
-            self.start_role(leader, cx);
-        }
+        self.round = ballot.round;
+        self.final_vote = ballot.vote;
+        cx.fx.report(|| ProtocolEvent::JoinsLeader { leader, voters: supporters.into_iter().collect() });
+        self.start_role(leader, cx);
+        true
     }
 }
 
@@ -74,18 +77,6 @@ impl PeerState {
         let with_me = supporters.iter().copied().chain([self.config.id]).collect();
         let is_quorum = self.members.committed.has_quorum(supporters) && self.covers_shorter_lists(&with_me);
         is_quorum || self.is_quorum_of_leader(leader, supporters)
-    }
-
-    /// Whether this server could have elected a leader together with `supporters`. That leader may be waiting for a
-    /// voter that was restarted after its vote.
-    fn completes_quorum(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
-        let own = self.own_vote();
-        let may_vote = self.has_vote() && self.integrity != DiskIntegrity::Empty && vote.leader != self.config.id;
-        let with_me = supporters.iter().copied().chain([self.config.id]).collect();
-        self.knows_peers()
-            && may_vote
-            && (vote.epoch, vote.zxid) >= (own.epoch, own.zxid)
-            && self.elects(vote, &with_me)
     }
 }
 

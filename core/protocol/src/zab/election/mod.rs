@@ -4,7 +4,9 @@
 //! zxid, then the higher server id. A server sends its vote to the others in a *notification*. The vote that it
 //! currently sends is its *proposal*, and a vote that it has recorded is a *ballot*.
 //!
-//! # Rules
+//! # Apache's rules
+//!
+//! While all links work, these decide who leads.
 //!
 //! | | Rule | Function | File |
 //! |---|---|---|---|
@@ -17,6 +19,27 @@
 //! | 7 | If a quorum already has a leader, join it. | `on_leader_notification` | `joining.rs` |
 //! | 8 | Until then, repeat your vote. | `repeat_vote` | `retry.rs` |
 //!
+//! # Further rules
+//!
+//! | | Rule | Reason | File |
+//! |---|---|---|---|
+//! | 9 | Tell each server whether you hear it and back it. Elect only a candidate that you hear, and that doesn't deny having a quorum. | A vote may be relayed, or come from a deaf server. | `contact.rs` |
+//! | 10 | After a moment without a result, join a leader that you hear, or vote for the best server that you hear and that a quorum backs. | Relayed votes for one candidate without a quorum would block all others. | `first_hand.rs` |
+//! | 11 | Prefer other candidates to one whose quorum port has failed. | Votes may pass where that port is closed. | `../unreachable.rs` |
+//! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs` |
+//! | 13 | End the final wait when all voters agree or are known to be stopped. | No better vote can come. | `votes.rs` |
+//! | 14 | A repeated vote doesn't prolong the final wait. Count again at its end. | It would never end beside a server that keeps asking. | `votes.rs` |
+//! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
+//! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |
+//! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
+//! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs` |
+//! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |
+//! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit. | Zxids don't prove a common history. | `../foreign_data.rs` |
+//! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
+//! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
+//!
+//! `earlier.rs` has the rules that only old links and recordings use.
+//!
 //! # Why this is safe
 //!
 //! A committed transaction is on the disks of a quorum, and any two quorums share a server. That server votes for no
@@ -27,13 +50,15 @@
 //! disk, and it compares their histories with its own again. So a wrong outcome costs time, but no data.
 
 mod admission;
+pub(super) mod contact;
+mod earlier;
+pub(super) mod first_hand;
 mod joining;
 mod retry;
 mod votes;
 
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::BrokenRule;
-use crate::effect::Effect;
 use crate::id::ServerId;
 use crate::protocol_event::ProtocolEvent;
 use crate::status::{Deadline, Timer, TimerKind};
@@ -86,6 +111,9 @@ pub struct Voting {
     resend_interval: Duration,
     resend_at: Instant,
     finalize_at: Option<Instant>,
+    /// When relayed votes have had their chance, unless that time has passed.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    stalls_at: Option<Instant>,
     /// The best vote received other than the proposal, to explain the outcome.
     runner_up: Option<Vote>,
     /// Voters that are looking and have no transactions. Only kept by a server that has lost its data.
@@ -160,12 +188,16 @@ impl Election {
         finalize.into_iter().chain([votes]).collect()
     }
 
-    pub(super) fn next_deadline(&self) -> Option<(Instant, Deadline)> {
+    /// `silence`: when the contacts change if nothing arrives.
+    pub(super) fn next_deadline(&self, silence: Option<Instant>) -> Option<(Instant, Deadline)> {
         match self {
             Election::Waiting { until, .. } => until.map(|at| (at, Deadline::Notifications)),
             Election::Voting(v) => Some(match v.finalize_at {
                 Some(at) if at <= v.resend_at => (at, Deadline::Finalize),
-                _ => (v.resend_at, Deadline::Notifications),
+                Some(_) => (v.resend_at, Deadline::Notifications),
+                None => {
+                    (v.stalls_at.or(silence).map_or(v.resend_at, |at| at.min(v.resend_at)), Deadline::Notifications)
+                }
             }),
         }
     }
@@ -197,18 +229,6 @@ impl Voting {
     /// Whether none of these voters has a transaction.
     pub(super) fn are_without_history(&self, mut voters: impl Iterator<Item = ServerId>) -> bool {
         voters.all(|voter| self.without_history.contains(&voter))
-    }
-
-    /// Whether this round has only begun, so that votes may still be on their way.
-    pub(super) fn is_new(&self, state: &PeerState) -> bool {
-        let config = &state.config;
-        self.resend_interval <= config.min_notification && config.min_notification < config.max_notification
-    }
-
-    /// Servers that take part in this round, including `me`, without those that are not running any more.
-    fn participants(&self, me: ServerId) -> BTreeSet<ServerId> {
-        let looking = self.ballots.iter().filter(|(_, ballot)| ballot.state == ServerState::Looking).map(|(id, _)| *id);
-        looking.chain([me]).filter(|id| !self.unreachable_voters.contains(id)).collect()
     }
 
     /// Changes the proposal. The final wait was for the old one, so it ends.
@@ -257,28 +277,30 @@ impl Peer {
         // Other servers can raise the round to any number. The last possible number is used again.
         self.round = self.round.saturating_add(1);
         self.state.compare_lineages(cx.state_machine);
-        let own = self.state.own_vote();
+        let own = self.opening_vote(cx.now.mono);
+        let proposal = self.settled_vote(cx.now.mono).unwrap_or(own);
         let me = self.state.config.id;
         let mut ballots = BTreeMap::new();
         if self.state.has_vote() {
-            ballots.insert(me, Ballot::looking(own, self.round));
+            ballots.insert(me, Ballot::looking(proposal, self.round));
         }
 
         let resend_interval = self.state.config.min_notification;
         self.role = Role::Looking(Election::Voting(Voting {
             own,
-            proposal: own,
+            proposal,
             ballots,
             established_votes: BTreeMap::new(),
             resend_interval,
             resend_at: cx.now.mono + resend_interval,
             finalize_at: None,
+            stalls_at: self.state.edition.has_contacts().then(|| cx.now.mono + resend_interval),
             runner_up: None,
             without_history: BTreeSet::new(),
             unreachable_voters: BTreeSet::new(),
         }));
 
-        cx.fx.report(|| ProtocolEvent::ElectionStarted { round: self.round, vote: own });
+        cx.fx.report(|| ProtocolEvent::ElectionStarted { round: self.round, vote: proposal });
         self.broadcast_vote(cx);
         // A single voter is a quorum by itself.
         self.count_votes(cx);
@@ -289,35 +311,48 @@ impl Peer {
     }
 
     /// Starts a new round if what is known about the other servers has changed this server's own vote, or has made a
-    /// counted vote invalid.
-    pub(super) fn restart_outdated_election(&mut self, cx: &mut StepContext<'_>) {
-        let Role::Looking(Election::Voting(voting)) = &self.role else { return };
+    /// counted vote invalid. Returns whether it does.
+    pub(super) fn restart_outdated_election(&mut self, cx: &mut StepContext<'_>) -> bool {
+        let Role::Looking(Election::Voting(voting)) = &self.role else { return false };
         let is_foreign =
             |(from, b): (&_, &Ballot)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader);
         let is_invalid = voting.ballots.iter().chain(&voting.established_votes).any(is_foreign);
-        if is_invalid || (self.state.knows_peers() && voting.own != self.state.own_vote()) {
+        let is_outdated = is_invalid || (self.state.knows_peers() && voting.own != self.opening_vote(cx.now.mono));
+
+        if is_outdated {
             self.role = Role::Looking(Election::waiting(None));
             self.begin_election(cx);
         }
+        is_outdated
     }
 
-    pub(super) fn broadcast_vote(&self, cx: &mut StepContext<'_>) {
-        let notification = self.notification();
-        for to in self.state.members.voters().into_iter().filter(|s| *s != self.state.config.id) {
-            cx.fx.push(Effect::Notify { to, notification: notification.clone() });
+    pub(super) fn broadcast_vote(&mut self, cx: &mut StepContext<'_>) {
+        let me = self.state.config.id;
+        for to in self.state.members.voters().into_iter().filter(|voter| *voter != me) {
+            self.send_vote(to, cx);
         }
     }
 
-    /// Tells one server the vote, round and state of this one.
-    fn send_vote(&self, to: ServerId, cx: &mut StepContext<'_>) {
-        cx.fx.push(Effect::Notify { to, notification: self.notification() });
-    }
-
     pub(super) fn on_notification(&mut self, from: ServerId, notification: Notification, cx: &mut StepContext<'_>) {
+        let now = cx.now.mono;
+        let looking = |peer: &Peer| {
+            let info = peer.state.heard(from, now).filter(|info| info.state == ServerState::Looking);
+            info.map(|info| info.has_quorum().is_some())
+        };
+        let before = looking(self);
+
         let is_fresh = self.freshness.on_notification(from);
         let received = ReceivedNotification { from, notification, is_fresh };
         self.learn_about_peer(&received, cx);
+
+        // It has begun to look, or has begun again.
+        let is_new = matches!((before, looking(self)), (None, Some(_)) | (Some(true), Some(false)));
+        if is_new && self.state.members.is_voter(from) {
+            self.on_newcomer(now);
+        }
+
         self.process_notification(received, cx);
+        self.review_election(cx);
     }
 
     /// Counts a notification, keeps it for later or answers it, depending on this server's role.
@@ -360,6 +395,7 @@ impl Peer {
 
         self.state.forget_silent_voters(cx.now.mono);
         self.restart_outdated_election(cx);
+        self.review_election(cx);
 
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         let now = cx.now.mono;

@@ -4,6 +4,7 @@ use super::{Ballot, Election, Voting};
 use crate::collections::BTreeSet;
 use crate::id::ServerId;
 use crate::protocol_event::{ProtocolEvent, VoteCriterion};
+use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState, Vote};
 use crate::zab::{Peer, PeerState, Role, StepContext};
 
@@ -43,11 +44,12 @@ impl Peer {
     /// The old ballots and the old proposal may name a server that has failed since.
     fn join_later_round(&mut self, from: ServerId, round: i64, cx: &mut StepContext<'_>) {
         debug_assert!(round > self.round, "round {round} is not later");
+        let settled = self.settled_vote(cx.now.mono);
         let Some(voting) = self.role.voting() else { return };
 
         self.round = round;
         voting.ballots.clear();
-        voting.adopt(voting.own);
+        voting.adopt(settled.unwrap_or(voting.own));
         cx.fx.report(|| ProtocolEvent::RoundJoined { from, round });
     }
 
@@ -78,9 +80,11 @@ impl Peer {
     ///
     /// The proposal began as the own vote. So this server never supports a history that is older than its own.
     fn adopt_if_better(&mut self, from: ServerId, vote: Vote, cx: &mut StepContext<'_>) -> bool {
+        let is_excluded =
+            self.settled_vote(cx.now.mono).is_some() || self.unreachable.contains(vote.leader, cx.now.mono);
         let Some(voting) = self.role.voting() else { return false };
         let over = voting.proposal;
-        if !self.state.is_better_vote(&vote, &over) || self.unreachable.contains(vote.leader, cx.now.mono) {
+        if is_excluded || !self.state.is_better_vote(&vote, &over) {
             voting.consider_runner_up(vote);
             return false;
         }
@@ -104,30 +108,48 @@ impl Peer {
     ///
     /// A voter outside this quorum may have a newer history. Without the wait, the servers would often disagree.
     pub(super) fn count_votes(&mut self, cx: &mut StepContext<'_>) {
-        let round = self.round;
+        let quorum = self.quorum_for_proposal(cx.now.mono);
         let Some(voting) = self.role.voting() else { return };
-        let like = Ballot::looking(voting.proposal, round);
-        let supporters = Voting::supporters(&voting.ballots, &like);
-        if !self.state.elects(&like.vote, &supporters) {
+        let Some(supporters) = quorum else {
             voting.finalize_at = None;
             return;
-        }
+        };
 
         if voting.finalize_at.is_none() {
             let vote = voting.proposal;
-            cx.fx.report(|| ProtocolEvent::QuorumOfVotes { vote, voters: supporters.iter().copied().collect() });
+            cx.fx.report(|| ProtocolEvent::QuorumOfVotes { vote, voters: supporters.into_iter().collect() });
         }
         voting.finalize_at = Some(cx.now.mono + self.state.config.finalize_wait);
         self.end_wait_early(cx);
     }
 
+    /// Counts again after other news than a vote. That doesn't prolong the final wait.
+    pub(super) fn recount_votes(&mut self, cx: &mut StepContext<'_>) {
+        let is_waiting = self.role.voting().is_some_and(|voting| voting.finalize_at.is_some());
+        if is_waiting && self.quorum_for_proposal(cx.now.mono).is_some() {
+            self.end_wait_early(cx);
+        } else {
+            self.count_votes(cx);
+        }
+    }
+
+    /// The voters of the proposal, if they are enough to elect its candidate.
+    pub(super) fn quorum_for_proposal(&self, now: Instant) -> Option<BTreeSet<ServerId>> {
+        let Role::Looking(Election::Voting(voting)) = &self.role else { return None };
+        let supporters = Voting::supporters(&voting.ballots, &Ballot::looking(voting.proposal, self.round));
+        let is_enough = self.state.elects(&voting.proposal, &supporters) && self.may_elect(voting.proposal.leader, now);
+        is_enough.then_some(supporters)
+    }
+
     /// A voter's host refused the connection, so the voter is not running.
     pub(in crate::zab) fn on_refused(&mut self, by: ServerId, cx: &mut StepContext<'_>) {
+        self.state.peers.entry(by).and_modify(|info| info.heard_at = None);
         if let Role::Looking(Election::Voting(voting)) = &mut self.role {
             voting.unreachable_voters.insert(by);
             self.end_wait_early(cx);
             self.state.peers.entry(by).and_modify(|info| info.looking_until = None);
             self.restart_outdated_election(cx);
+            self.review_election(cx);
         }
     }
 
@@ -136,8 +158,9 @@ impl Peer {
     /// only makes it likely that one round is enough. A voter that starts now would have missed the end of the wait
     /// anyway.
     fn end_wait_early(&mut self, cx: &StepContext<'_>) {
+        let awaits_answers = self.state.edition.has_contacts() && self.awaits_answers(cx.now.mono);
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
-        if !self.state.config.skip_finalize_wait || voting.finalize_at.is_none() {
+        if !self.state.config.skip_finalize_wait || voting.finalize_at.is_none() || awaits_answers {
             return;
         }
 
@@ -147,6 +170,12 @@ impl Peer {
         if self.state.members.voters().iter().all(|voter| agrees(voter) || voting.unreachable_voters.contains(voter)) {
             voting.finalize_at = Some(cx.now.mono);
         }
+    }
+
+    /// Whether the election is decided, and only waits for the answers that an empty server has asked for.
+    fn awaits_answers(&self, now: Instant) -> bool {
+        let voters = self.freshness.has_asked_in(self.round).then(|| self.quorum_for_proposal(now)).flatten();
+        voters.is_some_and(|voters| !self.unconfirmed(self.vote().leader, Some(&voters)).is_empty())
     }
 
     /// Rule 6: no better vote has come, so this server leads or follows.
@@ -187,7 +216,7 @@ impl PeerState {
     /// Whether the votes of `supporters` are enough to elect a candidate.
     ///
     /// They must be a quorum of every member list in use, and no voter may be known to have later commits.
-    pub(super) fn elects(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+    pub(in crate::zab) fn elects(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
         let voters = supporters.iter().copied().filter(|voter| !self.still_observes(*voter)).collect();
         let is_quorum = self.members.has_quorum(&voters) && self.covers_shorter_lists(&voters);
         is_quorum && vote.leader != ServerId::NONE && self.voter_with_commits_after(vote.zxid).is_none()

@@ -3,6 +3,7 @@
 use super::learners::{LearnerConn, LearnerStep, unexpected};
 use super::{Leader, Stage};
 use crate::collections::BTreeSet;
+use crate::config::Config;
 use crate::config::{BrokenRule, MemberKind};
 use crate::effect::DropReason;
 use crate::error::Violation;
@@ -12,6 +13,7 @@ use crate::wire::peer::{LearnerInfo, PROTOCOL_VERSION, PeerMsg};
 use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use alloc::format;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 impl Leader {
     /// Moves through the stages as far as possible. Each one waits for a quorum or for the disk.
@@ -85,7 +87,7 @@ impl Leader {
         // Promises of servers outside the configuration don't count.
         let counts = state.members.member(server).is_some();
         let (step, heard) = (LearnerStep::InfoReceived, cx.now.mono);
-        let mut learner = LearnerConn { server, votes, step, heard, oldest_unacked: None, is_applying_history: false };
+        let mut learner = LearnerConn::new(server, votes, step, heard);
         match &mut self.stage {
             Stage::Discovery { heard } => {
                 if counts {
@@ -136,7 +138,7 @@ impl Leader {
             learner.step = LearnerStep::EpochSent;
         }
 
-        self.deadline = cx.now.mono + state.config.init_time();
+        self.deadline = cx.now.mono + state.discovery_time();
         self.stage = Stage::Agreeing { epoch, promised: BTreeSet::from([state.config.id]) };
     }
 
@@ -191,6 +193,9 @@ impl Leader {
             "no history changes before a quorum has promised"
         );
 
+        if state.members.voters().len() > 1 {
+            state.record_company();
+        }
         state.discard_unconfirmed_config(cx);
         state.propose_initial_config(epoch, cx);
         let lsn = state.begin_epoch(epoch, cx.fx);
@@ -264,6 +269,23 @@ impl Leader {
         if designated_leader != state.config.id {
             self.transfer_leadership(designated_leader, cx);
         }
+    }
+}
+
+impl PeerState {
+    /// The time limit for each half of the discovery. It moves no data, so `syncLimit` is enough unless disks are slow.
+    pub(super) fn discovery_time(&self) -> Duration {
+        let config = &self.config;
+        if self.has_slow_disks || !self.edition.has_contacts() {
+            return config.init_time();
+        }
+        config.quick_discovery_time()
+    }
+}
+
+impl Config {
+    pub(in crate::zab) fn quick_discovery_time(&self) -> Duration {
+        self.sync_time().max(self.silence_limit()).min(self.init_time())
     }
 }
 

@@ -24,6 +24,49 @@ pub(super) struct LearnerConn {
     pub(super) oldest_unacked: Option<(Zxid, Instant)>,
     /// It was sent history from the disk. It applies that after UPTODATE, and may be silent for long meanwhile.
     pub(super) is_applying_history: bool,
+    /// When the disk began to send it history.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    transfer_began: Option<Instant>,
+    /// What it was sent takes a while to load.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    has_much_data: bool,
+}
+
+/// A state of fewer bytes is loaded too quickly to explain a silence.
+const LARGE_STATE: usize = 1 << 20;
+
+/// How a voter stands to a leader that is not established yet.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::zab) enum Presence {
+    Absent,
+    /// Its last packet came at this time.
+    Connected {
+        heard: Instant,
+    },
+    /// It has promised the epoch before, so it doesn't count for it.
+    PromisedElsewhere,
+    /// It has to load a snapshot or a long history.
+    Loading,
+}
+
+impl LearnerConn {
+    pub(super) fn new(server: ServerId, votes: bool, step: LearnerStep, heard: Instant) -> LearnerConn {
+        LearnerConn {
+            server,
+            votes,
+            step,
+            heard,
+            oldest_unacked: None,
+            is_applying_history: false,
+            transfer_began: None,
+            has_much_data: false,
+        }
+    }
+
+    /// Whether it has to load a snapshot or a long history, so that it may be too busy to answer.
+    pub(super) fn is_loading(&self) -> bool {
+        self.has_much_data && (self.is_applying_history || self.step == LearnerStep::Syncing)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +92,27 @@ pub(super) enum LearnerStep {
 }
 
 impl Leader {
+    pub(in crate::zab) fn presence(&self, server: ServerId) -> Presence {
+        let Some(learner) = self.learners.values().find(|learner| learner.server == server) else {
+            return Presence::Absent;
+        };
+        match (learner.step, &self.stage) {
+            (LearnerStep::EpochAcked { .. }, Stage::Agreeing { promised, .. }) if !promised.contains(&server) => {
+                Presence::PromisedElsewhere
+            }
+            (LearnerStep::Syncing, _) if learner.is_loading() => Presence::Loading,
+            _ => Presence::Connected { heard: learner.heard },
+        }
+    }
+
+    /// Whether `server` is connected, and has to wait for the other voters or for data.
+    pub(in crate::zab) fn keeps_waiting(&self, server: ServerId) -> bool {
+        let awaits_data = |l: &LearnerConn| {
+            l.is_loading() || matches!(l.step, LearnerStep::AwaitsSnapshot { .. } | LearnerStep::FromDisk { .. })
+        };
+        self.learners.values().any(|l| l.server == server && (self.established().is_none() || awaits_data(l)))
+    }
+
     /// The epoch that learners join, and the end of the history that is committed once they have joined. Before the
     /// leader is established this is the whole history, because a quorum's acknowledgements of NEWLEADER commit it.
     fn initial_history(&self, state: &PeerState) -> Option<(Epoch, Zxid)> {
@@ -122,6 +186,7 @@ impl Leader {
                 let applied = state.history.committed();
                 let ahead: Vec<_> = state.history.after(applied).take_while(|e| e.zxid <= committed).cloned().collect();
                 let body = cx.state_machine.snapshot(&ahead);
+                self.learners.entry(conn).and_modify(|learner| learner.has_much_data = body.len() >= LARGE_STATE);
                 cx.send(conn, PeerMsg::Snap { zxid: plan.zxid, body });
             }
         }
@@ -185,6 +250,7 @@ impl Leader {
             learner.step = LearnerStep::FromDisk { last, upto };
             learner.heard = cx.now.mono;
             learner.is_applying_history = true;
+            learner.transfer_began.get_or_insert(cx.now.mono);
             cx.fx.push(Effect::SendHistory { conn, request });
             self.update_history_hold(state);
         }
@@ -214,9 +280,13 @@ impl Leader {
         upto: Zxid,
         cx: &mut StepContext<'_>,
     ) {
-        let Some(LearnerStep::FromDisk { .. }) = self.learners.get(&conn).map(|learner| learner.step) else {
-            return;
-        };
+        let Some(learner) = self.learners.get_mut(&conn) else { return };
+        let LearnerStep::FromDisk { .. } = learner.step else { return };
+
+        // Only the driver knows the size. What is sent in a twentieth of `syncLimit` is loaded well within it.
+        let took = learner.transfer_began.map(|began| cx.now.mono.since(began));
+        learner.has_much_data |= took > Some(state.config.sync_time() / 20);
+
         let base = state.history.base();
         if upto < base {
             self.send_from_disk(state, conn, HistoryRequest::Continue { after: upto, upto: base }, cx);

@@ -29,10 +29,10 @@ use crate::id::{ConnId, Epoch, Lsn, ServerId, Zxid};
 use crate::protocol_event::{PhaseName, StandDown};
 use crate::status::{Deadline, Timer, TimerKind};
 use crate::time::Instant;
-use crate::wire::notification::Notification;
 use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use alloc::vec::Vec;
+pub(super) use learners::Presence;
 use learners::{LearnerConn, LearnerStep, unexpected};
 use pings::Pings;
 use supporters::Supporters;
@@ -45,8 +45,8 @@ pub struct Leader {
     learners: BTreeMap<ConnId, LearnerConn>,
     /// When the current stage times out (before broadcast).
     deadline: Instant,
-    /// The voters that elected this leader (in discovery).
-    supporters: Supporters,
+    /// The voters that elected this leader (in discovery), in an earlier edition.
+    supporters: Option<Supporters>,
     /// When the learners are pinged next (in broadcast).
     ping_at: Instant,
     /// Learners are pinged every half tick. The quorum is checked every full tick.
@@ -81,8 +81,8 @@ impl Leader {
         Leader {
             stage: Stage::Discovery { heard: BTreeMap::from([(state.config.id, state.accepted)]) },
             learners: BTreeMap::new(),
-            deadline: now + state.config.init_time(),
-            supporters: Supporters::new(state, now),
+            deadline: now + state.discovery_time(),
+            supporters: (!state.edition.has_contacts()).then(|| Supporters::new(state, now)),
             ping_at: now,
             half_tick: false,
             pings: Pings::new(now),
@@ -102,7 +102,7 @@ impl Leader {
 
         for &(conn, server, heard) in learners {
             let (votes, step) = (state.members.is_voter(server), LearnerStep::Serving);
-            let learner = LearnerConn { server, votes, step, heard, oldest_unacked: None, is_applying_history: false };
+            let learner = LearnerConn::new(server, votes, step, heard);
             leader.learners.insert(conn, learner);
             leader.pings.join(conn, server, votes, now);
             leader.pings.joined(conn);
@@ -116,6 +116,11 @@ impl Leader {
             Stage::Broadcast { epoch } => Some(epoch),
             _ => None,
         }
+    }
+
+    /// Whether its own promise is not on its disk yet.
+    pub(super) fn awaits_own_disk(&self) -> bool {
+        matches!(self.stage, Stage::Promising { .. })
     }
 
     pub(super) fn phase(&self) -> PhaseName {
@@ -179,7 +184,8 @@ impl Leader {
     pub(super) fn timers(&self, state: &PeerState) -> Vec<Timer> {
         let config = &state.config;
         if !matches!(self.stage, Stage::Broadcast { .. }) {
-            return alloc::vec![Timer { what: TimerKind::Join, at: self.deadline, whole: config.init_time() }];
+            let whole = if self.phase() == PhaseName::Discovery { state.discovery_time() } else { config.init_time() };
+            return alloc::vec![Timer { what: TimerKind::Join, at: self.deadline, whole }];
         }
         let whole = config.sync_time();
         let tick = Timer { what: TimerKind::Tick, at: self.ping_at, whole: config.tick / 2 };
@@ -200,36 +206,11 @@ impl Leader {
     }
 
     pub(super) fn next_deadline(&self) -> (Instant, Deadline) {
-        match self.stage {
-            Stage::Broadcast { .. } => (self.ping_at, Deadline::Tick),
-            Stage::Discovery { .. } if self.supporters.next_question() < self.deadline => {
-                (self.supporters.next_question(), Deadline::Notifications)
-            }
+        match (&self.stage, self.supporters.as_ref().map(Supporters::next_question)) {
+            (Stage::Broadcast { .. }, _) => (self.ping_at, Deadline::Tick),
+            (Stage::Discovery { .. }, Some(at)) if at < self.deadline => (at, Deadline::Notifications),
             _ => (self.deadline, Deadline::Join),
         }
-    }
-
-    /// The voters to ask now whether they still want to follow this leader: those that have not connected in time.
-    pub(super) fn voters_to_ask(&mut self, state: &PeerState, now: Instant) -> Vec<ServerId> {
-        let Stage::Discovery { heard } = &self.stage else { return Vec::new() };
-        if !self.supporters.is_time_to_ask(state, now) {
-            return Vec::new();
-        }
-        state.members.voters().into_iter().filter(|voter| !heard.contains_key(voter)).collect()
-    }
-
-    /// A voter tells what it does now. Stands down if too few voters can still follow this leader.
-    pub(super) fn on_notification(
-        &mut self,
-        state: &PeerState,
-        from: ServerId,
-        notification: &Notification,
-    ) -> RoleOutcome {
-        let is_waiting = matches!(self.stage, Stage::Discovery { .. });
-        if is_waiting && !self.supporters.on_notification(state, from, notification) {
-            return Err(StandDown::OtherLeader);
-        }
-        Ok(())
     }
 
     /// `None` unless in broadcast. `Some(None)` if the counter is used up.
@@ -375,7 +356,11 @@ impl Leader {
     pub(super) fn on_tick(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         let now = cx.now.mono;
         if !matches!(self.stage, Stage::Broadcast { .. }) {
-            return if now >= self.deadline { Err(StandDown::NoQuorumInTime) } else { Ok(()) };
+            if now < self.deadline {
+                return Ok(());
+            }
+            state.has_slow_disks |= matches!(self.stage, Stage::Promising { .. } | Stage::Agreeing { .. });
+            return Err(StandDown::NoQuorumInTime);
         }
         if now < self.ping_at {
             return Ok(());
@@ -397,7 +382,7 @@ impl Leader {
         self.update_history_hold(state);
 
         self.drop_silent_learners(state, cx);
-        if !self.half_tick && !self.has_live_quorum(state) {
+        if !self.half_tick && !self.has_live_quorum(state, now) {
             return Err(StandDown::LostQuorum);
         }
 
@@ -430,9 +415,13 @@ impl Leader {
     }
 
     /// Whether the connected learners can still commit. Safety doesn't depend on this: each commit needs a quorum.
-    fn has_live_quorum(&self, state: &PeerState) -> bool {
+    fn has_live_quorum(&self, state: &PeerState, now: Instant) -> bool {
+        // One that joins may keep its connection for `initLimit`, but only data explains so long a silence.
+        let is_silent = |l: &LearnerConn| {
+            state.edition.has_contacts() && !l.is_loading() && l.heard + state.config.sync_time() < now
+        };
         // A new voter that has joined as an observer acknowledges nothing.
-        let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers());
+        let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers()) && !is_silent(l);
         let mut alive: BTreeSet<_> = self.learners.values().filter(counts).map(|l| l.server).collect();
         alive.insert(state.config.id);
         state.members.has_quorum(&alive) && state.excludes_other_leaders(&alive)

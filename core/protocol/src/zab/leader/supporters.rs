@@ -1,14 +1,14 @@
-//! What became of the voters that elected a leader, while it waits for them.
-//!
-//! They may have voted for another server a moment later, so that they now follow that one. The elected server would
-//! otherwise wait for initLimit, and be missing in the ensemble. So it asks the voters that have not connected, and stands
-//! down once too few of them can still follow it.
+//! How an elected server of an [earlier edition](crate::edition) noticed that its voters follow another one. Now
+//! `zab/patience.rs` does that.
 
+use super::{Leader, Stage};
 use crate::collections::BTreeSet;
 use crate::id::ServerId;
+use crate::protocol_event::StandDown;
 use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState};
-use crate::zab::state::PeerState;
+use crate::zab::state::{PeerState, RoleOutcome};
+use alloc::vec::Vec;
 use core::time::Duration;
 
 /// The voters' answers, and when to ask them next.
@@ -35,7 +35,7 @@ impl Supporters {
     }
 
     /// Whether it is time to ask. Each further question waits longer.
-    pub(super) fn is_time_to_ask(&mut self, state: &PeerState, now: Instant) -> bool {
+    fn is_time_to_ask(&mut self, state: &PeerState, now: Instant) -> bool {
         let is_due = self.ask_at <= now;
         if is_due {
             self.interval = self.interval.saturating_mul(2).min(state.config.max_notification);
@@ -46,7 +46,7 @@ impl Supporters {
     }
 
     /// Records an answer. Returns whether the other voters can still be a quorum.
-    pub(super) fn on_notification(&mut self, state: &PeerState, from: ServerId, notification: &Notification) -> bool {
+    fn on_notification(&mut self, state: &PeerState, from: ServerId, notification: &Notification) -> bool {
         let follows_another = match notification.state {
             ServerState::Looking => false,
             ServerState::Leading => true,
@@ -59,5 +59,29 @@ impl Supporters {
         }
         let left = state.members.voters().into_iter().filter(|voter| !self.elsewhere.contains(voter)).collect();
         state.members.has_quorum(&left)
+    }
+}
+
+impl Leader {
+    /// The voters to ask now whether they still want to follow this leader: those that have not connected in time.
+    pub(in crate::zab) fn voters_to_ask(&mut self, state: &PeerState, now: Instant) -> Vec<ServerId> {
+        let (Stage::Discovery { heard }, Some(supporters)) = (&self.stage, &mut self.supporters) else {
+            return Vec::new();
+        };
+        if !supporters.is_time_to_ask(state, now) {
+            return Vec::new();
+        }
+        state.members.voters().into_iter().filter(|voter| !heard.contains_key(voter)).collect()
+    }
+
+    /// A voter tells what it does now. Stands down if too few voters can still follow this leader.
+    pub(in crate::zab) fn on_notification(
+        &mut self,
+        state: &PeerState,
+        from: ServerId,
+        notification: &Notification,
+    ) -> RoleOutcome {
+        let (Stage::Discovery { .. }, Some(supporters)) = (&self.stage, &mut self.supporters) else { return Ok(()) };
+        if supporters.on_notification(state, from, notification) { Ok(()) } else { Err(StandDown::OtherLeader) }
     }
 }

@@ -46,6 +46,7 @@ impl Learner {
             return Ok(());
         }
 
+        state.record_company();
         if epoch <= state.accepted {
             return self.repeat_promise(state, conn, epoch, cx);
         }

@@ -145,7 +145,22 @@ impl Learner {
     /// Whether the leader was elected and has not answered yet. It may turn out not to lead. A leader that a
     /// reconfiguration has named needs a moment until it knows that.
     pub(super) fn awaits_answer(&self) -> bool {
-        !self.is_designated && matches!(self.step, Step::Dialling | Step::Pausing { .. } | Step::AwaitEpoch { .. })
+        !self.is_designated && self.awaits_epoch()
+    }
+
+    /// Whether the leader has sent nothing yet.
+    pub(super) fn awaits_epoch(&self) -> bool {
+        matches!(self.step, Step::Dialling | Step::Pausing { .. } | Step::AwaitEpoch { .. })
+    }
+
+    /// Whether the epoch is promised, and the leader has not begun to send its history.
+    pub(super) fn awaits_history(&self) -> bool {
+        matches!(self.step, Step::AwaitSync { .. })
+    }
+
+    /// Whether it waits between two attempts to connect.
+    pub(super) fn is_pausing(&self) -> bool {
+        matches!(self.step, Step::Pausing { .. })
     }
 
     /// A reconfiguration has named this leader.

@@ -196,8 +196,14 @@ impl Learner {
 
         state.history.reset(zxid);
         state.record_snapshot(self.leader);
-        state.store(Record::Install { zxid, body }, cx.fx);
-        state.on_history_changed(cx);
+        // The configuration files come first. After a crash, they would otherwise look like an operator's.
+        if state.edition.records_identity() {
+            state.on_history_changed(cx);
+            state.store(Record::Install { zxid, body }, cx.fx);
+        } else {
+            state.store(Record::Install { zxid, body }, cx.fx);
+            state.on_history_changed(cx);
+        }
         Ok(())
     }
 

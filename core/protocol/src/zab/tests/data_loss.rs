@@ -106,7 +106,7 @@ fn in_force(one: &TestPeer) -> Vec<Voters> {
 fn a_second_reconfiguration_commits_the_first() {
     let (first, second) = (z(1, 1), z(1, 2));
     let txns = [(first, Bytes::from(text(&[1, 2, 4]))), (second, Bytes::from(text(&[2, 4, 5])))];
-    let start = |entries| among(ME, &text(&[1, 2, 3]), entries);
+    let start = |entries| among(ME, &format!("{}\nversion=1", text(&[1, 2, 3]).trim_end()), entries);
 
     let mut joining = start(&[]);
     joining.follow(1, 2);

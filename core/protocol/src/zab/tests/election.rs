@@ -58,7 +58,7 @@ fn an_election_waits_while_a_better_vote_can_come() {
     // A server that was down is back, and has more transactions.
     let mut one = TestPeer::ending_early(&[]);
     one.step(Input::Refused { by: ServerId(3) });
-    one.hear(3, note(ServerState::Looking, 3, (0, z(0, 7)), 1));
+    one.hear(3, note(ServerState::Looking, 3, (1, z(1, 7)), 1));
     one.agrees(1);
     assert_eq!(one.peer.vote().leader, ServerId(3));
     assert!(one.is_over(), "all three agree on the one that came back");
@@ -66,7 +66,7 @@ fn an_election_waits_while_a_better_vote_can_come() {
     // It is back, but has not sent a vote in this round yet.
     let mut one = TestPeer::ending_early(&[]);
     one.step(Input::Refused { by: ServerId(3) });
-    one.hear(3, note(ServerState::Looking, 3, (0, z(0, 7)), 0));
+    one.hear(3, note(ServerState::Looking, 3, (1, z(1, 7)), 0));
     one.agrees(1);
     assert!(!one.is_over());
     // Observers don't matter.
@@ -89,8 +89,8 @@ fn a_learner_that_ended_its_election_early_dials_for_longer() {
     for (skip_finalize_wait, tries) in [(false, 5), (true, 7)] {
         let mut one = TestPeer::ending_early(&[]);
         one.peer.state.config.skip_finalize_wait = skip_finalize_wait;
-        let mut said = one.hear(3, note(ServerState::Looking, 3, (0, z(0, 7)), 1));
-        said.extend(one.hear(1, note(ServerState::Looking, 3, (0, z(0, 7)), 1)));
+        let mut said = one.hear(3, note(ServerState::Looking, 3, (1, z(1, 7)), 1));
+        said.extend(one.hear(1, note(ServerState::Looking, 3, (1, z(1, 7)), 1)));
         said.extend(one.wait(Duration::from_millis(200)));
         let mut dialled = 0;
         while dials(&said) {
@@ -106,7 +106,7 @@ fn a_learner_that_ended_its_election_early_dials_for_longer() {
 #[test]
 fn a_leader_that_is_still_electing_gets_time_to_finish() {
     let mut one = TestPeer::ending_early(&[]);
-    let vote = note(ServerState::Looking, 3, (0, z(0, 7)), 1);
+    let vote = note(ServerState::Looking, 3, (1, z(1, 7)), 1);
     let mut said = one.hear(3, vote.clone());
     said.extend(one.hear(1, vote.clone()));
     said.extend(one.wait(Duration::ZERO));
@@ -211,10 +211,7 @@ fn hears_of_3(one: &mut TestPeer) -> ServerId {
 
 /// A server that has elected server 3 and can't connect to it.
 fn cannot_connect_to_3() -> TestPeer {
-    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
-    assert_eq!(hears_of_3(&mut one), ServerId(3));
-    one.wait(Duration::from_millis(200));
-    assert_eq!(one.peer.leader(), Some(ServerId(3)));
+    let mut one = follows_3();
     while one.peer.server_state() == ServerState::Following {
         one.step(Input::DialFailed { to: ServerId(3) });
         one.wait(Duration::from_millis(500));
@@ -223,39 +220,62 @@ fn cannot_connect_to_3() -> TestPeer {
 }
 
 #[test]
+fn a_relayed_vote_elects_nobody_until_its_candidate_is_heard() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    assert_eq!(hears_of_3(&mut one), ServerId(3));
+    one.wait(Duration::from_millis(200));
+    assert_eq!(one.peer.leader(), None);
+}
+
+/// `from` looks for a leader, votes for itself and backs this server.
+fn hears_candidate(one: &mut TestPeer, from: i64, has_quorum: bool) {
+    let contact = Contact { hears: true, backs: true, has_quorum: Some(has_quorum), is_busy: false };
+    let vote = note(ServerState::Looking, from, (0, Zxid::ZERO), one.peer.round());
+    one.hear(from, Notification { config: contact.attach(""), ..vote });
+}
+
+#[test]
 fn a_leader_that_cannot_be_reached_gets_no_vote_for_a_while() {
     let mut one = cannot_connect_to_3();
-    assert_eq!(hears_of_3(&mut one), ServerId(ME), "it votes for itself instead");
-    one.agrees(1);
-    one.wait(Duration::from_millis(200));
-    assert_eq!(one.peer.server_state(), ServerState::Leading, "and can be elected");
+    assert_ne!(hears_of_3(&mut one), ServerId(3));
+    assert_eq!(one.peer.why_no_leader(one.now), Some(NoLeader::QuorumPort(ServerId(3))));
 
-    let mut one = cannot_connect_to_3();
     one.wait(one.peer.state.config.sync_time());
     assert_eq!(hears_of_3(&mut one), ServerId(3), "it may be reachable again");
 }
 
 #[test]
-fn a_needed_leader_gets_a_vote_although_connecting_failed() {
-    let mut one = cannot_connect_to_3();
-    let own = (one.peer.vote().epoch.0, Zxid::ZERO);
-    let vote_of_3 = note(ServerState::Looking, 3, own, one.peer.round());
-    one.hear(3, vote_of_3.clone());
-    assert_eq!(one.peer.vote().leader, ServerId(ME), "server 1 may still take part");
-    one.wait(Duration::from_millis(1000));
-    assert_eq!(one.peer.vote().leader, ServerId(3), "no leader is possible without server 3");
+fn a_leader_that_cannot_be_reached_gets_a_vote_if_there_is_no_other() {
+    for (hears_1, leader) in [(true, ME), (false, 3)] {
+        let mut one = cannot_connect_to_3();
+        one.step(Input::Refused { by: ServerId(1) });
+        if hears_1 {
+            hears_candidate(&mut one, 1, true);
+        }
 
-    let mut one = cannot_connect_to_3();
-    one.hear(1, note(ServerState::Looking, 1, own, one.peer.round()));
-    one.hear(3, vote_of_3);
-    one.wait(Duration::from_millis(1000));
-    assert_eq!(one.peer.vote().leader, ServerId(ME), "servers 1 and 2 are a quorum");
+        let contact = Contact { hears: true, backs: false, has_quorum: Some(true), is_busy: false };
+        let vote = note(ServerState::Looking, 3, (0, Zxid::ZERO), one.peer.round());
+        one.hear(3, Notification { config: contact.attach(""), ..vote });
+        one.wait(Duration::from_millis(400));
+        assert_eq!(one.peer.vote().leader, ServerId(leader));
+    }
+}
+
+#[test]
+fn a_candidate_without_a_quorum_loses_its_relayed_vote() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    hears_candidate(&mut one, 3, false);
+    assert_eq!(one.peer.vote().leader, ServerId(3));
+
+    one.wait(Duration::from_millis(200));
+    assert_eq!((one.peer.leader(), one.peer.vote().leader), (None, ServerId(ME)));
 }
 
 /// A server that has elected server 3. It is not connected yet.
 fn follows_3() -> TestPeer {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
     hears_of_3(&mut one);
+    one.agrees(3);
     one.wait(Duration::from_millis(200));
     assert_eq!(one.peer.leader(), Some(ServerId(3)));
     one
@@ -320,6 +340,7 @@ fn a_server_that_did_not_lead_is_not_taken_for_unreachable() {
     assert_eq!(hears_of_3(&mut one), ServerId(3), "it may have restarted");
 
     let mut one = cannot_connect_to_3();
+    hears_candidate(&mut one, 1, true);
     one.lead();
     one.step(Input::Closed { conn: ConnId(1) });
     while one.peer.server_state() == ServerState::Leading {

@@ -14,9 +14,15 @@ fn start(me: i64, count: i64, log: &[Zxid]) -> TestPeer {
     let mut one = TestPeer::start(me, Zxid::ZERO, log);
     let PeerState { history, current, .. } = one.peer.state.clone();
     let integrity = DiskIntegrity::of_disk(current, history.last());
-    one.peer = Peer::new(Config::new(ServerId(me), voters(count)), (current, current), history, integrity);
+    one.peer = Peer::new(
+        Config::new(ServerId(me), voters(count)),
+        (current, current),
+        history,
+        integrity,
+        crate::edition::Edition::CURRENT,
+    );
     let now = Now { mono: one.now, wall_ms: 0 };
-    one.peer.begin(OWN.parse().ok(), now, &mut Effects::new(), &mut one.state_machine);
+    one.peer.begin(OWN.parse().ok(), 1, now, &mut Effects::new(), &mut one.state_machine);
     one
 }
 
@@ -47,8 +53,12 @@ fn a_leader_is_not_followed_before_it_has_shown_its_lineage() {
     let mut one = with_data(1, 3);
     one.hear(2, note(Looking, 3, (7, z(7, 1)), 1));
     one.wait(Duration::from_millis(200));
-    let said = one.step(Input::Connected { to: ServerId(3), conn: ConnId(1) });
-    assert_eq!((sent(&said), dropped(&said), notified(&said)), (Vec::new(), [1].into(), [3].into()));
+    assert_eq!(one.peer.leader(), None);
+
+    one.hear(3, note(Looking, 3, (7, z(7, 1)), one.peer.round()));
+    one.hear(2, note(Looking, 3, (7, z(7, 1)), one.peer.round()));
+    one.wait(Duration::from_millis(200));
+    assert_eq!(one.peer.leader(), Some(ServerId(3)));
 }
 
 #[test]
@@ -94,6 +104,7 @@ fn three_of_five_do_not_elect_beside_two_of_three() {
     assert_eq!(one.peer.leader(), None);
 
     one.hear(2, told(Leading, 2, OWN, 3));
+    one.hear(1, told(Following, 2, OWN, 3));
     assert_eq!(one.peer.leader(), Some(ServerId(2)));
 }
 
@@ -101,10 +112,16 @@ fn three_of_five_do_not_elect_beside_two_of_three() {
 fn a_restarted_voter_joins_the_leader_that_waits_for_it() {
     let mut one = with_data(1, 3);
     one.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    one.wait(Duration::from_millis(200));
+    one.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    one.wait(Duration::from_millis(200));
     assert_eq!(one.peer.leader(), Some(ServerId(3)));
 
     let mut emptied = start(1, 3, &[]);
     emptied.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    emptied.wait(Duration::from_millis(200));
+    emptied.hear(3, Notification { round: 9, ..told(Leading, 3, OWN, 3) });
+    emptied.wait(Duration::from_millis(200));
     assert_eq!(emptied.peer.leader(), None);
 }
 

@@ -211,6 +211,8 @@ fn the_last_round_number_can_be_reused() {
     assert_eq!(one.peer.server_state(), ServerState::Leading);
     one.wait(Duration::from_secs(3600));
     assert_eq!((one.peer.server_state(), one.peer.round()), (ServerState::Looking, i64::MAX));
+    // A server that has found no quorum stands again only when it hears one.
+    one.hear(1, note(ServerState::Looking, 1, (0, Zxid::ZERO), i64::MAX));
     one.win();
 }
 
@@ -519,7 +521,7 @@ fn an_empty_server_votes_until_it_learns_of_a_history() {
     assert_eq!(one.peer.state.integrity, DiskIntegrity::Empty);
     one.hear(2, note(ServerState::Looking, 2, (0, Zxid::ZERO), 1));
     assert_eq!(one.peer.vote().leader, ServerId(2), "a first start");
-    for (epoch, zxid) in [(0, z(0, 9)), (1, Zxid::ZERO), (3, z(2, 1))] {
+    for (epoch, zxid) in [(1, z(1, 9)), (1, Zxid::ZERO), (3, z(2, 1))] {
         let mut one = TestPeer::with_integrity(0, DiskIntegrity::Empty);
         let said = one.hear(3, note(ServerState::Looking, 3, (epoch, zxid), 1));
         assert_eq!(votes_for(&said), []);

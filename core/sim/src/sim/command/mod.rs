@@ -6,6 +6,7 @@ pub(super) mod fault;
 mod operation;
 
 pub use crate::sim::client_id::ClientId;
+pub use crate::sim::stepwise::Port;
 pub use error::CommandError;
 pub use operation::{MemberList, Operation};
 

@@ -1,5 +1,6 @@
 //! What an operator does to a server, on purpose or by mistake.
 
+use crate::sim::command::Port;
 use crate::sim::spec::WorldSpec;
 use alloc::format;
 use alloc::string::ToString;
@@ -44,6 +45,18 @@ pub enum Operation {
     Backup,
     /// Replace its data directory by the backup, as `zebu restore` does. All servers must be stopped. All clients end.
     Restore,
+    /// From now on, its syncs and its messages from other servers wait for [`Operation::Sync`] and
+    /// [`Operation::Receive`]. It may be running.
+    Stepwise,
+    /// Deliver the oldest message that waits for this running server.
+    Receive {
+        /// The sender.
+        from: ServerId,
+        /// The port.
+        port: Port,
+    },
+    /// End the sync that waits on this running server.
+    Sync,
 }
 
 /// The `server.N` lines of a configuration.
@@ -108,6 +121,10 @@ impl fmt::Display for Operation {
             Operation::DeleteLineage => f.write_str("delete the lineage"),
             Operation::Backup => f.write_str("make a backup"),
             Operation::Restore => f.write_str("restore the backup"),
+            Operation::Stepwise => f.write_str("hold its messages and syncs"),
+            Operation::Receive { from, port: Port::Election } => write!(f, "deliver a vote of server {from}"),
+            Operation::Receive { from, port: Port::Quorum } => write!(f, "deliver a packet of server {from}"),
+            Operation::Sync => f.write_str("end its sync"),
         }
     }
 }

@@ -9,6 +9,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::config::{Config, Ensemble};
+use zebu_protocol::edition::Edition;
 use zebu_protocol::id::{Epoch, ServerId};
 
 /// A real server closes an election connection that has had no acknowledgement for this long.
@@ -84,9 +85,17 @@ impl World {
     /// # Errors
     /// Like [`Deployment::validate`].
     pub fn deployed(deployment: &Deployment, spec: WorldSpec) -> Result<World, DeploymentError> {
+        World::deployed_in(deployment, spec, Edition::CURRENT)
+    }
+
+    pub(crate) fn deployed_in(
+        deployment: &Deployment,
+        spec: WorldSpec,
+        edition: Edition,
+    ) -> Result<World, DeploymentError> {
         let ensemble = deployment.validate()?;
         let ids: Vec<ServerId> = ensemble.members().map(|(id, _)| id).collect();
-        let mut world = World::with_servers(WorldSpec { reconfig: false, sweep: None, ..spec }, &ids);
+        let mut world = World::with_servers(WorldSpec { reconfig: false, sweep: None, ..spec }, edition, &ids);
 
         // The ensemble has run before. The server that has seen the latest epoch wins the election.
         let latest = if deployment.leader.is_some() { Epoch(2) } else { Epoch(1) };

@@ -96,7 +96,7 @@ impl Media {
         true
     }
 
-    fn write(&mut self, record: Record) {
+    pub fn write(&mut self, record: Record) {
         match record {
             Record::Txn { zxid, txn } => self.entries.push_back((zxid, txn)),
             Record::Truncate { to } => {
@@ -284,6 +284,16 @@ impl Disk {
     pub fn has_held(&self, zxid: Zxid, txn: &Bytes) -> bool {
         let holds = |media: &Media| !media.foreign && (media.base() >= zxid || media.entry(zxid) == Some(txn));
         holds(&self.media) || self.emptied.as_deref().is_some_and(holds)
+    }
+
+    /// Whether it was wiped, and has no history again yet.
+    pub fn was_emptied(&self) -> bool {
+        self.emptied.is_some()
+    }
+
+    /// Whether it has a transaction, or had one before it was wiped.
+    pub fn has_had_data(&self) -> bool {
+        [Some(&self.media), self.emptied.as_deref()].into_iter().flatten().any(|media| media.last() > Zxid::ZERO)
     }
 
     /// Whether this is damaged.

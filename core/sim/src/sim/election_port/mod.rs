@@ -76,10 +76,10 @@ impl World {
             return;
         }
 
+        let first = self.first_vote();
         let election_conn = self.processes[index].election_conns.entry(to).or_default();
         (election_conn.opened, election_conn.heard) = (self.now, self.now);
         election_conn.dialling = false;
-        let first = self.spec.first_vote;
         let current = election_conn.conn.filter(|other| first.is_old() || *other > conn).unwrap_or(conn);
         let replaced = election_conn.conn.replace(current).filter(|_| !first.is_old()).map(|other| other.min(conn));
         let is_used = first.is_old() || current == conn;
@@ -102,13 +102,13 @@ impl World {
     /// Whether a server accepts notifications from this election connection.
     pub(super) fn accepts_notification(&self, index: usize, from: ServerId, conn: u64) -> bool {
         let current = self.processes[index].election_conns.get(&from).and_then(|election_conn| election_conn.conn);
-        self.spec.first_vote.is_old() || current == Some(conn)
+        self.first_vote().is_old() || current == Some(conn)
     }
 
     /// An election connection could not be made. `refused`: the other machine is up, but its server isn't running.
     pub(super) fn on_election_dial_failed(&mut self, index: usize, to: ServerId, refused: bool) {
         self.end_election_dial(index, to);
-        if refused && self.spec.settles_early {
+        if refused && self.settles_early() {
             self.drive(index, Input::Refused { by: to });
         }
     }

@@ -24,12 +24,6 @@ const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
 const CALL_BACK_FACTOR: u32 = 3;
 
 impl World {
-    /// The rules apply in a deployment, after the first election, which only installs the deployment's leader. Saved
-    /// runs of other worlds must repeat exactly.
-    pub(super) fn has_election_upkeep(&self) -> bool {
-        self.measurements().is_some()
-    }
-
     /// A connection from the server with the smaller id only asks the other one to connect back. Returns whether this
     /// was one.
     pub(super) fn handle_call(&mut self, index: usize, peer: ServerId, conn: u64) -> bool {
@@ -41,7 +35,7 @@ impl World {
 
         if server < peer {
             let dialled = self.election_conn(index, peer).dialled;
-            let longest = self.net.topology.dial_timeout(Place::Server(server)).unwrap_or(Duration::MAX);
+            let longest = self.net.dial_timeout(Place::Server(server)).unwrap_or(Duration::MAX);
             let wait = (self.now.since(dialled) * CALL_BACK_FACTOR).min(longest);
             self.queue.push(self.now + wait, Due::CallEnds { server, peer, dialled });
             return true;

@@ -6,6 +6,7 @@ use crate::sim::fault::bound;
 use crate::sim::process::{Process, Setup};
 use crate::sim::rule::Rule;
 use crate::sim::spec::{StartMode, WorldSpec};
+use crate::sim::view::Place;
 use crate::sim::{CommandError, World};
 use alloc::boxed::Box;
 use alloc::format;
@@ -27,7 +28,7 @@ const SKIPPED_EPOCHS: i64 = 1000;
 const DAY_MS: u64 = 86_400_000;
 
 impl World {
-    /// From now on servers start with a lineage, like real ones.
+    /// From now on files may be missing. In an earlier edition, servers also get their lineage.
     pub(crate) fn expect_operator(&mut self) {
         self.has_operator = true;
     }
@@ -42,6 +43,11 @@ impl World {
             Operation::Backup => require(process.serves(), "it doesn't serve clients"),
             Operation::Reconfig(_) if !self.spec.reconfig => Err(CommandError::FixedMembers),
             Operation::Reconfig(list) => self.check_list(list).and(require(process.is_running(), "start it first")),
+            Operation::Stepwise => Ok(()),
+            Operation::Receive { from, port } => {
+                require(self.waiting_message(index, *from, *port).is_some(), "no such message waits")
+            }
+            Operation::Sync => require(process.is_running() && process.disk.is_late, "no sync waits"),
             _ if process.is_running() => require(false, "stop it first"),
             Operation::Configure(list) => self.check_list(list).and(require(list.contains(server), "it isn't listed")),
             Operation::ForeignDirectory { epoch: 0, .. } => Err(CommandError::TooLittle { least: 1 }),
@@ -82,6 +88,9 @@ impl World {
                 Some(media) => self.processes[index].disk.replace(media),
                 None => self.violate(Rule::Progress, "another ensemble, without faults, answers no writes".into()),
             },
+            Operation::Stepwise => self.net.stepwise.push(Place::Server(server)),
+            Operation::Receive { from, port } => self.release_message(index, *from, *port),
+            Operation::Sync => self.release_sync(index),
             Operation::LeaveBehind => {
                 process.disk.media.foreign = true;
                 self.begin_history(Zxid::ZERO);
@@ -98,8 +107,11 @@ impl World {
             Operation::Backup => self.backup = restored_directory(process).map(Box::new),
             Operation::Restore => {
                 let Some(backup) = self.backup.clone() else { return };
-                let base = backup.base();
+                let (base, skipped) = (backup.base(), backup.accepted);
                 process.disk.replace(*backup);
+                if self.edition.records_identity() {
+                    process.disk.media.lineage = Lineage::of_restore(server, base, skipped, process.rng.next_u64());
+                }
                 self.begin_history(base);
             }
         }
@@ -126,7 +138,8 @@ impl World {
         let (seed, servers) = (self.rng.next_u64(), self.processes.len() as u32);
         let WorldSpec { reconfig, snap_count, first_vote, .. } = self.spec;
         let usual = WorldSpec { start: StartMode::None, trace: false, ..WorldSpec::default() };
-        let mut other = World::new(WorldSpec { seed, servers, reconfig, snap_count, first_vote, ..usual });
+        let mut other =
+            World::in_edition(WorldSpec { seed, servers, reconfig, snap_count, first_vote, ..usual }, self.edition);
 
         other.expect_operator();
         let began =

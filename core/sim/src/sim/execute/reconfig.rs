@@ -92,6 +92,7 @@ impl World {
     pub(in crate::sim) fn config_of(&self, index: usize) -> Config {
         let process = &self.processes[index];
         let mut config = self.spec.config(process.id);
+        config.skip_finalize_wait = self.settles_early();
         if let Some(deployed) = &self.deployed {
             deployed.configure(&mut config);
         }

@@ -1,15 +1,17 @@
 //! Wiped disks in a sweep: a server restarts with an empty disk, without its promises and acknowledgements.
 //!
 //! The voters whose disks are complete always stay a quorum; otherwise nobody could know what is lost. And no disk is
-//! wiped before every voter has a history: among servers with empty disks it would look like a first start.
+//! wiped before every other voter has a history and has heard of that disk. Otherwise it would look like a first start.
 
 use crate::sim::World;
 use crate::sim::command::{Command, DiskDamage};
+use crate::sim::process::Process;
 use crate::sim::spec::Span;
+use crate::sim::sweep::reconfig::RandomReconfig;
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::disk_integrity::DiskIntegrity;
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 
@@ -41,6 +43,11 @@ impl DiskWipes {
         self.next
     }
 
+    /// Whether a wiped disk isn't complete again yet.
+    pub fn is_recovering(&self) -> bool {
+        !self.incomplete.is_empty()
+    }
+
     /// Wipes a disk, or restarts the servers with wiped disks. Does nothing if that doesn't fit the state of the world.
     pub fn act(&mut self, world: &mut World) {
         self.next = world.now() + self.gap.draw(&mut self.rng);
@@ -58,7 +65,7 @@ impl DiskWipes {
         }
         let _ = world.command(&Command::Kill { server });
         if world.command(&Command::Damage { server, what: DiskDamage::Everything }).is_ok() {
-            if world.spec().ensemble().is_voter(server) {
+            if world.spec.reconfig || world.spec().ensemble().is_voter(server) {
                 self.incomplete.insert(server);
             }
             if self.rng.below(2) == 0 {
@@ -69,10 +76,20 @@ impl DiskWipes {
 
     /// Whether the voters with complete disks are a quorum without this one.
     fn may_wipe(&self, world: &World, server: ServerId) -> bool {
-        let ensemble = world.spec().ensemble();
+        let members = world.final_members();
         let rest: BTreeSet<ServerId> =
-            ensemble.voters().filter(|id| *id != server && !self.incomplete.contains(id)).collect();
-        ensemble.has_quorum(&rest) && rest.iter().all(|id| world.has_history(*id))
+            members.voters().into_iter().filter(|id| *id != server && !self.incomplete.contains(id)).collect();
+
+        // With reconfiguration, any server may be a voter in the members that some other one still has.
+        let is_witness = |id: &ServerId| rest.contains(id) || (world.spec.reconfig && *id != server);
+        let would_notice = |process: &Process| {
+            let media = &process.disk.media;
+            world.has_history(process.id) && (media.last() > Zxid::ZERO || media.lineage.knows_disk_of(server))
+        };
+        let are_settled = !world.spec.reconfig || !RandomReconfig::is_open(world);
+        are_settled
+            && members.has_quorum(&rest)
+            && world.processes.iter().filter(|p| is_witness(&p.id)).all(would_notice)
     }
 }
 

@@ -232,9 +232,11 @@ impl RandomFaults {
     }
 }
 
-/// The time after the last fault within which a write must be committed and all servers must agree.
+/// What a client may need once there is a leader: to find a server, open a session, and repeat a failed write.
+const CLIENT_TIME: Duration = Duration::from_secs(4);
+
+/// The time after the last fault within which a write must be committed and all servers must agree. It doesn't depend
+/// on `initLimit`, since a simulation moves its data at once.
 pub fn bound(spec: &WorldSpec) -> Duration {
-    let tick = Duration::from_millis(spec.tick_ms.into());
-    let notification = Duration::from_millis(spec.max_notification_ms.into());
-    tick * (spec.init_limit * 3 + spec.sync_limit * 3) + notification * 3 + Duration::from_secs(10)
+    spec.election_bound() + CLIENT_TIME
 }

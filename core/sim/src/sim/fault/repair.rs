@@ -4,19 +4,10 @@ use crate::sim::World;
 use crate::sim::command::{ClientId, Command};
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
-use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::{Epoch, ServerId};
 use zebu_protocol::rng::Rng;
 
 impl World {
-    /// Whether a server's disk has everything that the server may have acknowledged.
-    pub(in crate::sim) fn is_complete(&self, server: ServerId) -> bool {
-        self.index(server).is_some_and(|index| {
-            let media = &self.processes[index].disk.media;
-            !media.lost_data && DiskIntegrity::of_disk(media.current, media.last()) == DiskIntegrity::Intact
-        })
-    }
-
     /// Whether a server has ever been in an epoch, according to its disk.
     pub(in crate::sim) fn has_history(&self, server: ServerId) -> bool {
         self.index(server).is_some_and(|index| self.processes[index].disk.media.current > Epoch(0))
@@ -38,6 +29,17 @@ impl World {
         let next = servers.range(home..).next().or(servers.first());
         if let Some(server) = next.filter(|server| **server != home) {
             self.move_client(client, *server);
+        }
+    }
+
+    /// Cuts a random share of the links, some in only one direction.
+    pub(in crate::sim) fn cut_at_random(&mut self, rng: &mut Rng) {
+        let (all, percent): (Vec<ServerId>, _) = (self.server_ids().collect(), rng.between(20, 60));
+        for (a, b) in all.iter().flat_map(|a| all.iter().map(|b| (*a, *b))).filter(|(a, b)| a < b) {
+            let (from, to) = if rng.below(2) == 0 { (a, b) } else { (b, a) };
+            if rng.below(100) < percent {
+                self.command_if_needed(&Command::Cut { from, to, both: rng.below(3) > 0 });
+            }
         }
     }
 

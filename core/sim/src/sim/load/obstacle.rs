@@ -131,7 +131,7 @@ impl World {
     }
 
     /// The servers that can exchange messages with this one, including itself.
-    fn reached_by(&self, server: ServerId) -> BTreeSet<ServerId> {
+    pub(in crate::sim) fn reached_by(&self, server: ServerId) -> BTreeSet<ServerId> {
         let is_awake = |id| self.processes.iter().any(|p| p.id == id && p.is_running() && !p.paused);
         let passes = |from, to| !self.net.is_cut(Place::Server(from), Place::Server(to));
         let is_reached =

@@ -10,6 +10,7 @@ mod tcp_tests;
 
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Span, WorldSpec};
+use crate::sim::stepwise;
 use crate::sim::topology::Topology;
 use crate::sim::view::Place;
 use alloc::collections::VecDeque;
@@ -18,6 +19,7 @@ use bytes::Bytes;
 use core::time::Duration;
 use serde::Serialize;
 use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
@@ -76,7 +78,7 @@ pub(crate) struct Channel {
     greeted: bool,
     /// The receiving end is open.
     pub open: bool,
-    /// When the first message was sent that a cut has kept from being acknowledged. Only set in a deployment.
+    /// When the first message was sent that a cut has kept from being acknowledged.
     #[serde(skip)]
     unacknowledged_since: Option<Instant>,
     #[serde(skip)]
@@ -157,7 +159,12 @@ pub(crate) struct Net {
     #[serde(skip)]
     ack_timeout: Option<Duration>,
     #[serde(skip)]
+    edition: Edition,
+    #[serde(skip)]
     pub topology: Topology,
+    /// The servers whose messages wait until a scenario asks for them.
+    #[serde(skip)]
+    pub stepwise: Vec<Place>,
 }
 
 /// How long it takes until a connection over a cut link fails.
@@ -178,11 +185,13 @@ pub(crate) enum Arrival {
 }
 
 impl Net {
-    pub fn new(spec: &WorldSpec, rng: Rng) -> Net {
+    pub fn new(spec: &WorldSpec, edition: Edition, rng: Rng) -> Net {
         Net {
+            edition,
             conns: BTreeMap::new(),
             links: BTreeMap::new(),
             topology: Topology::default(),
+            stepwise: Vec::new(),
             next_conn: 1,
             next_packet: 1,
             chance: rng.fork(1),
@@ -208,12 +217,11 @@ impl Net {
         self.link(from, to).cut_since.is_some() || self.topology.is_cut(from, to)
     }
 
-    /// Whether `from` learns that no server listens at `to`. Without a deployment it even does over a cut link, because
-    /// saved runs must repeat exactly.
+    /// Whether `from` learns that no server listens at `to`. Without TCP's model it even does over a cut link.
     pub fn passes_refusal(&self, from: Place, to: Place) -> bool {
-        match self.topology.distances {
-            Some(_) => !self.is_cut(from, to) && !self.is_cut(to, from),
-            None => !self.topology.is_cut(from, to),
+        match self.simulates_tcp() {
+            true => !self.is_cut(from, to) && !self.is_cut(to, from),
+            false => !self.topology.is_cut(from, to),
         }
     }
 
@@ -238,7 +246,7 @@ impl Net {
         let (channels, lossy, gives_up) = Default::default();
         self.conns.insert(id, Conn { kind, ends: [from, to], up: false, channels, lossy, gives_up, unanswered: None });
 
-        if let Some(timeout) = self.topology.dial_timeout(from) {
+        if let Some(timeout) = self.dial_timeout(from) {
             self.begin_dial(now, id, timeout, queue);
             return id;
         }
@@ -290,14 +298,11 @@ impl Net {
             self.on_transmission(now, id, towards, queue);
         }
 
-        let unacknowledged = self.ack_timeout.is_some() && !self.is_acknowledged(id);
+        let ack_timeout = self.ack_timeout(self.conns.get(&id)?.kind).filter(|_| !self.is_acknowledged(id));
         let conn = self.conns.get_mut(&id)?;
-        // On a real server's other connections, the protocol's timeouts come first.
-        let has_timeout = self.topology.distances.is_none() || conn.kind == ConnKind::Election;
-        if unacknowledged && has_timeout && conn.listens(1 - towards) {
+        if let Some(ack_timeout) = ack_timeout.filter(|_| conn.listens(1 - towards)) {
             let end = 1 - towards;
-            let waits = core::mem::replace(&mut conn.gives_up[usize::from(end)], true);
-            if let Some(ack_timeout) = self.ack_timeout.filter(|_| !waits) {
+            if !core::mem::replace(&mut conn.gives_up[usize::from(end)], true) {
                 queue.push(now + ack_timeout, Due::GiveUp { conn: id, end });
             }
         }
@@ -319,13 +324,18 @@ impl Net {
         let arrives = leaves + self.latency(from, to) + self.unsteadiness(from, to);
         let copied = self.draw_copy(from, to, &payload);
         if let Some(conn) = self.conns.get_mut(&id) {
+            let held = self.stepwise.contains(&to) && stepwise::waits(conn.kind, &payload);
             let channel = &mut conn.channels[usize::from(towards)];
+            if held {
+                channel.queue.retain(|older| !(older.held && stepwise::replaces(&payload, &older.payload)));
+            }
+
             let due = arrives.max(channel.last_due);
             channel.last_due = due;
             let frame = matches!(payload, Payload::Frame(_));
             let first = frame && !channel.greeted;
             channel.greeted |= frame;
-            channel.queue.push_back(Packet { id: packet, payload, sent: now, due, first, held: false, copy: false });
+            channel.queue.push_back(Packet { id: packet, payload, sent: now, due, first, held, copy: false });
             queue.push(due, Due::Arrive { conn: id, towards });
         }
         if copied {
@@ -598,7 +608,7 @@ mod tests {
     /// A connection from A to B.
     fn connected() -> (Net, Queue, u64) {
         let spec = WorldSpec { latency: Span::millis(1, 50), ..WorldSpec::default() };
-        let (mut net, mut queue) = (Net::new(&spec, Rng::new(3)), Queue::default());
+        let (mut net, mut queue) = (Net::new(&spec, Edition::Second, Rng::new(3)), Queue::default());
         let conn = net.dial(Instant::ZERO, ConnKind::Quorum, A, B, &mut queue);
         let (now, _) = queue.pop().unwrap();
         assert!(net.decide_dial(now, conn, true, &mut queue));

@@ -1,9 +1,8 @@
 //! When Linux sends again what a cut link has dropped.
 //!
-//! TCP doesn't learn that a link has healed. So a cut can stop a connection for twice as long as it lasts. This is only
-//! simulated in a deployment, because saved runs of other worlds must repeat exactly.
+//! TCP doesn't learn that a link has healed. So a cut can stop a connection for twice as long as it lasts.
 
-use super::{Net, SEND_AGAIN};
+use super::{ConnKind, Net, SEND_AGAIN};
 use crate::sim::queue::{Due, Queue};
 use crate::sim::view::Place;
 use core::time::Duration;
@@ -18,6 +17,12 @@ const LONGEST_BACKOFF: Duration = Duration::from_secs(120);
 
 /// When a connection attempt is repeated, in seconds after its beginning (since Linux 6.5).
 const DIAL_REPEATS: [u64; 10] = [1, 2, 3, 4, 5, 7, 11, 19, 35, 67];
+
+/// The default of `cnxTimeout`.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A real server closes an election connection that has had no acknowledgement for this long.
+const ELECTION_ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A server probes an idle connection this often.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
@@ -42,7 +47,23 @@ pub(super) struct Slowdown {
 
 impl Net {
     pub(super) fn simulates_tcp(&self) -> bool {
-        self.topology.distances.is_some()
+        self.edition.simulates_connections() || self.topology.distances.is_some()
+    }
+
+    /// How long `from` tries to connect, if it repeats its first packet as TCP does.
+    pub fn dial_timeout(&self, from: Place) -> Option<Duration> {
+        let usual = (self.simulates_tcp() && matches!(from, Place::Server(_))).then_some(CONNECT_TIMEOUT);
+        self.topology.dial_timeout(from).or(usual)
+    }
+
+    /// How long a machine waits for an acknowledgement before it closes a connection; for ever if `None`.
+    pub(super) fn ack_timeout(&self, kind: ConnKind) -> Option<Duration> {
+        match kind {
+            ConnKind::Election if self.simulates_tcp() => Some(ELECTION_ACK_TIMEOUT),
+            ConnKind::Election => self.ack_timeout,
+            // On a real server's other connections, the protocol's timeouts come first.
+            ConnKind::Quorum | ConnKind::Client => self.ack_timeout.filter(|_| self.topology.distances.is_none()),
+        }
     }
 
     pub(super) fn begin_dial(&mut self, now: Instant, id: u64, timeout: Duration, queue: &mut Queue) {

@@ -44,6 +44,8 @@ enum Phase {
     Operator(Box<Operator>),
     /// The next fault or request.
     Faults,
+    /// A leader, if one is possible with the links that are left.
+    PartialLinks,
     /// A write after only this quorum was repaired.
     PartialRecovery(BTreeSet<ServerId>),
     /// A write after everything was repaired, and agreement.
@@ -152,8 +154,7 @@ impl SweepDriver {
             faults: RandomFaults::draw(seed),
             load: load.from(schedule::first_client(seed, modes)),
             changes: spec.reconfig.then(|| RandomReconfig::draw(seed, (spec.servers + spec.observers) as usize)),
-            // While the configuration changes, it isn't known which disks may be wiped.
-            wipes: if sweep.bare || spec.reconfig { None } else { DiskWipes::draw(seed) },
+            wipes: if sweep.bare { None } else { DiskWipes::draw(seed) },
             schedule: FaultSchedule::draw(seed, modes),
             modes,
             has_model: sweep.model,
@@ -205,6 +206,10 @@ impl SweepDriver {
                 }
             }
             Phase::Faults => self.inject_faults(world),
+            Phase::PartialLinks => {
+                self.check_leader(world);
+                self.repair(world);
+            }
             Phase::PartialRecovery(_) => {
                 if self.has_recovered(world) {
                     self.repair(world);
@@ -276,7 +281,7 @@ impl SweepDriver {
             self.load.act(world);
         }
         if let Some(changes) = self.changes.as_mut().filter(|changes| changes.next_at() <= now) {
-            changes.act(world);
+            changes.act(world, self.wipes.as_ref().is_some_and(DiskWipes::is_recovering));
         }
         if let Some(wipes) = self.wipes.as_mut().filter(|wipes| wipes.next_at() <= now) {
             wipes.act(world);
@@ -286,30 +291,57 @@ impl SweepDriver {
         }
         if now < self.end || world.is_broken() {
             self.wait_for_fault(world);
-        } else if let Some(quorum) = self.repair_quorum(world) {
-            self.begin_recovery(world, Phase::PartialRecovery(quorum));
         } else {
-            self.repair(world);
+            self.end_faults(world);
+        }
+    }
+
+    /// Before everything is repaired, many seeds must get a leader while much is still broken.
+    fn end_faults(&mut self, world: &mut World) {
+        let mut rng = Rng::new(self.seed).fork(90);
+        match self.repair_quorum(world, &mut rng) {
+            // A reconfiguration may take the votes or the clients from this quorum.
+            Some(_) if world.spec.reconfig => self.wait_for_leader(world),
+            Some(quorum) => self.begin_recovery(world, Phase::PartialRecovery(quorum)),
+            None if world.edition().simulates_connections() && rng.below(2) == 0 => {
+                RandomFaults::mend(world);
+                world.cut_at_random(&mut rng);
+                self.wait_for_leader(world);
+            }
+            None => self.repair(world),
+        }
+    }
+
+    fn wait_for_leader(&mut self, world: &World) {
+        self.phase = Phase::PartialLinks;
+        self.next = Some(world.now() + world.spec.election_bound());
+    }
+
+    fn check_leader(&self, world: &mut World) {
+        if let Some(server) = world.possible_leader().filter(|_| world.committing_leader().is_none()) {
+            let (within, state) = (world.spec.election_bound().as_millis(), world.summary());
+            let why = format!("{within} ms after the last cut, nobody leads, though server {server} could: {state}");
+            world.violate(Rule::Progress, why);
         }
     }
 
     /// Repairs only a quorum and leaves all other faults in place, if the seed has this failure mode.
-    fn repair_quorum(&self, world: &mut World) -> Option<BTreeSet<ServerId>> {
-        // While the configuration changes, it isn't known what a quorum is.
-        if !self.modes.has(FailureMode::PartialRepair) || world.spec.reconfig {
+    fn repair_quorum(&self, world: &mut World, rng: &mut Rng) -> Option<BTreeSet<ServerId>> {
+        if !self.modes.has(FailureMode::PartialRepair) {
             return None;
         }
-        let mut rng = Rng::new(self.seed).fork(90);
-        let ensemble = world.spec.ensemble();
-        let mut left: Vec<ServerId> = ensemble.voters().filter(|id| world.is_complete(*id)).collect();
+
+        let members = world.final_members();
+        let mut left: Vec<ServerId> = members.voters().into_iter().filter(|id| world.is_complete(*id)).collect();
         let mut quorum = BTreeSet::new();
-        while !ensemble.has_quorum(&quorum) {
+        while !members.has_quorum(&quorum) {
             if left.is_empty() {
                 return None;
             }
             quorum.insert(left.swap_remove(rng.below(left.len() as u64) as usize));
         }
-        world.mend_only(&quorum, &mut rng);
+
+        world.mend_only(&quorum, rng);
         Some(quorum)
     }
 

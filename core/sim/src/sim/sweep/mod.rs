@@ -3,7 +3,7 @@
 
 pub(super) mod driver;
 mod operator;
-mod reconfig;
+pub(in crate::sim) mod reconfig;
 
 use crate::sim::World;
 use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
@@ -20,6 +20,9 @@ use zebu_protocol::config::{BrokenRule, ContainerRules, LocalSessions, OwnerKind
 use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::Instant;
 
+/// The `initLimit` of most seeds.
+const LONG_INIT_LIMIT: u32 = 300;
+
 /// The options of a sweep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SweepOptions {
@@ -34,8 +37,7 @@ pub struct SweepOptions {
     pub local_sessions: bool,
     /// The configuration changes during the run.
     pub reconfig: bool,
-    /// Without features that were added later: elections that end early, wiped disks, lineages, and current votes on new
-    /// election connections. Old seeds that have found an error need this to stay what they were.
+    /// With the rules of the first [edition](zebu_protocol::edition), and without wiped disks.
     pub bare: bool,
 }
 
@@ -162,6 +164,21 @@ fn draw_rules(seed: u64) -> ServiceRules {
     }
 }
 
+/// Three of four seeds have a real server's options. The others have what another driver may choose, and old first votes
+/// like those of Apache's server.
+fn draw_driver(seed: u64, spec: &mut WorldSpec) {
+    let mut rng = zebu_protocol::rng::Rng::new(seed).fork(84);
+    let is_real = rng.below(4) > 0;
+    spec.settles_early = is_real || rng.below(2) == 0;
+    spec.first_vote = if is_real || rng.below(4) == 0 { FirstVote::Present } else { FirstVote::Both };
+    spec.history_from_disk = is_real || rng.below(4) == 0;
+
+    // The ticks are short. Only with many of them would a wait for `initLimit` exceed the bound of `progress`.
+    if rng.below(4) > 0 {
+        spec.init_limit = LONG_INIT_LIMIT;
+    }
+}
+
 /// Completes a [`Sweep::spec`] with the options that its seed draws. Those of any other world stay as they are.
 pub fn draw(given: WorldSpec) -> WorldSpec {
     let Some(options) = given.sweep else { return given };
@@ -171,15 +188,9 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     spec.broken = given.broken;
     spec.trace = given.trace;
     spec.reconfig = given.reconfig;
-    spec.settles_early = !options.bare && zebu_protocol::rng::Rng::new(seed).fork(84).below(2) == 0;
     if !options.bare {
-        spec.first_vote = if zebu_protocol::rng::Rng::new(seed).fork(86).below(2) == 0 {
-            FirstVote::Present
-        } else {
-            FirstVote::Both
-        };
+        draw_driver(seed, &mut spec);
     }
-    spec.history_from_disk = !options.bare && zebu_protocol::rng::Rng::new(seed).fork(90).below(2) == 0;
     if options.local_sessions {
         spec.service.local_sessions = LocalSessions::Upgrading;
     }

@@ -39,9 +39,18 @@ impl RandomReconfig {
         self.next
     }
 
-    /// Requests a reconfiguration. One that doesn't fit the state of the world is skipped.
-    pub fn act(&mut self, world: &mut World) {
+    /// Whether the last request may still change the members.
+    pub fn is_open(world: &World) -> bool {
+        world.open_requests(OPERATOR) > 0 || !world.is_agreed()
+    }
+
+    /// Requests a reconfiguration. One that doesn't fit the state of the world is skipped. So is each one while a server
+    /// `lacks_data`: the new members might have no quorum without it.
+    pub fn act(&mut self, world: &mut World, lacks_data: bool) {
         self.next = world.now() + self.gap.draw(&mut self.rng);
+        if lacks_data {
+            return;
+        }
         let servers: Vec<ServerId> = world.server_ids().collect();
         if servers.len() < self.servers_max && self.rng.below(3) == 0 {
             let _ = world.command(&Command::NewServer);

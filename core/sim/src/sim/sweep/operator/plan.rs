@@ -35,7 +35,15 @@ pub(super) enum Step {
 /// Draws the steps of a seed. With `reconfig`, members change by that request, otherwise by rolling restarts.
 pub(super) fn draw(seed: u64, reconfig: bool) -> Vec<Step> {
     let (rng, members) = (Rng::new(seed).fork(96), MemberList::default());
-    let mut plan = Plan { rng, reconfig, members, lists: BTreeMap::new(), running: BTreeSet::new(), steps: Vec::new() };
+    let mut plan = Plan {
+        rng,
+        reconfig,
+        members,
+        lists: BTreeMap::new(),
+        running: BTreeSet::new(),
+        was_replicated: false,
+        steps: Vec::new(),
+    };
     plan.found();
 
     for _ in 0..plan.rng.between(1, 3) {
@@ -65,6 +73,8 @@ struct Plan {
     /// What the operator last wrote into each server's configuration.
     lists: BTreeMap<ServerId, MemberList>,
     running: BTreeSet<ServerId>,
+    /// Whether the history has had several members.
+    was_replicated: bool,
     steps: Vec<Step>,
 }
 
@@ -84,6 +94,7 @@ impl Plan {
     }
 
     fn change_members(&mut self) {
+        self.was_replicated |= self.members.ids().count() > 1;
         let next = self.next_members();
         let old = core::mem::replace(&mut self.members, next);
         for server in self.shuffled_members().into_iter().filter(|id| !old.contains(*id)) {
@@ -191,7 +202,8 @@ impl Plan {
         for server in order {
             self.configure(server, self.members.clone());
             self.start(server);
-            if self.running.len() == 2 {
+            // A former member can't know whether the others have gone on without it, until they all say so.
+            if self.running.len() == 2 && (is_late || !self.was_replicated) {
                 self.expect_all();
             }
         }

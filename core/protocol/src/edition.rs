@@ -1,0 +1,65 @@
+//! The editions of the rules, so that old links, lessons and recordings repeat exactly.
+//!
+//! A saved run names each action by the number of its event. Any change of the protocol or of the simulated network
+//! would move those numbers. So a run keeps the edition in which it was made. Every switch that exists only for that
+//! reason is a method here. A real server and every new run have [`Edition::CURRENT`].
+
+use serde::{Deserialize, Serialize};
+
+/// The rules of the protocol and of the simulator, as they were in some releases.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Edition {
+    /// The first lab. It had none of a real server's options `settles_early`, `first_vote` and `history_from_disk`.
+    First,
+    /// Votes are always relayed, and only some simulations have lineages and real connections.
+    Second,
+    /// The rules that [`crate::zab::election`] describes, in the server and in every simulation.
+    #[default]
+    Third,
+}
+
+impl Edition {
+    /// The edition of a real server.
+    pub const CURRENT: Edition = Edition::Third;
+
+    /// The edition of whatever was saved without naming one.
+    pub const fn unnamed() -> Edition {
+        Edition::Second
+    }
+
+    /// Its number in links and files.
+    pub const fn number(self) -> u64 {
+        match self {
+            Edition::First => 1,
+            Edition::Second => 2,
+            Edition::Third => 3,
+        }
+    }
+
+    /// The edition with this number, if this version knows it.
+    pub fn numbered(number: u64) -> Option<Edition> {
+        [Edition::First, Edition::Second, Edition::Third].into_iter().find(|edition| edition.number() == number)
+    }
+
+    /// Whether servers tell each other whom they hear, and act on it. Before, `zab/election/earlier.rs` applied.
+    pub(crate) fn has_contacts(self) -> bool {
+        self >= Edition::Third
+    }
+
+    /// Whether disks and restores have identities, and configuration files count against the history.
+    pub fn records_identity(self) -> bool {
+        self >= Edition::Third
+    }
+
+    /// Whether every server has a lineage and ends its final wait early. Before, the driver or the options decided.
+    pub fn has_one_set_of_rules(self) -> bool {
+        self >= Edition::Third
+    }
+
+    /// Whether every simulation has TCP's timing and a real server's election connections. Before, only deployments
+    /// had them.
+    pub fn simulates_connections(self) -> bool {
+        self >= Edition::Third
+    }
+}

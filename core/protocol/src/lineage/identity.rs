@@ -1,0 +1,118 @@
+//! What a server records about the origin of its data, because the data itself can't show it.
+//!
+//! * An empty disk looks the same whether it is new or was wiped. So each disk has a random id, and servers remember
+//!   those of the other members.
+//! * A restored backup has the znodes of the history that it comes from. So a restore records that it happened.
+
+use super::{Conflict, Lineage};
+use crate::collections::BTreeMap;
+use crate::id::{Epoch, ServerId, Zxid};
+use crate::rng::Rng;
+use serde::{Deserialize, Serialize};
+
+/// The most members whose disks are remembered.
+const KNOWN_DISKS_MAX: usize = 256;
+
+/// The recorded part of a lineage.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    /// This server and its disk. `None` for Apache's server and older versions.
+    pub(crate) own: Option<(ServerId, DiskId)>,
+    /// The disks with which the other members have taken part in this history.
+    pub(super) known: BTreeMap<ServerId, DiskId>,
+    /// The restore with which this history began.
+    pub(crate) restore: Option<Restore>,
+    /// Whether this history has ever had several voters.
+    pub(crate) was_replicated: bool,
+}
+
+/// Tells a data directory from all others that its server has had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DiskId(pub(super) u64);
+
+/// The beginning of a history that comes from a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Restore {
+    /// The zxid of the restored state.
+    pub(super) base: Zxid,
+    /// The history has no transaction after `base` with this epoch or an earlier one.
+    pub(super) skipped: Epoch,
+    /// The disk that the restore has written. Other servers of the history may have copied it.
+    pub(super) disk: DiskId,
+}
+
+impl DiskId {
+    pub(crate) fn draw(seed: u64) -> DiskId {
+        DiskId(Rng::new(seed).next_u64())
+    }
+}
+
+impl Restore {
+    /// Whether a log of this history can end at `last`.
+    pub(crate) fn allows(&self, last: Zxid) -> bool {
+        last == self.base || last.epoch() > self.skipped
+    }
+}
+
+impl Identity {
+    pub(crate) fn knows(&self, server: ServerId) -> bool {
+        self.known.contains_key(&server)
+    }
+
+    /// Whether this history has known the server of `other` with another disk than it has now.
+    pub(crate) fn knew_earlier_disk_of(&self, other: &Identity) -> bool {
+        other.own.is_some_and(|(server, disk)| self.known.get(&server).is_some_and(|known| *known != disk))
+    }
+
+    /// Remembers the disk of a member. Returns whether that is news.
+    pub(crate) fn remember(&mut self, server: ServerId, disk: DiskId) -> bool {
+        let has_room = self.knows(server) || self.known.len() < KNOWN_DISKS_MAX;
+        has_room && self.known.insert(server, disk) != Some(disk)
+    }
+}
+
+impl Lineage {
+    /// The lineage of a data directory into which a backup was just restored, as the state at `base`. The ensemble must
+    /// continue with an epoch above `skipped`. `seed` must differ between any two restores, also of the same backup.
+    pub fn of_restore(server: ServerId, base: Zxid, skipped: Epoch, seed: u64) -> Lineage {
+        let disk = DiskId::draw(seed);
+        let restore = Some(Restore { base, skipped, disk });
+        let identity = Identity { own: Some((server, disk)), restore, ..Identity::default() };
+        Lineage { identity, ..Lineage::of_vote(Some(base.epoch()), base) }
+    }
+
+    /// Whether both are of the same data directory. Apache's server and older versions don't record that.
+    pub fn is_of_same_disk(&self, other: &Lineage) -> bool {
+        self.has_disk_id() && self.identity.own == other.identity.own
+    }
+
+    /// Whether a version that gives disks an id has written it.
+    pub fn has_disk_id(&self) -> bool {
+        self.identity.own.is_some()
+    }
+
+    /// Whether this history remembers a disk of `server`, so that it would notice an empty one in its place.
+    pub fn knows_disk_of(&self, server: ServerId) -> bool {
+        self.identity.knows(server)
+    }
+
+    /// Whether the data is a restored backup, without any later transaction.
+    pub(super) fn is_just_restored(&self) -> bool {
+        self.identity.restore.is_some_and(|restore| restore.base == self.last)
+    }
+
+    /// Whether this history began with a restore that `other` was left out of.
+    pub(super) fn restore_without(&self, other: &Lineage) -> Option<Conflict> {
+        let restore = self.identity.restore?;
+        // Backups from several servers may differ a little. Until one of them is served, the election chooses.
+        let has_own_history = other.current.is_some() && other.last > Zxid::ZERO && !other.is_just_restored();
+        if !has_own_history || other.last == restore.base {
+            return None;
+        }
+
+        let is_other_backup = other.identity.restore.is_some_and(|theirs| theirs.base != restore.base);
+        let is_own = self.is_just_restored() && self.identity.own.is_some_and(|(_, disk)| disk == restore.disk);
+        let is_later_restore = is_own && other.identity.knew_earlier_disk_of(&self.identity);
+        (!restore.allows(other.last) || is_other_backup || is_later_restore).then_some(Conflict::Restored)
+    }
+}

@@ -1,0 +1,257 @@
+//! Rule 9: each notification says how its sender stands to its receiver.
+//!
+//! A vote alone doesn't show whether the candidate can lead. It may have been relayed, or come from a server that
+//! receives nothing. So a line before the configuration adds what only the sender knows:
+//!
+//! ```text
+//! #zebu.contact hears=1 backs=1 quorum=0 busy=1
+//! ```
+//!
+//! Apache's server and older versions take the line for a comment, and send none. Their votes have to tell instead.
+//! Safety depends on none of this.
+
+use super::Election;
+use crate::collections::BTreeSet;
+use crate::config::Config;
+use crate::effect::Effect;
+use crate::id::ServerId;
+use crate::time::Instant;
+use crate::wire::notification::{ServerState, Vote};
+use crate::zab::peers::PeerInfo;
+use crate::zab::{Peer, PeerState, Role, StepContext};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+/// The start of the line.
+const PREFIX: &str = "#zebu.contact ";
+
+/// How the sender of a notification stands to its receiver.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(in crate::zab) struct Contact {
+    /// It has lately had a notification from the receiver.
+    pub(in crate::zab) hears: bool,
+    /// It follows the receiver, or is free to.
+    pub(in crate::zab) backs: bool,
+    /// Whether a quorum backs the sender. `None` while its election is too young to tell.
+    pub(in crate::zab) has_quorum: Option<bool>,
+    /// It has a quorum connection with the receiver, and a reason to be silent on it.
+    pub(in crate::zab) is_busy: bool,
+}
+
+/// What a server was last told, besides the vote. A change is worth a notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(in crate::zab) struct Told {
+    state: ServerState,
+    is_established: bool,
+    contact: Contact,
+}
+
+impl Contact {
+    /// Puts the line before the configuration of a notification.
+    pub(in crate::zab) fn attach(self, config: &str) -> String {
+        let (hears, backs) = (u8::from(self.hears), u8::from(self.backs));
+        let quorum = self.has_quorum.map_or("", |has| if has { " quorum=1" } else { " quorum=0" });
+        let busy = if self.is_busy { " busy=1" } else { "" };
+        format!("{PREFIX}hears={hears} backs={backs}{quorum}{busy}\n{config}")
+    }
+
+    /// Splits a text into the contact, if it has one, and the configuration.
+    pub(in crate::zab) fn detach(text: &str) -> (Option<Contact>, &str) {
+        let Some((line, config)) = text.strip_prefix(PREFIX).and_then(|rest| rest.split_once('\n')) else {
+            return (None, text);
+        };
+
+        let mut contact = Contact::default();
+        for (key, value) in line.split(' ').filter_map(|word| word.split_once('=')) {
+            match key {
+                "hears" => contact.hears = value == "1",
+                "backs" => contact.backs = value == "1",
+                "quorum" => contact.has_quorum = Some(value == "1"),
+                "busy" => contact.is_busy = value == "1",
+                // Later versions may say more.
+                _ => {}
+            }
+        }
+        (Some(contact), config)
+    }
+}
+
+impl Config {
+    /// The longest pause between two notifications of a server that waits for others. Apache's server begins its final
+    /// wait again with each one, so they must leave it some gaps.
+    pub(in crate::zab) fn heartbeat(&self) -> Duration {
+        (self.sync_time() / 4).max(self.min_notification * 4)
+    }
+
+    /// After this much silence, a server no longer counts as heard. One more heartbeat still fits into `syncLimit`.
+    pub(in crate::zab) fn silence_limit(&self) -> Duration {
+        self.heartbeat() * 5 / 2
+    }
+}
+
+impl PeerInfo {
+    /// Whether it hears this server. A server that doesn't say gets the benefit of the doubt.
+    pub(in crate::zab) fn hears_me(&self) -> bool {
+        self.contact.is_none_or(|contact| contact.hears)
+    }
+
+    /// Whether a quorum backs it, if it says so.
+    pub(in crate::zab) fn has_quorum(&self) -> Option<bool> {
+        self.contact?.has_quorum
+    }
+
+    /// The vote with which it would be elected, if it is `server`.
+    pub(super) fn candidacy(&self, server: ServerId) -> Option<Vote> {
+        let own = self.lineage.current.map(|epoch| Vote { epoch, zxid: self.lineage.last, leader: server });
+        own.or(self.vote.filter(|vote| vote.leader == server))
+    }
+}
+
+impl PeerState {
+    /// What `server` has said, if that was lately and its data is of this ensemble.
+    pub(in crate::zab) fn heard(&self, server: ServerId, now: Instant) -> Option<&PeerInfo> {
+        let is_recent = |at| now.since(at) < self.config.silence_limit();
+        self.peers.get(&server).filter(|info| info.heard_at.is_some_and(is_recent) && info.conflict().is_none())
+    }
+
+    /// The servers that were heard lately.
+    pub(in crate::zab) fn all_heard(&self, now: Instant) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
+        self.peers.keys().filter_map(move |server| Some((*server, self.heard(*server, now)?)))
+    }
+
+    /// When the next server stops counting as heard.
+    pub(in crate::zab) fn next_silence(&self) -> Option<Instant> {
+        self.peers.values().filter_map(|info| info.heard_at).min().map(|at| at + self.config.silence_limit())
+    }
+
+    /// Whether a peer follows this server or is free to.
+    pub(in crate::zab) fn is_backed_by(&self, info: &PeerInfo) -> bool {
+        if let Some(contact) = info.contact {
+            return contact.backs;
+        }
+
+        // Apache's server keeps the best vote that it has seen.
+        let Some(vote) = info.vote.filter(|vote| vote.leader != ServerId::NONE) else { return false };
+        vote.leader == self.config.id
+            || (info.state == ServerState::Looking && self.is_better_vote(&self.own_vote(), &vote))
+    }
+
+    /// Whether this server may lead, and a quorum backs it.
+    pub(in crate::zab) fn is_backed_by_quorum(&self, now: Instant) -> bool {
+        let backers = self.all_heard(now).filter(|(_, info)| self.is_backed_by(info)).map(|(server, _)| server);
+        let backers: BTreeSet<_> = backers.chain([self.config.id]).collect();
+        self.elects(&self.own_vote(), &backers)
+    }
+
+    /// Whether this server could help to establish the candidate of `vote`: it must have no less, whatever its id.
+    pub(super) fn could_follow(&self, vote: &Vote) -> bool {
+        let own = Vote { leader: vote.leader, ..self.own_vote() };
+        !self.integrity.is_lost()
+            && self.members.may_lead(vote.leader)
+            && !self.is_better_vote(&own, vote)
+            && !self.is_unlisted(vote.leader)
+            && self.voter_with_commits_after(vote.zxid).is_none()
+    }
+}
+
+impl Peer {
+    fn contact_with(&self, server: ServerId, now: Instant) -> Contact {
+        let (backs, has_quorum, is_busy) = match &self.role {
+            Role::Looking(Election::Waiting { .. }) => (false, Some(false), false),
+            Role::Looking(Election::Voting(_)) => (self.backs(server, now), self.claimed_quorum(now), false),
+            Role::Learning(learner) => {
+                let follows = learner.leader() == server;
+                (follows, Some(false), follows && learner.connection().is_some())
+            }
+            Role::Leading(leader) => (false, Some(true), leader.keeps_waiting(server)),
+        };
+        Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy }
+    }
+
+    /// What this server says about its backers while it looks for a leader.
+    pub(super) fn claimed_quorum(&self, now: Instant) -> Option<bool> {
+        let can_tell = self.doubts.has_waited || self.state.own_vote().leader == ServerId::NONE;
+        can_tell.then(|| self.state.is_backed_by_quorum(now))
+    }
+
+    fn news_for(&self, server: ServerId, now: Instant) -> Told {
+        Told {
+            state: self.server_state(),
+            is_established: self.is_established(),
+            contact: self.contact_with(server, now),
+        }
+    }
+
+    /// Tells one server the vote, round and state of this one.
+    pub(in crate::zab) fn send_vote(&mut self, to: ServerId, cx: &mut StepContext<'_>) {
+        let contact = self.state.edition.has_contacts().then(|| {
+            let told = self.news_for(to, cx.now.mono);
+            self.doubts.told.insert(to, told);
+            told.contact
+        });
+        cx.fx.push(Effect::Notify { to, notification: self.notification(contact) });
+    }
+
+    /// Asks `to` for its current notification.
+    pub(in crate::zab) fn request_notification(&self, to: ServerId, cx: &mut StepContext<'_>) {
+        let contact = self.state.edition.has_contacts().then(|| self.contact_with(to, cx.now.mono));
+        cx.fx.push(Effect::Notify { to, notification: self.notification(contact).inquiry() });
+    }
+
+    /// Sends what has changed to the servers that wait for it. In an election that goes well, nobody does.
+    pub(in crate::zab) fn send_news(&mut self, cx: &mut StepContext<'_>) {
+        if matches!(self.role, Role::Looking(Election::Waiting { .. })) {
+            return self.withdraw_if_disk_hangs(cx);
+        }
+
+        let (now, has_waited) = (cx.now.mono, self.doubts.has_waited);
+        let is_looking = matches!(self.role, Role::Looking(_));
+        let waits = |info: &PeerInfo| match info.state {
+            ServerState::Looking => has_waited || info.has_quorum().is_some(),
+            ServerState::Leading => has_waited && is_looking,
+            ServerState::Following => has_waited && is_looking && self.state.is_backed_by(info),
+            ServerState::Observing => false,
+        };
+        let waiting = self.state.all_heard(now).filter(|(_, info)| info.contact.is_some() && waits(info));
+        let has_news = |server: &ServerId| self.doubts.told.get(server) != Some(&self.news_for(*server, now));
+        let outdated: Vec<_> = waiting.map(|(server, _)| server).filter(has_news).collect();
+
+        for server in outdated {
+            self.send_vote(server, cx);
+        }
+    }
+
+    /// A server that waits for its disk has no vote to send. But each new connection repeats its last notification, which
+    /// may say that it leads. If the wait is long, a vote for nobody replaces that.
+    fn withdraw_if_disk_hangs(&mut self, cx: &mut StepContext<'_>) {
+        let (now, patience) = (cx.now.mono, self.state.config.min_notification);
+        if self.state.is_all_synced() || self.doubts.stood_down_at.take_if(|at| *at + patience <= now).is_none() {
+            return;
+        }
+
+        self.final_vote = Vote { leader: ServerId::NONE, zxid: self.state.history.last(), epoch: self.state.current };
+        self.broadcast_vote(cx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_contact_is_read_as_it_was_written() {
+        for has_quorum in [None, Some(false), Some(true)] {
+            let contact =
+                Contact { hears: true, backs: has_quorum.is_none(), has_quorum, is_busy: has_quorum.is_some() };
+            assert_eq!(Contact::detach(&contact.attach("version=0")), (Some(contact), "version=0"));
+        }
+        assert_eq!(Contact::detach("version=0"), (None, "version=0"));
+
+        let later = Contact::detach("#zebu.contact more=7 backs=1\n").0;
+        assert_eq!(later, Some(Contact { backs: true, ..Contact::default() }));
+    }
+}

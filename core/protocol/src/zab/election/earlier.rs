@@ -1,0 +1,148 @@
+//! Rules of [earlier editions](crate::edition), which contacts have replaced. Only old runs and recordings use them.
+
+use super::{Ballot, Voting};
+use crate::collections::BTreeSet;
+use crate::disk_integrity::DiskIntegrity;
+use crate::id::ServerId;
+use crate::protocol_event::{ProtocolEvent, VoteCriterion};
+use crate::wire::notification::{ServerState, Vote};
+use crate::zab::{Peer, PeerState, StepContext};
+use core::time::Duration;
+
+/// After this many elections in a row without success, servers waited for different times before the next one.
+const FAILED_ELECTIONS_MAX: u32 = 3;
+
+impl Peer {
+    /// Changes the vote before it is repeated, if that may end a stall. Returns whether it has changed.
+    pub(super) fn reconsider_vote(&mut self, cx: &mut StepContext<'_>) -> bool {
+        self.stop_avoiding_needed_leader(cx) || self.leave_hopeless_candidate(cx)
+    }
+
+    /// A quorum follows a leader whose own notification is missing. Asks it again soon.
+    pub(super) fn ask_missing_leader(&mut self, cx: &StepContext<'_>) {
+        let Some(voting) = self.role.voting() else { return };
+        if self.state.config.skip_finalize_wait {
+            voting.resend_interval = self.state.config.min_notification;
+            voting.resend_at = voting.resend_at.min(cx.now.mono + voting.resend_interval);
+        }
+    }
+
+    /// The longest random pause of a voter before an election.
+    pub(in crate::zab) fn longest_pause_after_failures(&self) -> Duration {
+        let pauses = !self.state.edition.has_contacts() && self.failed_elections >= FAILED_ELECTIONS_MAX;
+        if pauses { 2 * self.state.config.min_notification } else { Duration::ZERO }
+    }
+
+    /// Votes for a server that it could not connect to if the voters that take part are no quorum without that server.
+    /// It has the better vote, so it votes for nobody else. Returns whether the vote has changed.
+    fn stop_avoiding_needed_leader(&mut self, cx: &mut StepContext<'_>) -> bool {
+        let now = cx.now.mono;
+        let me = self.state.config.id;
+        let Some(voting) = self.role.voting() else { return false };
+        if voting.is_new(&self.state) || !self.state.has_vote() {
+            return false;
+        }
+
+        let participants = voting.participants(me);
+        let is_needed = |server: &ServerId| {
+            let others = participants.iter().copied().filter(|id| id != server).collect();
+            participants.contains(server) && !self.state.members.has_quorum(&others)
+        };
+        let avoided = voting.ballots.iter().filter(|(server, ballot)| {
+            ballot.vote.leader == **server
+                && self.unreachable.contains(**server, now)
+                && is_needed(server)
+                && self.state.is_better_vote(&ballot.vote, &voting.proposal)
+        });
+        let Some((leader, vote)) = avoided.map(|(server, ballot)| (*server, ballot.vote)).max_by_key(|(_, vote)| *vote)
+        else {
+            return false;
+        };
+
+        self.unreachable.remove(leader);
+        let over = voting.proposal;
+        voting.adopt(vote);
+        cx.fx.report(|| ProtocolEvent::VoteAdopted {
+            from: leader,
+            vote,
+            over,
+            by: VoteCriterion::between(&vote, &over),
+        });
+        voting.ballots.insert(me, Ballot::looking(vote, self.round));
+        true
+    }
+
+    /// Votes for another candidate that needs only this vote to be elected, if the proposal has had no quorum for
+    /// a while. The others can't reach the proposed server then, or they would have adopted the better vote. The new
+    /// candidate still has to beat the own vote, as always. Returns whether the vote has changed.
+    fn leave_hopeless_candidate(&mut self, cx: &mut StepContext<'_>) -> bool {
+        let now = cx.now.mono;
+        let Some(voting) = self.role.voting() else { return false };
+        if voting.is_new(&self.state) || voting.proposal.leader == voting.own.leader || !self.state.has_vote() {
+            return false;
+        }
+
+        let me = self.state.config.id;
+        let is_electable = |vote: &Vote| {
+            let like = Ballot::looking(*vote, self.round);
+            let mut supporters = Voting::supporters(&voting.ballots, &like);
+            supporters.insert(me);
+            supporters.retain(|voter| !voting.unreachable_voters.contains(voter));
+            let is_allowed = *vote == voting.own || self.state.is_better_vote(vote, &voting.own);
+            is_allowed && !self.unreachable.contains(vote.leader, now) && self.state.members.has_quorum(&supporters)
+        };
+        let votes = voting.ballots.values().filter(|ballot| ballot.state == ServerState::Looking).map(|b| b.vote);
+        let electable = votes.filter(|v| *v != voting.proposal).find(is_electable);
+
+        // Or a quorum keeps worse votes than this server's own. It would have adopted that one, but has only been shown
+        // the proposal.
+        let mut keep_worse = voting.participants(me);
+        keep_worse.retain(|voter| {
+            *voter == me || voting.ballots.get(voter).is_some_and(|b| self.state.is_better_vote(&voting.own, &b.vote))
+        });
+        let own = Some(voting.own).filter(|own| own.leader == me && self.state.members.has_quorum(&keep_worse));
+        let Some(vote) = electable.or(own) else { return false };
+
+        let over = voting.proposal;
+        self.unreachable.add(over.leader, now, self.state.config.sync_time());
+        voting.adopt(vote);
+        cx.fx.report(|| ProtocolEvent::CandidateGivenUp { over, vote });
+        voting.ballots.insert(me, Ballot::looking(vote, self.round));
+        true
+    }
+}
+
+impl Voting {
+    /// Whether this round has only begun, so that votes may still be on their way.
+    pub(super) fn is_new(&self, state: &PeerState) -> bool {
+        let config = &state.config;
+        self.resend_interval <= config.min_notification && config.min_notification < config.max_notification
+    }
+
+    /// Servers that take part in this round, including `me`, without those that are not running any more.
+    fn participants(&self, me: ServerId) -> BTreeSet<ServerId> {
+        let looking = self.ballots.iter().filter(|(_, ballot)| ballot.state == ServerState::Looking).map(|(id, _)| *id);
+        looking.chain([me]).filter(|id| !self.unreachable_voters.contains(id)).collect()
+    }
+}
+
+impl PeerState {
+    /// A server that had lost data, or had other data or members, asked every tick.
+    pub(super) fn earlier_resend_limit(&self) -> Duration {
+        let differs = self.peers.values().any(|info| info.list.is_some() || info.conflict().is_some());
+        if differs || self.integrity.is_lost() { self.config.tick } else { Duration::MAX }
+    }
+
+    /// Whether this server could have elected a leader together with `supporters`. That leader may be waiting for a
+    /// voter that was restarted after its vote.
+    pub(super) fn completes_quorum(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+        let own = self.own_vote();
+        let may_vote = self.has_vote() && self.integrity != DiskIntegrity::Empty && vote.leader != self.config.id;
+        let with_me = supporters.iter().copied().chain([self.config.id]).collect();
+        !self.edition.has_contacts()
+            && self.knows_peers()
+            && may_vote
+            && (vote.epoch, vote.zxid) >= (own.epoch, own.zxid)
+            && self.elects(vote, &with_me)
+    }
+}

@@ -1,0 +1,186 @@
+//! Rule 12: an elected server and its learners watch each other until they are in sync.
+//!
+//! `initLimit` has to be long enough for the largest transfer of data. It is far too long to wait for a server that is
+//! deaf, has vanished or has changed its mind. So each side asks the other for a notification whenever it is silent,
+//! and looks for a leader again as soon as waiting is useless. `split_election.rs` has what an answer shows at once.
+
+use crate::collections::BTreeSet;
+use crate::id::ServerId;
+use crate::protocol_event::StandDown;
+use crate::time::Instant;
+use crate::wire::notification::ServerState;
+use crate::zab::leader::{Leader, Presence};
+use crate::zab::learner::Learner;
+use crate::zab::{Peer, PeerState, Role, RoleOutcome, StepContext};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+/// The times of a role that is not established yet.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct Patience {
+    began: Instant,
+    /// Silence before this time doesn't count: the leader has sent a packet, or this server was too busy to ask.
+    excused_until: Instant,
+    check_at: Instant,
+    interval: Duration,
+}
+
+impl Patience {
+    pub(super) fn new(state: &PeerState, now: Instant) -> Patience {
+        let interval = state.config.min_notification;
+        Patience { began: now, excused_until: now, check_at: now + interval, interval }
+    }
+
+    pub(super) fn next_check(&self) -> Instant {
+        self.check_at
+    }
+
+    /// The leader has sent something on the quorum connection.
+    pub(super) fn on_sign_of_life(&mut self, now: Instant) {
+        self.excused_until = now;
+    }
+
+    /// Until then, a server may take to connect or to say that it hears this one.
+    fn grace_end(&self, state: &PeerState) -> Instant {
+        self.began + (state.config.tick / 2).max(state.config.min_notification * 2)
+    }
+
+    /// Plans the next check. The pauses grow, so that Apache's server can end its final wait.
+    fn plan_next(&mut self, state: &PeerState, now: Instant) {
+        if now.since(self.check_at) > state.config.heartbeat() {
+            self.excused_until = now;
+        }
+
+        self.interval = self.interval.saturating_mul(2).min(state.config.heartbeat());
+        let grace_end = Some(self.grace_end(state)).filter(|end| *end > now);
+        self.check_at = grace_end.map_or(now + self.interval, |end| end.min(now + self.interval));
+    }
+
+    /// For how long `server` has been silent. `packet_at` is the time of its last packet.
+    fn silence(&self, state: &PeerState, server: ServerId, packet_at: Instant, now: Instant) -> Duration {
+        let notified_at = state.peers.get(&server).and_then(|info| info.excused_at).unwrap_or(packet_at);
+        now.since(self.excused_until.max(packet_at).max(notified_at))
+    }
+
+    /// The voters that follow this elected server, or still may.
+    fn possible_followers(&self, state: &PeerState, leader: &Leader, now: Instant) -> BTreeSet<ServerId> {
+        let may_follow = |voter: &ServerId| match leader.presence(*voter) {
+            // It may be too busy to answer.
+            Presence::Loading => true,
+            Presence::Connected { heard } => self.silence(state, *voter, heard, now) < state.config.silence_limit(),
+            Presence::PromisedElsewhere => false,
+            Presence::Absent => match state.heard(*voter, now) {
+                // One that follows and doesn't arrive can't reach the quorum port.
+                Some(info) if state.is_backed_by(info) => {
+                    info.state == ServerState::Looking || now.since(self.began) < state.config.silence_limit()
+                }
+                Some(info) if info.hears_me() && info.is_fresh && info.heard_at > Some(self.began) => false,
+                Some(_) | None => now < self.grace_end(state),
+            },
+        };
+        state.members.voters().into_iter().filter(may_follow).chain([state.config.id]).collect()
+    }
+
+    /// Whether `leader` has said since its election that no quorum backs it.
+    pub(super) fn is_without_quorum(&self, state: &PeerState, leader: ServerId, now: Instant) -> bool {
+        let info = state.heard(leader, now).filter(|info| info.hears_me() && info.heard_at > Some(self.began));
+        info.is_some_and(|info| info.has_quorum() == Some(false))
+    }
+
+    /// Why a learner that has no epoch from its leader yet should stop waiting for one.
+    fn check_connection(&self, state: &PeerState, learner: &Learner, now: Instant) -> RoleOutcome {
+        let info = state.heard(learner.leader(), now);
+        let hears_me = info.is_some_and(|info| info.hears_me());
+        let is_connected = learner.connection().is_some();
+
+        if self.is_without_quorum(state, learner.leader(), now) {
+            return Err(StandDown::NotLeading);
+        }
+        if is_connected && info.is_some_and(|info| info.state == ServerState::Leading) {
+            return Ok(());
+        }
+
+        let limit = self.began + state.config.silence_limit();
+        let end = if is_connected || hears_me { limit } else { self.grace_end(state) };
+        if now < end { Ok(()) } else { Err(StandDown::LeaderUnreachable) }
+    }
+}
+
+impl Peer {
+    /// If it is time: stands down if waiting is useless, or else asks the servers that are silent.
+    pub(super) fn check_patience(&mut self, cx: &mut StepContext<'_>) {
+        let now = cx.now.mono;
+        let Some(patience) = self.patience.as_mut().filter(|patience| patience.check_at <= now) else { return };
+        patience.plan_next(&self.state, now);
+        let patience = *patience;
+
+        match self.check_voters(now).and_then(|()| self.check_leader(patience, now)) {
+            Ok(()) => self.silent_partners(patience, now).into_iter().for_each(|id| self.request_notification(id, cx)),
+            Err(why) => self.stand_down(why, cx),
+        }
+    }
+
+    /// An elected server stands down if too few voters can still follow it.
+    pub(super) fn check_voters(&self, now: Instant) -> RoleOutcome {
+        let (Role::Leading(leader), Some(patience)) = (&self.role, &self.patience) else { return Ok(()) };
+        let followers = patience.possible_followers(&self.state, leader, now);
+        if self.state.members.has_quorum(&followers) {
+            // Slow disks get all of `initLimit`, but not one that the others can do without.
+            let is_late =
+                leader.awaits_own_disk() && now.since(patience.began) >= self.state.config.quick_discovery_time();
+            let others = followers.into_iter().filter(|voter| *voter != self.state.config.id);
+            return if is_late && self.state.members.has_quorum(&others.collect()) {
+                Err(StandDown::DiskHangs)
+            } else {
+                Ok(())
+            };
+        }
+
+        let mut others = self.state.all_heard(now).filter(|(server, _)| !followers.contains(server));
+        let has_rival = others.any(|(_, info)| matches!(info.state, ServerState::Following | ServerState::Leading));
+        Err(if has_rival { StandDown::OtherLeader } else { StandDown::NoQuorumInTime })
+    }
+
+    fn check_leader(&mut self, patience: Patience, now: Instant) -> RoleOutcome {
+        let Role::Learning(learner) = &self.role else { return Ok(()) };
+        // A leader that a reconfiguration has named needs a moment until it knows that.
+        if learner.awaits_answer() || (learner.awaits_epoch() && now >= patience.grace_end(&self.state)) {
+            patience.check_connection(&self.state, learner, now)?;
+        }
+
+        let leader = learner.leader();
+        if patience.silence(&self.state, leader, patience.began, now) < self.state.config.silence_limit() {
+            return Ok(());
+        }
+
+        // A leader that encodes a large state is silent too. If it is elected again, it gets all of `initLimit`.
+        if learner.awaits_history() && self.doubts.silent_leader == Some(leader) {
+            return Ok(());
+        }
+        self.doubts.silent_leader = Some(leader).filter(|_| learner.awaits_history());
+        Err(StandDown::LeaderSilent)
+    }
+
+    fn silent_partners(&self, patience: Patience, now: Instant) -> Vec<ServerId> {
+        let is_silent = |server, packet_at| {
+            patience.silence(&self.state, server, packet_at, now) >= self.state.config.min_notification
+        };
+        match &self.role {
+            Role::Leading(leader) => {
+                let others = self.state.members.voters().into_iter().filter(|voter| *voter != self.state.config.id);
+                let is_awaited = |voter: &ServerId| match leader.presence(*voter) {
+                    Presence::Connected { heard } => is_silent(*voter, heard),
+                    Presence::Absent => is_silent(*voter, patience.began),
+                    Presence::Loading | Presence::PromisedElsewhere => false,
+                };
+                others.filter(is_awaited).collect()
+            }
+            // Between two attempts to connect, the learner asks by itself.
+            Role::Learning(learner) if !learner.is_pausing() && is_silent(learner.leader(), patience.began) => {
+                Vec::from([learner.leader()])
+            }
+            Role::Learning(_) | Role::Looking(_) => Vec::new(),
+        }
+    }
+}

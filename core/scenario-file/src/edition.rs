@@ -1,0 +1,36 @@
+//! Chooses the rules for a scenario file that names no edition.
+//!
+//! Such a file may be new, or may have been written for an earlier release. It runs with the present rules if it can.
+
+use zebu_core::edition::Edition;
+use zebu_core::scenario::{Extras, Player, Progress, Scenario, StepAction};
+
+/// The most moves of a trial run. The lab waits for it when it opens a file.
+const TRIAL_MOVES: u32 = 30_000;
+
+/// Steps that count events only fit the rules with which they were recorded.
+pub(crate) fn counts_events(scenario: &Scenario) -> bool {
+    scenario.steps.iter().any(|step| matches!(step.what, StepAction::Events(1..)))
+}
+
+/// Whether the scenario fails with the present rules, and passes with those of the releases that named no edition.
+pub(crate) fn needs_earlier_rules(scenario: &Scenario, extras: &Extras) -> bool {
+    let passes_in = |edition| passes(Player::with_extras(scenario.clone(), extras.clone().in_edition(edition)));
+    scenario.world.protocol.is_zookeeper()
+        && passes_in(Edition::CURRENT) == Some(false)
+        && passes_in(Edition::unnamed()) == Some(true)
+}
+
+/// `None` if the run is too long to tell. A violation that the file doesn't expect must be shown, so it is `None` too.
+fn passes(mut player: Player) -> Option<bool> {
+    for _ in 0..TRIAL_MOVES {
+        match player.advance() {
+            Ok(Progress::Event(_) | Progress::StepDone(_)) => drop(player.trace()),
+            Ok(Progress::Finished) => return Some(true),
+            Err(_) => {
+                return (player.world().violated().is_none() || player.scenario().breaks_a_rule()).then_some(false);
+            }
+        }
+    }
+    None
+}

@@ -1,0 +1,90 @@
+//! When an ensemble must have a leader, and how soon. This is judged from outside, by links and disks.
+
+use crate::sim::World;
+use crate::sim::spec::WorldSpec;
+use core::time::Duration;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::config::Membership;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::zab::{NoLeader, PeerState, Role};
+
+/// However short the tick, a silent server counts as heard for two seconds. A cut can cost that twice: the server that
+/// stops hearing has told another one that it backs it.
+const SHORTEST_BOUND: Duration = Duration::from_secs(5);
+
+impl WorldSpec {
+    /// The time after the last cut or crash within which a [possible leader](World::possible_leader) must lead:
+    /// `syncLimit` and two ticks, or five seconds if that is more.
+    pub fn election_bound(&self) -> Duration {
+        let tick = Duration::from_millis(self.tick_ms.into());
+        (tick * (self.sync_limit + 2)).max(SHORTEST_BOUND)
+    }
+}
+
+impl World {
+    /// A server that reaches a quorum whose logs are not longer than its own. Servers that have lost data don't count.
+    pub fn possible_leader(&self) -> Option<ServerId> {
+        // Servers with another list may have committed by themselves, so the others have to wait for some of them.
+        let mut peers = self.processes.iter().filter_map(|process| Some(process.server.as_ref()?.peer()));
+        let has_one_list = peers.all(|peer| peer.servers_with_other_lists().next().is_none());
+
+        self.server_ids().find(|id| has_one_list && self.could_lead(*id))
+    }
+
+    /// The leader, if a quorum is in sync with it and can reach it.
+    pub fn committing_leader(&self) -> Option<ServerId> {
+        let id = self.leader()?;
+        let peer = self.running_server(id)?.peer();
+        let Role::Leading(leader) = peer.role() else { return None };
+
+        let reached = self.reached_by(id);
+        let in_sync = leader.synced_learners().chain([id]).filter(|server| reached.contains(server)).collect();
+        peer.members().has_quorum(&in_sync).then_some(id)
+    }
+
+    /// What a running server would write into its log if it had no leader.
+    pub fn why_leaderless(&self, server: ServerId) -> Option<NoLeader> {
+        let process = &self.processes[self.index(server)?];
+        process.server.as_ref()?.peer().why_no_leader(process.clock.local(self.now))
+    }
+
+    /// The members that all servers will have, once those with an older list have restarted.
+    pub(super) fn final_members(&self) -> Membership {
+        if self.spec.reconfig { self.members() } else { Membership { committed: self.spec.ensemble(), proposed: None } }
+    }
+
+    fn could_lead(&self, id: ServerId) -> bool {
+        let Some(own) = self.voting_state(id) else { return false };
+        let could_follow = |server: &ServerId| {
+            self.voting_state(*server).is_some_and(|other| other.members == own.members && log(other) <= log(own))
+        };
+
+        let followers: BTreeSet<_> = self.reached_by(id).into_iter().filter(could_follow).collect();
+        own.members.committed.may_lead(id) && followers.contains(&id) && own.members.has_quorum(&followers)
+    }
+
+    /// The state of a running server whose disk works and has all that it may have acknowledged.
+    fn voting_state(&self, id: ServerId) -> Option<&PeerState> {
+        let process = &self.processes[self.index(id)?];
+        let state = process.server.as_ref()?.peer().state();
+        (self.is_complete(id) && !process.disk.hangs && !process.disk.media.foreign).then_some(state)
+    }
+
+    /// Whether a server's disk has everything that the server may have acknowledged. An empty one does if it was never
+    /// wiped, and there is no transaction. With transactions, nobody can tell it from a wiped one.
+    pub(super) fn is_complete(&self, server: ServerId) -> bool {
+        let Some(disk) = self.index(server).map(|index| &self.processes[index].disk) else { return false };
+        match DiskIntegrity::of_disk(disk.media.current, disk.media.last()) {
+            DiskIntegrity::Intact => !disk.media.lost_data,
+            DiskIntegrity::Empty => {
+                !disk.was_emptied() && self.processes.iter().all(|other| !other.disk.has_had_data())
+            }
+            DiskIntegrity::Damaged { .. } | DiskIntegrity::Lost { .. } => false,
+        }
+    }
+}
+
+fn log(state: &PeerState) -> (Epoch, Zxid) {
+    (state.current, state.history.last())
+}
