@@ -7,7 +7,7 @@ use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::time::Instant;
-use zebu_core::zab::{Peer, Role};
+use zebu_core::zab::{NoLeader, Peer, Role};
 
 /// Elections usually take less than a second.
 const FIRST_WARNING_DELAY: Duration = Duration::from_secs(10);
@@ -33,37 +33,38 @@ impl Leaderless {
             return;
         }
         self.warn_at = Some(now + WARNING_INTERVAL);
-        let state = peer.state();
-        let missing = if state.integrity.is_lost() {
-            without_vote()
-        } else if let Some(difference) = difference(peer) {
-            difference
-        } else {
-            match peer.role() {
-                Role::Looking(election) => {
-                    let voters = election.ballots().into_iter().map(|(voter, _)| voter);
-                    let others: Vec<_> = voters.filter(|voter| *voter != state.config.id).collect();
-                    let too_few = too_few(&others, &state.members.committed);
-                    format!("{too_few}. If servers have lost their data, their logs say what to do")
-                }
-                Role::Leading(_) => {
-                    "this server was elected, but too few voters have connected to its quorum port".to_owned()
-                }
-                Role::Learning(learner) => {
-                    format!("server {} was elected, but has not synchronised this server yet", learner.leader())
-                }
-            }
-        };
-        warn!("no leader for {} seconds: {missing}", now.since(since).as_secs());
+        let why = difference(peer).or_else(|| explain(&peer.why_no_leader(now)?, peer));
+        warn!("no leader for {} seconds: {}", now.since(since).as_secs(), why.unwrap_or_else(|| progress(peer)));
     }
 }
 
-fn without_vote() -> String {
-    format!(
-        "this server's disk is empty or has lost data, but other servers have data. This server has no vote until it \
-         has copied the data from a leader. Start the other servers. If too few of them have data, choose the newest, \
-         {RESTORE_STEPS}"
-    )
+/// How far the election has come, if nothing is known to be wrong.
+fn progress(peer: &Peer) -> String {
+    match peer.role() {
+        Role::Looking(_) => "a quorum of voters answers, but their elections fail. Read the logs of the others".into(),
+        Role::Leading(_) => "this server was elected, but too few voters are in sync with it yet".into(),
+        Role::Learning(learner) => {
+            format!("server {} was elected, but has not synchronised this server yet", learner.leader())
+        }
+    }
+}
+
+/// The cause, and the one step that helps.
+fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
+    match why {
+        NoLeader::TooFewVoters { silent, without_data, longest_log, .. } => {
+            Some(too_few(silent, without_data, *longest_log, &peer.members().committed))
+        }
+        NoLeader::LongerLog(server) => Some(format!(
+            "server {server} has a longer log than this server, so it can't follow it, and it reaches too few voters to \
+             lead. Repair the links between server {server} and the other voters"
+        )),
+        NoLeader::QuorumPort(server) => Some(format!(
+            "server {server} was elected, but this server can't connect to its quorum port, the first port in \
+             server.{server}. Open that port"
+        )),
+        _ => None,
+    }
 }
 
 /// What another server has that keeps this one from electing a leader.
@@ -92,21 +93,32 @@ fn difference(peer: &Peer) -> Option<String> {
     })
 }
 
-fn too_few(others: &[ServerId], ensemble: &Ensemble) -> String {
-    let voters = ensemble.voters().count();
-    let needed = ensemble.quorum_size();
-    let heard = match others {
-        [] => "no other voter is taking".to_owned(),
-        [one] => format!("besides this server, only server {one} is taking"),
-        several => {
-            let names: Vec<_> = several.iter().map(ToString::to_string).collect();
-            format!("besides this server, only servers {} are taking", names.join(", "))
+fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId, ensemble: &Ensemble) -> String {
+    let mut facts = Vec::new();
+    if !silent.is_empty() {
+        facts.push(format!("{} can't be reached", named(silent)));
+    }
+    if !without_data.is_empty() {
+        facts.push(format!("{} can't vote because of lost or missing data", named(without_data)));
+    }
+
+    let step = match (silent, without_data) {
+        ([], _) => {
+            format!("Server {longest_log} has the newest data that is left. To continue with it, {RESTORE_STEPS}")
         }
+        (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
+        _ => format!(
+            "Start {}. If that data is lost too, choose the newest that is left, {RESTORE_STEPS}",
+            named(silent)
+        ),
     };
-    format!(
-        "{heard} part in the election. At least {needed} of {voters} voters must be running, have intact data and be \
-         able to reach each other's ports"
-    )
+    let (needed, voters) = (ensemble.quorum_size(), ensemble.voters().count());
+    format!("a leader needs {needed} of {voters} voters, but {}. {step}", facts.join(", and "))
+}
+
+fn named(servers: &[ServerId]) -> String {
+    let ids: Vec<_> = servers.iter().map(ToString::to_string).collect();
+    format!("{} {}", if ids.len() == 1 { "server" } else { "servers" }, ids.join(", "))
 }
 
 #[cfg(test)]
@@ -115,14 +127,23 @@ mod tests {
     use zebu_core::config::{Member, MemberKind};
 
     #[test]
-    fn the_warning_names_the_voters_that_answer() {
+    fn the_warning_names_the_voters_that_are_missing_and_the_step_that_helps() {
         let member = |id| (ServerId(id), Member::new(MemberKind::Participant, format!("s{id}:2888:3888")));
-        let five = Ensemble::new((1..=5).map(member).collect());
-        let end = "part in the election. At least 3 of 5 voters must be running, have intact data and be able to \
-                   reach each other's ports";
-        assert_eq!(too_few(&[], &five), format!("no other voter is taking {end}"));
-        assert_eq!(too_few(&[ServerId(4)], &five), format!("besides this server, only server 4 is taking {end}"));
-        let two = [ServerId(2), ServerId(4)];
-        assert_eq!(too_few(&two, &five), format!("besides this server, only servers 2, 4 are taking {end}"));
+        let three = Ensemble::new((1..=3).map(member).collect());
+        let [one, two, last] = [1, 2, 3].map(ServerId);
+
+        assert_eq!(
+            too_few(&[two, last], &[], one, &three),
+            "a leader needs 2 of 3 voters, but servers 2, 3 can't be reached. Start servers 2, 3, or repair the \
+             connection to the election port there"
+        );
+        assert!(
+            too_few(&[last], &[two], one, &three)
+                .contains("server 2 can't vote because of lost or missing data. Start server 3.")
+        );
+
+        let all_run = too_few(&[], &[two, last], one, &three);
+        assert!(all_run.contains("Server 1 has the newest data that is left. To continue with it, stop all servers"));
+        assert!(!all_run.contains("Start"));
     }
 }
