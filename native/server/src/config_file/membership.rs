@@ -86,7 +86,6 @@ impl MembershipFiles {
     }
 
     /// Writes the members durably. After a crash, the files have either the old members with the proposal or the new ones.
-    /// A server can continue if this fails, since it also finds newer members in its log when it starts.
     ///
     /// # Errors
     /// A file can't be written.
@@ -115,6 +114,11 @@ impl MembershipFiles {
             files::sync_dir(next.parent().unwrap_or(Path::new(".")))?;
         }
         Ok(())
+    }
+
+    /// Whether `zoo.cfg` can be replaced. It is, by the same content.
+    pub(crate) fn are_writable(&self) -> bool {
+        fs::read(&self.zoo_cfg).is_ok_and(|content| files::write_whole(&self.zoo_cfg, &content).is_ok())
     }
 
     /// Puts the name of the dynamic file into `zoo.cfg` and removes what is now in that file. Keeps everything else. Returns

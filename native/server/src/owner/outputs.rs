@@ -46,7 +46,7 @@ pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send + Sync;
 
 impl Outputs {
     /// Passes new members to all parts that need them, also if they are only proposed.
-    fn members_changed(&self, members: &Membership) {
+    pub(crate) fn members_changed(&self, members: &Membership) {
         let servers = self.update_transports(members);
         *self.context.members.lock() = members.clone();
         (self.on_members)(&servers);

@@ -7,7 +7,7 @@ mod tasks;
 pub use error::ServeError;
 
 use crate::audit::{EphemeralAudit, ServerAudit};
-use crate::config_file::{Finding, MembershipFiles, ZooCfg, warnings};
+use crate::config_file::{Finding, ZooCfg, warnings};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
@@ -21,15 +21,18 @@ use crate::ports::observer_port;
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::dir::Dirs;
 use crate::store::lineage::{self, LineageWriter};
+use crate::store::members::MemberStore;
 use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
 use crate::stream::Readers;
 use crate::support::entropy;
+use crate::support::files::FileError;
 use crate::tls::PortTls;
 use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
@@ -39,6 +42,7 @@ use zebu_core::effect::{Effects, HaltReason};
 use zebu_core::input::Input;
 use zebu_core::lineage::Lineage;
 use zebu_core::server::{Recovered, Server};
+use zebu_core::zab::Peer;
 
 /// A server that has read its data and opened its ports, but serves nobody yet.
 pub struct Prepared {
@@ -63,6 +67,7 @@ impl Prepared {
         let metrics = Arc::new(Metrics::new());
         let (dirs, recovered) = read_data(&cfg, &metrics)?;
         let lineage = lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?;
+        let members = open_members(&mut cfg, &dirs, &recovered, &lineage).map_err(RecoveryError::File)?;
         let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
 
         let clients = runtime_of("zebu-clients", cfg.client_threads)?;
@@ -88,14 +93,14 @@ impl Prepared {
         peers.block_on(observer_port::start(&context))?;
         audit.iter_mut().for_each(ServerAudit::started);
 
-        let storage = start_storage(&context, &dirs)?;
+        let storage = start_storage(&context, &dirs, members)?;
         let port = Arc::new(ClientPort::new(context.clone(), descriptors));
         let on_members =
             Box::new(listeners.accept_clients(&context.cfg, port, context.tls.client.clone(), clients.handle()));
         let ephemerals = context.audit.clone().map(EphemeralAudit::new);
         let outputs = Outputs { context, audit: ephemerals, storage, quorum, election, on_members };
 
-        let owner = OwnerStart { runtime, outputs, recovered, lineage, cut_links: None };
+        let owner = OwnerStart { runtime, outputs, recovered, lineage, dir: dirs.snapshots.clone(), cut_links: None };
         Ok(Prepared { owner, clients, peers, admin_scheme, metrics_ports: listeners.metrics, dirs, _audit: audit })
     }
 
@@ -162,21 +167,50 @@ struct OwnerStart {
     outputs: Outputs,
     recovered: Recovered,
     lineage: Lineage,
+    /// The folder of the snapshots.
+    dir: PathBuf,
     cut_links: Option<CutLinks>,
 }
 
 impl OwnerStart {
     fn run(self, readers: Readers, lineage_writer: LineageWriter) -> Option<HaltReason> {
-        let OwnerStart { runtime, outputs, recovered, lineage, cut_links } = self;
+        let OwnerStart { runtime, outputs, recovered, lineage, dir, cut_links } = self;
         let context = &outputs.context;
         let (config, tree, now) = (context.cfg.core(), context.tree.clone(), context.clock.now());
 
         let mut fx = Effects::new();
-        let server = Server::start_with_lineage(config, entropy::seed(), recovered, Some(lineage), tree, now, &mut fx);
+        let server =
+            Server::start_with_lineage(config, entropy::seed(), recovered, Some(lineage.clone()), tree, now, &mut fx);
+        store_disk_id(server.peer(), &lineage, &dir);
+        if context.cfg.reconfig.is_enabled() {
+            warn_of_overruled_members(server.peer(), &context.cfg);
+            // The addresses in the configuration files may be out of date.
+            outputs.members_changed(server.peer().members());
+        }
+
         let halted = owner::run(runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
 
         outputs.storage.stop();
         halted
+    }
+}
+
+/// With another id after a crash, the disk would look wiped to the servers that have heard the first one.
+fn store_disk_id(peer: &Peer, stored: &Lineage, dir: &Path) {
+    let new = peer.lineage().filter(|present| !present.is_of_same_disk(stored));
+    if let Some(Err(error)) = new.map(|new| lineage::write(dir, &new)) {
+        warn!("{error} ({}); trying again after the next transactions", error.advice());
+    }
+}
+
+fn warn_of_overruled_members(peer: &Peer, cfg: &ZooCfg) {
+    if let Some(in_data) = peer.overruled_members() {
+        warn!(
+            "{}: the data has other members than the configuration; using those of the configuration. If that is a \
+             mistake, stop this server and list these: {}",
+            cfg.file.display(),
+            in_data.lines().trim_end().replace('\n', ", ")
+        );
     }
 }
 
@@ -211,7 +245,28 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     Ok((dirs, recovered))
 }
 
-fn start_storage(context: &ServerContext, dirs: &Dirs) -> io::Result<Storage> {
+/// Brings the members in `cfg` up to date, if its files have missed a reconfiguration.
+fn open_members(
+    cfg: &mut ZooCfg,
+    dirs: &Dirs,
+    recovered: &Recovered,
+    lineage: &Lineage,
+) -> Result<Option<MemberStore>, FileError> {
+    if !cfg.reconfig.is_enabled() {
+        return Ok(None);
+    }
+
+    let store = MemberStore::new(cfg, &dirs.snapshots);
+    if !lineage.has_disk_id() {
+        store.upgrade(cfg, recovered)?;
+    }
+    if let Some(missed) = store.missed()? {
+        (cfg.ensemble, cfg.proposed) = (missed.committed, missed.proposed);
+    }
+    Ok(Some(store))
+}
+
+fn start_storage(context: &ServerContext, dirs: &Dirs, membership: Option<MemberStore>) -> io::Result<Storage> {
     let cfg = &context.cfg;
     let settings = Settings {
         snapshot_dir: dirs.snapshots.clone(),
@@ -223,7 +278,7 @@ fn start_storage(context: &ServerContext, dirs: &Dirs) -> io::Result<Storage> {
         fsync_warning: cfg.storage.fsync_warning,
         metrics: context.metrics.clone(),
         backlog: context.disk.clone(),
-        membership: cfg.reconfig.is_enabled().then(|| MembershipFiles::new(&cfg.file, cfg.id)),
+        membership,
     };
 
     let owner = context.owner.clone();

@@ -1,6 +1,7 @@
 //! The file `zebu.lineage`: a line with the [`Lineage`] of the data, and a line with its checksum.
 //!
 //! An old or missing lineage only proves less. So the file is written in the background, and no write of a client waits.
+//! Only the id of a new disk is written before any other server hears of it.
 
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
@@ -36,12 +37,16 @@ pub fn read(dir: &Path) -> Result<Lineage, FileError> {
     }))
 }
 
-fn write(dir: &Path, lineage: &Lineage) -> Result<(), FileError> {
+/// Writes the file durably.
+///
+/// # Errors
+/// It can't be written.
+pub fn write(dir: &Path, lineage: &Lineage) -> Result<(), FileError> {
     files::write_whole(&dir.join(NAME), files::with_checksum(&lineage.to_string()).as_bytes())
 }
 
 /// Decides when the file is written.
-pub struct LineageWriter {
+pub(crate) struct LineageWriter {
     newest: watch::Sender<Lineage>,
     /// The version and the last committed transaction of `newest`.
     sent: (u64, Zxid),

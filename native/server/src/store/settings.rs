@@ -1,8 +1,8 @@
 //! What the storage thread and the snapshot thread are started with.
 
 use super::backlog::DiskBacklog;
-use crate::config_file::MembershipFiles;
 use crate::metrics::Metrics;
+use crate::store::members::MemberStore;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,8 +28,8 @@ pub struct Settings {
     pub fsync_warning: Duration,
     /// The server's metrics.
     pub metrics: Arc<Metrics>,
-    /// The files with the list of members, if reconfiguration is enabled.
-    pub membership: Option<MembershipFiles>,
+    /// Stores the list of members, if reconfiguration is enabled.
+    pub membership: Option<MemberStore>,
     /// Counts the records that are not synced yet.
     pub backlog: Arc<DiskBacklog>,
 }

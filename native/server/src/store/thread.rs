@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use tracing::{error, info};
+use tracing::info;
 use zebu_core::effect::Record;
 use zebu_core::id::{Epoch, Lsn, Zxid};
 use zebu_core::input::Input;
@@ -228,17 +228,7 @@ impl Executor {
                 damage_marker::unmark(&self.settings.snapshot_dir, &self.settings.log_dir)
             }
             Record::Membership(members) => {
-                // The list of members is also in the data. These files are only needed for a start without data, so the
-                // server continues if they can't be written.
-                if let Some(Err(failure)) = self.settings.membership.as_ref().map(|files| files.write(&members)) {
-                    error!(
-                        "{failure}. The new list of members is saved in the data directory, but not in the \
-                         configuration files: if the server started with an empty data directory, it would use the old \
-                         list. Make the configuration directory writable; the next reconfiguration writes the files \
-                         again"
-                    );
-                }
-                Ok(())
+                self.settings.membership.as_mut().map_or(Ok(()), |store| store.write(&members))
             }
             Record::Install { zxid, body } => {
                 info!("replacing all data with the leader's state at {zxid}");

@@ -8,12 +8,14 @@ use std::process::ExitCode;
 use std::time::Duration;
 use zebu_core::disk::names;
 use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::lineage::Lineage;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 use zebu_server::store::backup::Backup;
 use zebu_server::store::dir::{DirError, Dirs};
 use zebu_server::store::dir_marker;
 use zebu_server::store::epochs;
 use zebu_server::store::inspect::{LogFacts, kind_of_snapshot};
+use zebu_server::store::lineage;
 use zebu_server::store::past_state::Until;
 use zebu_server::store::snapshots::{self, Unusable};
 use zebu_server::support::entropy;
@@ -88,6 +90,8 @@ fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
     epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
     epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
+    // Members that were left out of the restore must not take the data for an old copy of theirs.
+    lineage::write(&dirs.snapshots, &Lineage::of_restore(cfg.id, zxid, backup.accepted_epoch(), entropy::seed()))?;
     snapshots::write(&dirs.snapshots, &tree, cfg.storage.compression)?;
     Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
 }

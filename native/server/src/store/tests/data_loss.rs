@@ -112,10 +112,11 @@ fn a_server_continues_if_it_cant_write_the_list_of_members() {
     let (disk, ..) = three();
     let (deliver, said) = channel();
     let nowhere = crate::config_file::MembershipFiles::new(Path::new("/proc/zoo.cfg"), ServerId(1));
-    let settings = Settings { membership: Some(nowhere), ..disk.settings() };
+    let committed = zebu_core::config::Ensemble::parse("server.1=s1:1:2").expect("a configuration");
+    let store = crate::store::members::MemberStore::with(nowhere, committed.clone(), &disk.settings().snapshot_dir);
+    let settings = Settings { membership: Some(store), ..disk.settings() };
     let deliver = Arc::new(move |input| deliver.send(input).expect("the test listens"));
     let storage = Storage::start(settings, deliver).expect("a thread");
-    let committed = zebu_core::config::Ensemble::parse("server.1=s1:1:2").expect("a configuration");
     let members = Box::new(zebu_core::config::Membership { committed, proposed: None });
     storage.store(vec![(Lsn(1), Record::Membership(members)), (Lsn(2), records([4]).remove(0))]);
     storage.stop();
