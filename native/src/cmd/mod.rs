@@ -7,6 +7,8 @@ pub mod cli;
 pub mod demo;
 pub mod disk;
 #[cfg(feature = "tools")]
+mod exhaustive;
+#[cfg(feature = "tools")]
 pub mod explore;
 pub mod init;
 pub mod lab;

@@ -54,10 +54,19 @@ fn print_run(finding: &Finding, tried: u32) {
 }
 
 fn share(finding: &Finding, file: Option<&Path>) -> Result<(), Box<dyn Error>> {
-    let (scenario, extras) = (finding.scenario(), finding.extras());
-    say!("to view the reduced run, start `zebu lab` and open:\n  {}", link_to(scenario.clone(), &extras)?);
+    share_scenario(&finding.scenario(), &finding.extras(), "the reduced run", file)
+}
 
-    let text = file_text(to_json(&scenario, &extras)?);
+/// Prints a link to a scenario and saves it. `what` is its name in the output.
+pub fn share_scenario(
+    scenario: &Scenario,
+    extras: &Extras,
+    what: &str,
+    file: Option<&Path>,
+) -> Result<(), Box<dyn Error>> {
+    say!("to view {what}, start `zebu lab` and open:\n  {}", link_to(scenario.clone(), extras)?);
+
+    let text = file_text(to_json(scenario, extras)?);
     let path = match file {
         Some(path) => {
             std::fs::write(path, text).map_err(FileError::new("can't write", path))?;
@@ -96,7 +105,6 @@ fn link_to(mut scenario: Scenario, extras: &Extras) -> serde_json::Result<String
 
     let file = to_json(&scenario, extras)?;
     let digest = format!("{:017x}", extras.world(scenario.world).view().digest());
-    let run =
-        json!({ "v": 1, "s": scenario.name, "w": file["world"], "f": file, "l": [{ "e": 0 }], "m": 0, "d": digest });
+    let run = json!({ "v": 1, "s": scenario.name, "w": file["world"], "f": file, "l": [{ "e": 0 }], "m": 0, "d": digest, "edition": extras.edition.number() });
     Ok(format!("{}{}", link::LAB, fragment(&run.to_string())))
 }

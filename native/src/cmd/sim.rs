@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::cmd::reduced_run;
+use crate::cmd::{exhaustive, reduced_run};
 use crate::lab::link;
 use crate::output::{say, say_error};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
@@ -64,6 +64,9 @@ pub struct Args {
     /// or ZOOKEEPER-4882.
     #[arg(long, value_name = "BUG", value_parser = published_bug, conflicts_with_all = SWEEP_OPTIONS)]
     bug: Option<PublishedBug>,
+    /// Instead of random faults, try every order of events of three servers, within bounds.
+    #[arg(long, value_name = "SIZE", conflicts_with_all = RANDOM_OPTIONS)]
+    exhaustive: Option<exhaustive::Size>,
     /// Write the reduced run of a failure to this scenario file [default: a new file in the temporary directory]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["no_reduce", "trace", "log_digests"])]
     save: Option<PathBuf>,
@@ -85,6 +88,22 @@ const SWEEP_OPTIONS: [&str; 12] = [
     "operator",
     "log_digests",
     "trace",
+    "no_reduce",
+];
+
+/// The options that have no meaning without random faults.
+const RANDOM_OPTIONS: [&str; 12] = [
+    "seeds",
+    "from",
+    "seed",
+    "servers",
+    "model",
+    "local_sessions",
+    "reconfig",
+    "failures",
+    "operator",
+    "log_digests",
+    "bug",
     "no_reduce",
 ];
 
@@ -168,6 +187,9 @@ pub fn run(args: Args) -> ExitCode {
     if args.broken == Some(Broken::OldQuorumOnly) && !args.reconfig {
         say_error!("error: --break old-quorum-only needs --reconfig, since only a reconfiguration has an old quorum");
         return ExitCode::from(2);
+    }
+    if let Some(size) = args.exhaustive {
+        return exhaustive::run(size, options.broken, args.save.as_deref());
     }
     if args.log_digests {
         return log_digests(&sweep, &args);

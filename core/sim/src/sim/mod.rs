@@ -24,6 +24,8 @@ mod effects;
 mod election_port;
 mod events;
 mod execute;
+#[cfg(feature = "checkpoint")]
+pub mod exhaustive;
 pub mod fault;
 mod inspect;
 #[doc(hidden)]

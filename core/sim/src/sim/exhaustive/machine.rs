@@ -1,0 +1,349 @@
+//! One server with its disk and its clock. Its states are numbered, and each step between them is computed only once.
+//!
+//! Three servers have millions of states together, but each of them has few. So the search mostly looks steps up.
+
+use super::invariants::{self, Facts, Violation};
+use crate::sim::disk::Media;
+use crate::sim::spec::WorldSpec;
+use alloc::collections::VecDeque;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use serde::Serialize;
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::Config;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::effect::{Effect, Effects, Record};
+use zebu_protocol::id::{ClientConnId, ConnId, Lsn, ServerId, SessionId, Zxid};
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::{Recovered, Server, Unshared};
+use zebu_protocol::state_hash::StateHash;
+use zebu_protocol::time::{Instant, Now};
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::client::ConnectRequest;
+
+/// The number of a machine's state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct MachineId(pub u32);
+
+/// The number of an input. The lowest bit marks an inquiry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct InputId(u32);
+
+impl InputId {
+    pub fn is_inquiry(self) -> bool {
+        self.0 % 2 == 1
+    }
+
+    fn index(self) -> usize {
+        self.0 as usize / 2
+    }
+}
+
+/// What happens to a machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Event {
+    Input(InputId),
+    /// The sync that its disk has begun ends.
+    Sync,
+    /// Its clock goes to its next deadline.
+    Timer,
+    /// It loses its memory and all that is not synced, and starts again.
+    Restart,
+}
+
+/// What a machine asks of the network.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Output {
+    Notify {
+        to: ServerId,
+        input: InputId,
+    },
+    /// A packet, or the end of the connection.
+    Send {
+        to: ServerId,
+        input: InputId,
+    },
+    Dial {
+        to: ServerId,
+        conn: ConnId,
+    },
+}
+
+/// The result of an event.
+pub(super) struct Transition {
+    pub next: MachineId,
+    pub outputs: Vec<Output>,
+    pub violation: Option<Violation>,
+}
+
+#[derive(Clone)]
+pub(super) struct Machine {
+    pub server: Server<Unshared>,
+    pub media: Media,
+    /// Its open quorum connections.
+    pub open: BTreeSet<ConnId>,
+    now: Instant,
+    unsynced: VecDeque<(Lsn, Record)>,
+    /// The number of records that the running sync covers.
+    syncing: usize,
+    dials: u64,
+    /// The version of the lineage on its disk.
+    stored_lineage: u64,
+}
+
+/// All states that any machine has had, and the steps between them.
+pub(super) struct Machines {
+    spec: WorldSpec,
+    states: Vec<Known>,
+    numbers: BTreeMap<u64, MachineId>,
+    inputs: Vec<Input>,
+    input_numbers: BTreeMap<u64, InputId>,
+}
+
+struct Known {
+    machine: Machine,
+    facts: Facts,
+    transitions: BTreeMap<Event, Rc<Transition>>,
+}
+
+/// A connection has the same number at both ends, which tells what these are.
+fn connection(from: ServerId, to: ServerId, count: u64) -> ConnId {
+    ConnId(count * 100 + from.0.unsigned_abs() * 10 + to.0.unsigned_abs())
+}
+
+/// The server at the other end than `server`.
+pub(super) fn other_end(conn: ConnId, server: ServerId) -> ServerId {
+    let (from, to) = ((conn.0 / 10 % 10).cast_signed(), (conn.0 % 10).cast_signed());
+    ServerId(if from == server.0 { to } else { from })
+}
+
+fn hash(value: &impl Serialize) -> u64 {
+    let mut hash = StateHash::new();
+    hash.value(value);
+    hash.finish()
+}
+
+impl Machine {
+    fn start(config: Config, media: Media, now: Instant, fx: &mut Effects) -> Machine {
+        let read =
+            |(zxid, body): &(Zxid, Bytes)| Tree::read_body(body.clone(), *zxid).expect("a leader has written it");
+        let recovered = Recovered {
+            accepted: media.accepted,
+            current: media.current,
+            tree: media.snapshot.as_ref().map_or_else(Tree::new, read),
+            snapshot: media.base(),
+            entries: media.entries.iter().cloned().collect(),
+            integrity: DiskIntegrity::of_disk(media.current, media.last()),
+            ..Recovered::empty()
+        };
+
+        let (seed, lineage, time) =
+            (config.id.0.unsigned_abs(), Some(media.lineage.clone()), Now { mono: now, wall_ms: 0 });
+        let server = Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), time, fx);
+        let mut machine = Machine {
+            server,
+            media,
+            open: BTreeSet::new(),
+            now,
+            unsynced: VecDeque::new(),
+            syncing: 0,
+            dials: 0,
+            stored_lineage: 0,
+        };
+        machine.store_lineage();
+        machine
+    }
+
+    pub fn id(&self) -> ServerId {
+        self.server.peer().state().config.id
+    }
+
+    pub fn is_syncing(&self) -> bool {
+        self.syncing > 0
+    }
+
+    /// Whether its next deadline has passed. `None` if it has none.
+    pub fn is_timer_due(&self) -> Option<bool> {
+        self.server.next_deadline().map(|(at, _)| at <= self.now)
+    }
+
+    fn step(&mut self, input: Input, fx: &mut Effects) {
+        match &input {
+            Input::Accepted { conn } | Input::Connected { conn, .. } => drop(self.open.insert(*conn)),
+            Input::Closed { conn } => drop(self.open.remove(conn)),
+            _ => {}
+        }
+        self.server.step(Now { mono: self.now, wall_ms: 0 }, input, fx);
+    }
+
+    fn finish_sync(&mut self, fx: &mut Effects) {
+        let mut upto = Lsn(0);
+        for (lsn, record) in self.unsynced.drain(..core::mem::take(&mut self.syncing)) {
+            self.media.write(record);
+            upto = lsn;
+        }
+
+        self.store_lineage();
+        self.step(Input::Synced { upto }, fx);
+    }
+
+    fn fire_timer(&mut self, fx: &mut Effects) {
+        self.now = self.server.next_deadline().map_or(self.now, |(at, _)| at.max(self.now));
+        self.store_lineage();
+        self.step(Input::Tick, fx);
+    }
+
+    fn store_lineage(&mut self) {
+        let peer = self.server.peer();
+        if core::mem::replace(&mut self.stored_lineage, peer.lineage_version()) != peer.lineage_version() {
+            self.media.lineage = peer.lineage().unwrap_or_default();
+        }
+    }
+
+    fn hash(&self) -> u64 {
+        let Machine { server, media, open, now, unsynced, syncing, dials, stored_lineage } = self;
+        hash(&(
+            server.peer(),
+            server.service(),
+            media,
+            &media.lineage,
+            open,
+            now,
+            unsynced,
+            syncing,
+            dials,
+            stored_lineage,
+        ))
+    }
+}
+
+impl Machines {
+    pub fn new(spec: WorldSpec) -> Machines {
+        let (states, inputs) = (Vec::new(), Vec::new());
+        Machines { spec, states, numbers: BTreeMap::new(), inputs, input_numbers: BTreeMap::new() }
+    }
+
+    pub fn machine(&self, id: MachineId) -> &Machine {
+        &self.states[id.0 as usize].machine
+    }
+
+    pub fn facts(&self, id: MachineId) -> &Facts {
+        &self.states[id.0 as usize].facts
+    }
+
+    /// The quorum connection on which an input arrives.
+    pub fn connection_of(&self, input: InputId) -> Option<ConnId> {
+        match &self.inputs[input.index()] {
+            Input::Packet { conn, .. } | Input::Closed { conn } => Some(*conn),
+            _ => None,
+        }
+    }
+
+    pub fn number_input(&mut self, input: Input) -> InputId {
+        let is_inquiry = matches!(&input, Input::Notification { notification, .. } if notification.is_inquiry());
+        let next = InputId(self.inputs.len() as u32 * 2 + u32::from(is_inquiry));
+        let id = *self.input_numbers.entry(hash(&input)).or_insert(next);
+        if id == next {
+            self.inputs.push(input);
+        }
+        id
+    }
+
+    /// The one write: a client opens a session.
+    pub fn write(&mut self) -> InputId {
+        let (session, passwd) = (SessionId(0), Bytes::from_static(&[0; 16]));
+        let timeout_ms = self.spec.session_ms;
+        let connect = ConnectRequest {
+            protocol: 0,
+            last_zxid_seen: Zxid::ZERO,
+            timeout_ms,
+            session,
+            passwd,
+            read_only: Some(false),
+        };
+        self.number_input(Input::Submit { conn: ClientConnId(1), request: Submission::Connect(connect) })
+    }
+
+    /// The first start of a server.
+    pub fn start(&mut self, server: ServerId) -> Transition {
+        let mut fx = Effects::quiet();
+        let machine = Machine::start(self.config(server), Media::default(), Instant::ZERO, &mut fx);
+        self.carry_out(machine, fx)
+    }
+
+    pub fn step(&mut self, from: MachineId, event: Event) -> Rc<Transition> {
+        if let Some(known) = self.states[from.0 as usize].transitions.get(&event) {
+            return known.clone();
+        }
+
+        let (mut machine, mut fx) = (self.machine(from).clone(), Effects::quiet());
+        match event {
+            Event::Input(input) => machine.step(self.inputs[input.index()].clone(), &mut fx),
+            Event::Sync => machine.finish_sync(&mut fx),
+            Event::Timer => machine.fire_timer(&mut fx),
+            Event::Restart => {
+                let started = Machine::start(self.config(machine.id()), machine.media, machine.now, &mut fx);
+                machine = Machine { dials: machine.dials, ..started };
+            }
+        }
+
+        let mut transition = self.carry_out(machine, fx);
+        let (before, after) = (self.machine(from), self.machine(transition.next));
+        transition.violation = transition.violation.or_else(|| invariants::check_epochs(before, after).err());
+
+        let transition = Rc::new(transition);
+        self.states[from.0 as usize].transitions.insert(event, transition.clone());
+        transition
+    }
+
+    fn config(&self, server: ServerId) -> Config {
+        Config { skip_finalize_wait: true, ..self.spec.config(server) }
+    }
+
+    fn carry_out(&mut self, mut machine: Machine, mut fx: Effects) -> Transition {
+        let (me, mut outputs, mut violation) = (machine.id(), Vec::new(), None);
+        for effect in fx.drain() {
+            violation = violation.or_else(|| invariants::check_effect(&machine, &effect).err());
+            match effect {
+                Effect::Notify { to, notification } => {
+                    let input = self.number_input(Input::Notification { from: me, notification });
+                    outputs.push(Output::Notify { to, input });
+                }
+                Effect::Dial { to } => {
+                    machine.dials += 1;
+                    outputs.push(Output::Dial { to, conn: connection(me, to, machine.dials) });
+                }
+                Effect::Send { conn, msg } if machine.open.contains(&conn) => {
+                    outputs.push(Output::Send {
+                        to: other_end(conn, me),
+                        input: self.number_input(Input::Packet { conn, msg }),
+                    });
+                }
+                Effect::Drop { conn, .. } if machine.open.remove(&conn) => {
+                    outputs.push(Output::Send {
+                        to: other_end(conn, me),
+                        input: self.number_input(Input::Closed { conn }),
+                    });
+                }
+                Effect::Store { lsn, record } => machine.unsynced.push_back((lsn, record)),
+                // One write needs no snapshot, and no history from the disk.
+                _ => {}
+            }
+        }
+
+        if !machine.is_syncing() {
+            machine.syncing = machine.unsynced.len();
+        }
+        Transition { next: self.number(machine), outputs, violation }
+    }
+
+    fn number(&mut self, machine: Machine) -> MachineId {
+        let next = MachineId(self.states.len() as u32);
+        let id = *self.numbers.entry(machine.hash()).or_insert(next);
+        if id == next {
+            self.states.push(Known { facts: Facts::of(&machine), machine, transitions: BTreeMap::new() });
+        }
+        id
+    }
+}

@@ -1,0 +1,205 @@
+//! Tries every order of events of three servers, within bounds, and checks the safety invariants in each state.
+//!
+//! The servers are the real core. The search chooses which message arrives next, which disk ends its sync and which timer
+//! expires. At any point a client may write once, and one server may crash or one link be cut.
+//!
+//! ```
+//! use zebu_sim::sim::exhaustive::{Bounds, search};
+//! use zebu_protocol::config::BrokenRule;
+//!
+//! let report = search(Bounds::SMALL[0], Some(BrokenRule::CommitWithoutQuorum), &mut |_| {});
+//! assert!(report.counterexample.is_some());
+//! ```
+//!
+//! Stateright would need threads and a core that implements `Hash`. And most of the speed comes from something that it
+//! doesn't do: each server executes an input only once for each of its own states (`machine.rs`).
+
+mod invariants;
+mod machine;
+mod replay;
+mod state;
+#[cfg(test)]
+mod tests;
+
+use crate::scenario::Scenario;
+use crate::sim::command::Port;
+use crate::sim::rule::Rule;
+use crate::sim::spec::{Span, WorldSpec};
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+use hashbrown::HashTable;
+use invariants::Violation;
+use machine::Machines;
+pub use state::Move;
+use state::State;
+use zebu_protocol::config::BrokenRule;
+
+/// The state in which a search begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Start {
+    /// Server 3 leads, and both followers are in sync.
+    Running,
+    /// Server 2 leads the next epoch with server 1. Server 3 has not heard of that yet, and still leads.
+    Deposed,
+    /// Three empty servers have just sent their first votes.
+    New,
+}
+
+/// How far a search goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Bounds {
+    /// Where it begins.
+    pub start: Start,
+    /// The most timers that expire before their time, in one run.
+    pub timeouts: u8,
+    /// The last election round. A run ends when a server begins a later one. A running ensemble is in round 1.
+    pub round: u8,
+    /// The most events in one run. `None` if the other bounds are enough.
+    pub events: Option<u8>,
+}
+
+impl Bounds {
+    /// Searches that take less than a minute together.
+    pub const SMALL: &[Bounds] = &[
+        Bounds { start: Start::Running, timeouts: 0, round: 1, events: None },
+        Bounds { start: Start::Running, timeouts: 1, round: 2, events: Some(11) },
+        Bounds { start: Start::Deposed, timeouts: 1, round: 3, events: Some(11) },
+        Bounds { start: Start::Deposed, timeouts: 0, round: 3, events: None },
+        Bounds { start: Start::New, timeouts: 1, round: 2, events: Some(8) },
+    ];
+
+    /// Searches that take some minutes together, and several gigabytes.
+    pub const LARGE: &[Bounds] = &[
+        Bounds { start: Start::Running, timeouts: 0, round: 2, events: None },
+        Bounds { start: Start::Running, timeouts: 1, round: 2, events: Some(15) },
+        Bounds { start: Start::Deposed, timeouts: 1, round: 3, events: Some(19) },
+        Bounds { start: Start::New, timeouts: 1, round: 2, events: Some(11) },
+    ];
+}
+
+impl fmt::Display for Bounds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let start = match self.start {
+            Start::Running => "running",
+            Start::Deposed => "deposed leader",
+            Start::New => "first start",
+        };
+        write!(f, "{start}, timeouts {}, up to round {}", self.timeouts, self.round)?;
+        self.events.map_or(Ok(()), |events| write!(f, ", {events} events"))
+    }
+}
+
+/// The result of a search.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Report {
+    /// The number of different states.
+    pub states: u64,
+    /// The number of events in the longest run that was needed to reach one of them.
+    pub depth: usize,
+    /// The latest epoch in which a leader was established.
+    pub last_epoch: i64,
+    /// A shortest run that violates an invariant. The search ends there.
+    pub counterexample: Option<Counterexample>,
+}
+
+/// A run that violates an invariant.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Counterexample {
+    /// The invariant.
+    pub rule: Rule,
+    /// What is wrong.
+    pub why: String,
+    /// The events of the run.
+    pub moves: Vec<Move>,
+    /// The same run for the lab. `None` if the simulator's own checks don't confirm the violation.
+    pub scenario: Option<Scenario>,
+}
+
+/// The options of the servers, and of the world that repeats a run. No time passes in it.
+fn spec(broken: Option<BrokenRule>) -> WorldSpec {
+    let instant = Span::millis(0, 0);
+    let spec = WorldSpec { servers: 3, broken, session_ms: 40_000, ..WorldSpec::default() };
+    WorldSpec { latency: instant, client_latency: instant, disk_sync: instant, ..spec }
+}
+
+/// Searches breadth first. `progress` gets the number of states now and then.
+pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnMut(u64)) -> Report {
+    let mut machines = Machines::new(spec(broken));
+    let (first, opening) = State::first(bounds.start, &mut machines);
+    let mut seen = Seen::default();
+    seen.insert(&first, 0, 0);
+
+    let mut report = Report { states: 1, depth: 0, last_epoch: first.last_epoch(), counterexample: None };
+    let (mut level, mut numbers) = (Vec::from([first.clone()]), 0..);
+    while !level.is_empty() {
+        let is_last = bounds.events.is_some_and(|events| report.depth + 1 == events.into());
+        for (state, number) in core::mem::take(&mut level).into_iter().zip(&mut numbers) {
+            for (choice, step) in (0..).zip(state.moves(bounds, &machines)) {
+                let mut next = state.clone();
+                if let Err(Violation { rule, why }) = next.apply(step, &mut machines) {
+                    let mut moves = seen.path(number, first, bounds, &mut machines);
+                    moves.push(step);
+                    let scenario = replay::scenario(spec(broken), &opening, &moves);
+                    return Report { counterexample: Some(Counterexample { rule, why, moves, scenario }), ..report };
+                }
+
+                if next.is_within(bounds, &machines) && seen.insert(&next, number, choice) {
+                    report.states += 1;
+                    report.last_epoch = report.last_epoch.max(next.last_epoch());
+                    level.extend((!is_last).then_some(next));
+                }
+            }
+            if number % 100_000 == 0 {
+                progress(report.states);
+            }
+        }
+        report.depth += usize::from(is_last || !level.is_empty());
+    }
+    report
+}
+
+/// The states that were reached, numbered in that order.
+#[derive(Default)]
+struct Seen {
+    fingerprints: HashTable<u64>,
+    /// For each state: the number of the one before it.
+    parents: Vec<u32>,
+    /// For each state: which of the moves of its parent leads to it.
+    choices: Vec<u8>,
+}
+
+impl Seen {
+    /// Returns whether the state is new.
+    fn insert(&mut self, state: &State, parent: u32, choice: u8) -> bool {
+        let fingerprint = state.fingerprint();
+        if self.fingerprints.find(fingerprint, |other| *other == fingerprint).is_some() {
+            return false;
+        }
+
+        self.fingerprints.insert_unique(fingerprint, fingerprint, |other| *other);
+        self.parents.push(parent);
+        self.choices.push(choice);
+        true
+    }
+
+    /// The moves from the first state to the one with this number.
+    fn path(&self, mut number: u32, mut state: State, bounds: Bounds, machines: &mut Machines) -> Vec<Move> {
+        let mut choices = Vec::new();
+        while number != 0 {
+            choices.push(self.choices[number as usize]);
+            number = self.parents[number as usize];
+        }
+
+        let step = |choice: u8| {
+            let step = state.moves(bounds, machines)[usize::from(choice)];
+            state.apply(step, machines).expect("the search has passed this state");
+            step
+        };
+        choices.into_iter().rev().map(step).collect()
+    }
+}

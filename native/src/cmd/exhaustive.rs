@@ -1,0 +1,68 @@
+//! `zebu sim --exhaustive`: tries every order of events of three servers, within bounds.
+
+use crate::cmd::reduced_run;
+use crate::output::{say, say_error};
+use indicatif::{HumanCount, ProgressBar};
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Instant;
+use zebu_core::config::BrokenRule;
+use zebu_core::scenario::Extras;
+use zebu_core::sim::exhaustive::{self, Bounds, Counterexample, Report};
+
+/// How far the searches go.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Size {
+    /// Less than a minute, and 1 GB of memory.
+    Small,
+    /// Some minutes, and 5 GB of memory.
+    Large,
+}
+
+/// Runs the searches, up to the first counterexample. That gives exit code 1, and is saved as a scenario.
+pub fn run(size: Size, broken: Option<BrokenRule>, file: Option<&Path>) -> ExitCode {
+    let all = match size {
+        Size::Small => Bounds::SMALL,
+        Size::Large => Bounds::LARGE,
+    };
+
+    for bounds in all {
+        let began = Instant::now();
+        let Report { states, depth, counterexample, .. } = search(*bounds, broken);
+        if let Some(found) = counterexample {
+            say!("{bounds}: a rule is broken after {} events", found.moves.len());
+            show(&found, file);
+            return ExitCode::FAILURE;
+        }
+        say!(
+            "{bounds}: no rule broken in {} states, {depth} events deep ({} s)",
+            HumanCount(states),
+            began.elapsed().as_secs()
+        );
+    }
+    ExitCode::SUCCESS
+}
+
+fn search(bounds: Bounds, broken: Option<BrokenRule>) -> Report {
+    let spinner = ProgressBar::new_spinner();
+    let report =
+        exhaustive::search(bounds, broken, &mut |states| spinner.set_message(format!("{} states", HumanCount(states))));
+    spinner.finish_and_clear();
+    report
+}
+
+fn show(found: &Counterexample, file: Option<&Path>) {
+    say!("  {}: {}", found.rule.name(), found.why);
+    for (number, step) in (1..).zip(&found.moves) {
+        say!("  {number:2}. {step}");
+    }
+
+    let Some(scenario) = &found.scenario else {
+        return say_error!(
+            "the simulator's own checks don't find this violation, so the lab can't show it; please report that"
+        );
+    };
+    if let Err(error) = reduced_run::share_scenario(scenario, &Extras::default(), "this run", file) {
+        say_error!("can't save the run: {error}");
+    }
+}
