@@ -3,7 +3,9 @@
 //! Tests that don't need Java also run in `cargo xtask test`, as shorter versions.
 
 mod clients;
+mod exhaustive;
 mod faults;
+mod graphs;
 mod kazoo;
 mod kerberos;
 mod live;
@@ -61,6 +63,12 @@ pub const STAGES: &[Stage] = &[
         name: "predictions",
         about: "outages that `zebu explore` predicts, on real servers",
         run: predictions::run,
+    },
+    Stage { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
+    Stage {
+        name: "exhaustive",
+        about: "every order of events of three servers, with large bounds",
+        run: exhaustive::run,
     },
     Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
     Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
