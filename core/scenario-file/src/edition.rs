@@ -2,15 +2,24 @@
 //!
 //! Such a file may be new, or may have been written for an earlier release. It runs with the present rules if it can.
 
+use crate::ScenarioFile;
+use serde_json::Value;
 use zebu_core::edition::Edition;
 use zebu_core::scenario::{Extras, Player, Progress, Scenario, StepAction};
 
 /// The most moves of a trial run. The lab waits for it when it opens a file.
 const TRIAL_MOVES: u32 = 30_000;
 
-/// Steps that count events only fit the rules with which they were recorded.
-pub(crate) fn counts_events(scenario: &Scenario) -> bool {
-    scenario.steps.iter().any(|step| matches!(step.what, StepAction::Events(1..)))
+/// Whether the lab has recorded the file. It then counts events, and only fits the rules that it was recorded with.
+pub(crate) fn is_recorded(file: &ScenarioFile) -> bool {
+    let has_step = |is_meant: fn(&StepAction) -> bool| file.scenario.steps.iter().any(|step| is_meant(&step.what));
+
+    // Only the lab writes that no rule is broken.
+    let is_from_lab = file.json["world"].get("broken").is_some_and(Value::is_null)
+        || has_step(|step| matches!(step, StepAction::ExactCommand(_)))
+        || file.scenario.name == "my-run"
+        || file.scenario.name.starts_with("lesson-");
+    is_from_lab && has_step(|step| matches!(step, StepAction::Events(1..)))
 }
 
 /// Whether the scenario fails with the present rules, and passes with those of the releases that named no edition.

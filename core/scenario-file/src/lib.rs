@@ -74,7 +74,7 @@ pub fn read_checked(
         return Ok(file);
     }
 
-    file.extras.edition = if edition::counts_events(&file.scenario) { Edition::unnamed() } else { Edition::CURRENT };
+    file.extras.edition = if edition::is_recorded(&file) { Edition::unnamed() } else { Edition::CURRENT };
     if file.extras.edition == Edition::CURRENT && edition::needs_earlier_rules(&file.scenario, &file.extras) {
         file.extras.edition = Edition::unnamed();
         file.warnings.push(Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number())));

@@ -88,7 +88,9 @@ fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
         { "do": { "run": { "ms": 4000 } } }, { "do": { "expect": { "not": { "leader": {} } } } }"#;
 
     assert_eq!(edition("", r#"{ "do": { "run": { "ms": 9 } } }"#), Ok((Edition::CURRENT, String::new())));
-    assert_eq!(edition("", r#"{ "do": { "events": 9 } }"#), Ok((Edition::Second, String::new())));
+    assert_eq!(edition("", r#"{ "do": { "events": 9 } }"#), Ok((Edition::CURRENT, String::new())));
+    let recorded = r#"{ "do": { "events": 9 } }, { "do": { "give": "heal-all" } }"#;
+    assert_eq!(edition("", recorded), Ok((Edition::Second, String::new())));
     assert_eq!(edition(r#""edition": 3,"#, stall), Ok((Edition::Third, String::new())));
     assert!(matches!(edition("", stall), Ok((Edition::Second, warning)) if warning.contains("earlier releases")));
     assert!(matches!(edition(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 3), .. })));
