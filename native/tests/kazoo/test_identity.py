@@ -128,13 +128,18 @@ class Identity(EnsembleTest):
         for server_id in THREE:
             self.assertEqual(self.members(ensemble[server_id]), ensemble.lines(THREE))
 
-        for is_from_older_version in (False, True):
-            self.stop_all()
-            for server in (ensemble[1], ensemble[2]):
-                for name in ("zebu.members", "zebu.lineage") if is_from_older_version else ():
-                    (server.data() / name).unlink()
-                server.start()
-            self.assertEqual(self.members(ensemble[1]), ensemble.lines(THREE))
+        self.stop_all()
+        for server_id in (1, 2):
+            ensemble[server_id].start()
+        self.assertEqual(self.members(ensemble[1]), ensemble.lines(THREE))
+
+        # Earlier versions have not stored that the change is committed. It takes a quorum of the old members, too.
+        self.stop_all()
+        for server_id in THREE:
+            for name in ("zebu.members", "zebu.lineage"):
+                (ensemble[server_id].data() / name).unlink()
+            ensemble[server_id].start()
+        self.assertEqual(self.members(ensemble[1]), ensemble.lines(THREE))
 
     def test_a_server_without_its_data_serves_no_reads_and_says_what_helps(self):
         ensemble = self.begin(**{"readonlymode.enabled": "true"})
