@@ -181,14 +181,17 @@ class Incidents(LiveTest):
 
         ask = self.lab()
 
+        incidents = []
+
         def all_kinds():
-            incidents = ask("incidents")["incidents"]
+            incidents[:] = ask("incidents")["incidents"]
             found = {next(iter(i["kind"])) if isinstance(i["kind"], dict) else i["kind"]: i for i in incidents[::-1]}
             expiry = next((i for i in incidents if i["expired"] and i["sessions"][0]["connection"]), None)
             has_all = {"election", "lost", "slow_syncs", "reconfiguration"} <= found.keys()
-            return expiry and has_all and (incidents, expiry)
+            return has_all and expiry
 
-        incidents, expiry = wait_for("all kinds of incidents", all_kinds)
+        # A failure shows the list.
+        expiry = wait_for(["all kinds of incidents", incidents], all_kinds)
         self.assertEqual((expiry["expired"], expiry["sessions"][0]["connection"]["server"]), (1, slow.id))
         absence = next(incident for incident in incidents if incident["kind"] == {"lost": lost.id})
         self.assertAlmostEqual(absence["from_ms"], killed_ms, delta=2000)

@@ -21,8 +21,7 @@ pub struct IncidentLog {
     committed: Zxid,
     /// Since when proposals have waited without any commit.
     stalled_since: Option<Instant>,
-    /// The write to the disk whose time is measured.
-    unsynced: Option<(Lsn, Instant)>,
+    sync_timer: SyncTimer,
 }
 
 impl IncidentLog {
@@ -35,8 +34,8 @@ impl IncidentLog {
         }
 
         let learners = Vec::new();
-        let (serving, stalled_since, unsynced) = (None, None, None);
-        IncidentLog { journal, slow_sync, serving, learners, committed: Zxid::ZERO, stalled_since, unsynced }
+        let (serving, stalled_since, sync_timer) = (None, None, SyncTimer::default());
+        IncidentLog { journal, slow_sync, serving, learners, committed: Zxid::ZERO, stalled_since, sync_timer }
     }
 
     /// Takes the state of a server that has been running. What it is doing already is no event.
@@ -59,7 +58,7 @@ impl IncidentLog {
         let mut why = None;
         for effect in effects {
             match effect {
-                Effect::Store { lsn, record: Record::Txn { .. } } => _ = self.unsynced.get_or_insert((*lsn, now.mono)),
+                Effect::Store { lsn, record: Record::Txn { .. } } => self.sync_timer.stored(*lsn, now.mono),
                 Effect::Report(ProtocolEvent::StoodDown { why: reason }) => why = why.or(Some(*reason)),
                 Effect::Report(event) => self.reported(event, now),
                 _ => {}
@@ -83,8 +82,7 @@ impl IncidentLog {
     }
 
     fn check_disk<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {
-        let Some((_, since)) = self.unsynced.take_if(|(lsn, _)| *lsn <= server.peer().state().synced) else { return };
-        let took = now.mono.since(since);
+        let Some(took) = self.sync_timer.synced(server.peer().state().synced, now.mono) else { return };
 
         self.journal.load.add_sync(now.wall_ms, u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
         if took > self.slow_sync {
@@ -145,6 +143,29 @@ impl IncidentLog {
     }
 }
 
+/// Measures how long the disk takes, one write at a time.
+#[derive(Debug, Default)]
+struct SyncTimer {
+    measured: Option<(Lsn, Instant)>,
+    last_stored: Lsn,
+}
+
+impl SyncTimer {
+    fn stored(&mut self, lsn: Lsn, now: Instant) {
+        self.last_stored = lsn;
+        self.measured.get_or_insert((lsn, now));
+    }
+
+    /// The time of the measured write, once it is synced.
+    fn synced(&mut self, synced: Lsn, now: Instant) -> Option<Duration> {
+        let (_, since) = self.measured.take_if(|(lsn, _)| *lsn <= synced)?;
+
+        // The disk goes on with the writes that have come meanwhile. It may hang in those.
+        self.measured = (self.last_stored > synced).then_some((self.last_stored, now));
+        Some(now.since(since))
+    }
+}
+
 fn with_leader<R: ReadStore>(server: &Server<R>) -> Option<Serving> {
     server.service().serving().filter(|serving| !serving.is_read_only())
 }
@@ -159,4 +180,22 @@ fn learners<R: ReadStore>(server: &Server<R>) -> impl Iterator<Item = ServerId> 
 
 fn millis(time: Duration) -> u32 {
     u32::try_from(time.as_millis()).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_that_begins_during_another_one_is_measured_too() {
+        let at = |ms| Instant::default() + Duration::from_millis(ms);
+        let mut timer = SyncTimer::default();
+
+        timer.stored(Lsn(1), at(0));
+        timer.stored(Lsn(2), at(1));
+        assert_eq!(timer.synced(Lsn(1), at(2)), Some(Duration::from_millis(2)));
+        assert_eq!(timer.synced(Lsn(1), at(500)), None);
+        assert_eq!(timer.synced(Lsn(2), at(1002)), Some(Duration::from_secs(1)));
+        assert_eq!(timer.synced(Lsn(2), at(2000)), None);
+    }
 }
