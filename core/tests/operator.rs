@@ -43,6 +43,15 @@ fn a_server_of_another_ensemble_stays_out_through_elections_until_it_is_emptied(
 }
 
 #[test]
+fn a_server_that_crashed_as_it_joined_by_a_snapshot_does_not_follow_foreign_data() {
+    let mut script = Script::new(json!({}));
+    script.start_with(&[1, 2], THREE).write(&[1, 2]).operate(&[3], json!({ "configure": { "voters": THREE } }));
+    script.press(json!({ "restart": 3 })).until(json!({ "serving": 3 })).stop(THREE);
+    script.operate(&[1], json!({ "foreign-directory": { "epoch": 1, "writes": 90 } }));
+    script.start(&[1, 3]).run(3000).start(&[2]).write(&[2, 3]).play();
+}
+
+#[test]
 fn one_server_leads_the_empty_ones_by_which_it_grows() {
     for alone in [json!("standalone"), json!({ "configure": { "voters": [1] } })] {
         for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [3, 1, 2]] {

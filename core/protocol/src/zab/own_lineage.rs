@@ -94,10 +94,17 @@ impl PeerState {
     }
 
     /// An established leader has committed everything up to `zxid`.
-    pub(super) fn record_commit(&mut self, zxid: Zxid) {
-        if let Some(lineage) = self.lineage.as_mut().filter(|lineage| lineage.committed < zxid) {
-            self.lineage_version += u64::from(lineage.committed.epoch() != zxid.epoch());
-            lineage.committed = zxid;
+    pub(super) fn record_commit(&mut self, zxid: Zxid, state_machine: &dyn StateMachine) {
+        let Some(lineage) = self.lineage.as_mut().filter(|lineage| lineage.committed < zxid) else { return };
+        let before = core::mem::replace(&mut lineage.committed, zxid);
+        self.lineage_version += u64::from(before.epoch() != zxid.epoch());
+
+        // After a crash the tree is that of the last snapshot, which may be empty. Then only these znodes can be compared
+        // with a server that has nothing but a snapshot. They seldom change, so look each time the counter doubles.
+        let has_doubled = before.counter().leading_zeros() != zxid.counter().leading_zeros();
+        if has_doubled && self.edition.records_identity() {
+            let known = core::mem::replace(&mut lineage.oldest, state_machine.oldest_znodes());
+            self.lineage_version += u64::from(known.created != lineage.oldest.created);
         }
     }
 

@@ -254,7 +254,7 @@ impl PeerState {
                 self.activate(*next, cx);
             }
         }
-        self.record_commit(upto);
+        self.record_commit(upto, cx.state_machine);
         self.history.trim(self.config.commit_log_count, self.synced);
     }
 

@@ -181,6 +181,11 @@ impl World {
             self.step_within(Some(end))?;
         }
 
+        // A real server begins to write a changed lineage at once, and this one has run for longer than that takes.
+        if self.edition.records_identity() {
+            self.processes[index].store_changed_lineage(self.now);
+        }
+
         self.kill_client(OPERATOR);
         members.members().try_for_each(|(server, _)| self.command(&Command::Kill { server }).ok())
     }
