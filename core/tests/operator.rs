@@ -109,6 +109,32 @@ fn five_servers_become_three_and_then_one() {
     script.stop(THREE).operate(&[2], json!("standalone")).start(&[2]).write(&[2]).play();
 }
 
+fn cut(from: &str, to: &str) -> serde_json::Value {
+    json!({ "cut": { "from": from, "to": to, "both": false } })
+}
+
+/// Server 3 leads. It proposes to add server 4 after these cuts, and never hears an answer of the old members.
+fn with_open_reconfig(cuts: &[(&str, &str)]) -> Script {
+    let mut script = Script::new(json!({ "reconfig": true }));
+    script.start_with(THREE, THREE).write(THREE).start_with(&[4], &FIVE[..4]).write(&FIVE[..4]);
+    script.press(json!({ "connect": { "client": "A", "server": 3 } })).until(json!({ "connected": "A" }));
+    // This changes nothing, but gives the operator a session.
+    script.operate(&[3], json!({ "reconfig": { "voters": THREE } })).run(300);
+
+    for (from, to) in cuts.iter().chain(&[("1,2", "3")]) {
+        script.press(cut(from, to));
+    }
+    script.operate(&[3], json!({ "reconfig": { "voters": &FIVE[..4] } })).run(100);
+    script
+}
+
+#[test]
+fn a_future_member_with_the_longest_log_leads() {
+    let mut script = with_open_reconfig(&[]);
+    script.press(cut("3", "1,2")).press(json!({ "ask": { "client": "A", "line": "create /late" } })).run(100);
+    script.stop(&[3]).until(json!({ "exists": { "at": "1,2,4", "path": "/late" } })).write(&[1, 2, 4]).play();
+}
+
 #[test]
 fn a_reconfig_moves_ports_without_a_restart() {
     for moved in [&[1], &[3], THREE] {

@@ -89,7 +89,7 @@ impl PeerState {
     /// The vote with which this server starts an election: for itself, unless it can't be elected.
     pub(super) fn own_vote(&self) -> Vote {
         let nobody = |zxid, epoch| Vote { leader: ServerId::NONE, zxid, epoch };
-        if !self.members.committed.may_lead(self.config.id) {
+        if !self.is_eligible() {
             // This server is not a member yet, or no longer (members that don't know it as one would not follow it), or
             // its vote never counts.
             let stranger = !self.members.committed.is_voter(self.config.id);

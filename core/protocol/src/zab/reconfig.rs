@@ -10,11 +10,10 @@
 //! over the member lists with which later servers start.
 //!
 //! An open reconfiguration has a cost: a leader needs a quorum of both configurations, and nobody in these quorums may
-//! have a longer history. Suppose that the longest history is on a future member that the proposed configuration needs
-//! for its quorum, and that no current member has that much. Then nobody can lead until a server comes back, as in
-//! Apache's server. Ignoring that history is not safe: the future members may have committed it alone, if the
-//! reconfiguration was committed and its leader died before the others heard of it. The future member itself can't be
-//! elected either, because the current members may not know yet that it becomes a voter.
+//! have a longer history. The longest history may be on a future member. Ignoring it is not safe: the future members may
+//! have committed it alone, if the reconfiguration was committed and its leader died before the others heard of it. So
+//! that member may be elected, which Apache's server doesn't allow. Only servers that have logged the reconfiguration
+//! can vote for it.
 
 use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};
@@ -225,6 +224,15 @@ impl PeerState {
     /// Whether this server is a voter in a configuration that is in force.
     pub(super) fn is_voter(&self) -> bool {
         self.members.is_voter(self.config.id)
+    }
+
+    /// Whether the members allow this server to lead. A future member must have logged the change that adds it.
+    pub fn is_eligible(&self) -> bool {
+        let (me, next) = (self.config.id, self.members.last_seen());
+        let is_joining = self.members.committed.member(me).is_none() && next.may_lead(me);
+        let has_logged = || self.history.get(Zxid(next.version())).is_some();
+
+        self.members.committed.may_lead(me) || (self.edition.has_contacts() && is_joining && has_logged())
     }
 
     /// Whether `zxid` is the open reconfiguration.

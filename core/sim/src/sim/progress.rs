@@ -61,7 +61,7 @@ impl World {
         };
 
         let followers: BTreeSet<_> = self.reached_by(id).into_iter().filter(could_follow).collect();
-        own.members.committed.may_lead(id) && followers.contains(&id) && own.members.has_quorum(&followers)
+        own.is_eligible() && followers.contains(&id) && own.members.has_quorum(&followers)
     }
 
     /// The state of a running server whose disk works and has all that it may have acknowledged.
