@@ -136,6 +136,15 @@ fn a_future_member_with_the_longest_log_leads() {
 }
 
 #[test]
+fn a_future_member_and_a_server_that_doesnt_know_it_stop_answering_each_other() {
+    let mut script = with_open_reconfig(&[("3", "1")]);
+    script.stop(THREE).start(&[1]);
+    let before = script.count_events();
+    let events = script.run(5000).count_events() - before;
+    assert!(events < 500, "{events} events");
+}
+
+#[test]
 fn a_reconfig_moves_ports_without_a_restart() {
     for moved in [&[1], &[3], THREE] {
         let mut script = Script::running(json!({ "reconfig": true }), THREE);

@@ -78,10 +78,16 @@ impl Script {
 
     /// Plays the scenario. A failure prints it as a file for `zebu scenario run`.
     pub fn play(&self) {
+        self.count_events();
+    }
+
+    /// Plays the script, and returns how many events that took.
+    pub fn count_events(&self) -> u64 {
         let file = json!({ "name": "test", "title": { "en": "", "zh": "" }, "world": self.world, "steps": self.steps });
         let scenario: Scenario = serde_json::from_value(file.clone()).unwrap();
         let mut player = Player::new(scenario);
         let result = player.run_to_end();
         assert_eq!((player.world().violated(), result), (None, Ok(())), "\n{file}");
+        player.world().events()
     }
 }

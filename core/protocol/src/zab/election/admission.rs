@@ -18,7 +18,7 @@ impl Peer {
         self.adopt_newer_config(received, cx)?;
 
         self.mark_reachable(from, notification.state);
-        self.require_voter(from, cx)?;
+        self.require_voter(from, notification.round, cx)?;
 
         if notification.state == ServerState::Looking {
             self.forget_former_leader_of(from);
@@ -83,11 +83,16 @@ impl Peer {
     }
 
     /// Only voters count for a quorum. Other servers get an answer, so that they can find the leader.
-    fn require_voter(&mut self, from: ServerId, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+    fn require_voter(&mut self, from: ServerId, round: i64, cx: &mut StepContext<'_>) -> ControlFlow<()> {
         if self.state.members.is_voter(from) {
             return Continue(());
         }
-        self.answer_as_voter(from, cx);
+
+        // It may be a voter of a newer configuration. Then it answers each vote of an older round, without end.
+        let contact = self.state.heard(from, cx.now.mono).and_then(|info| info.contact);
+        if round <= self.round || !contact.is_some_and(|contact| contact.hears) {
+            self.answer_as_voter(from, cx);
+        }
         Break(())
     }
 
