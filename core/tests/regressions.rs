@@ -129,3 +129,15 @@ fn a_quorum_gets_a_leader_although_the_best_candidates_can_not_reach_each_other(
     script.stop(FIVE).press(json!({ "cut": { "from": 5, "to": "2,3,4", "both": true } }));
     script.start(FIVE).write(&[2, 3, 4]).play();
 }
+
+#[test]
+fn a_new_voter_leaves_an_elected_server_whose_disk_hangs_and_that_does_not_list_it() {
+    let four = &FIVE[..4];
+    let mut script = Script::running(json!({ "init_limit": 300 }), THREE);
+    script.start_with(&[4], four).write(four).stop(&[1, 2]).until(json!({ "not": { "leader": {} } }));
+    script.press(json!({ "disk-delay": { "server": 3, "ms": 600_000 } })).start_with(&[1, 2], four);
+
+    script.until(json!({ "state": { "at": 3, "is": "leading" } }));
+    script.until(json!({ "state": { "at": 3, "is": "looking" } })).run(1200);
+    script.step(json!({ "expect": { "serving": "1,2,4" } })).play();
+}

@@ -94,6 +94,11 @@ impl Config {
 }
 
 impl PeerInfo {
+    /// Whether it has sent a notification lately.
+    pub(in crate::zab) fn is_recent(&self, config: &Config, now: Instant) -> bool {
+        self.heard_at.is_some_and(|at| now.since(at) < config.silence_limit())
+    }
+
     /// Whether it hears this server. A server that doesn't say gets the benefit of the doubt.
     pub(in crate::zab) fn hears_me(&self) -> bool {
         self.contact.is_none_or(|contact| contact.hears)
@@ -114,8 +119,7 @@ impl PeerInfo {
 impl PeerState {
     /// What `server` has said, if that was lately and its data is of this ensemble.
     pub(in crate::zab) fn heard(&self, server: ServerId, now: Instant) -> Option<&PeerInfo> {
-        let is_recent = |at| now.since(at) < self.config.silence_limit();
-        self.peers.get(&server).filter(|info| info.heard_at.is_some_and(is_recent) && info.conflict().is_none())
+        self.peers.get(&server).filter(|info| info.is_recent(&self.config, now) && info.conflict().is_none())
     }
 
     /// The servers that were heard lately.
@@ -234,7 +238,11 @@ impl Peer {
         }
 
         self.final_vote = Vote { leader: ServerId::NONE, zxid: self.state.history.last(), epoch: self.state.current };
-        self.broadcast_vote(cx);
+        // A server that is no voter here may wait for this one too.
+        let told: BTreeSet<_> =
+            self.state.members.voters().into_iter().chain(self.state.peers.keys().copied()).collect();
+        let me = self.state.config.id;
+        told.into_iter().filter(|server| *server != me).for_each(|server| self.send_vote(server, cx));
     }
 }
 
