@@ -245,6 +245,13 @@ impl Service {
     pub(super) fn correct_members(&self, tree: &mut Tree, wall_ms: i64) {
         let members = &self.config.ensemble;
         let data = tree.get(path::CONFIG).and_then(|node| node.data_now()).unwrap_or_default();
+        if self.config.standalone {
+            if !data.is_empty() {
+                tree.install_config(Bytes::new(), 0, wall_ms);
+            }
+            return;
+        }
+
         let shown = core::str::from_utf8(&data).ok().and_then(|text| Ensemble::parse(text).ok());
 
         let is_edited = |shown: &Ensemble| !shown.is_like(members) && [0, shown.version()].contains(&members.version());

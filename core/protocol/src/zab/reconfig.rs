@@ -149,7 +149,13 @@ impl PeerState {
     /// Makes the state show the committed members. An open change in the state must stay there.
     pub(super) fn notify_state_machine(&self, cx: &mut StepContext<'_>) {
         let is_first_change = self.members.committed.version() == 0 && !is_first(self.members.last_seen());
-        if self.config.reconfig.is_enabled() && !is_first_change {
+        // Even without reconfiguration, the log may have a change from the ensemble that it was copied from.
+        let shows_others = || {
+            self.edition.records_identity() && cx.state_machine.membership_held() != Some(self.members.committed.text())
+        };
+
+        let is_needed = if self.config.reconfig.is_enabled() { !is_first_change } else { shows_others() };
+        if is_needed {
             cx.state_machine.members_changed(&self.members.committed);
         }
     }
