@@ -116,6 +116,31 @@ class Identity(EnsembleTest):
             original.setblocking(False)
             self.assertRaises(BlockingIOError, original.accept)
 
+    def test_a_copy_without_reconfiguration_does_not_send_clients_to_the_original(self):
+        ensemble = self.begin(FOUR, **RECONFIG)
+        reconfigure(ensemble[1], ensemble.lines(THREE))
+        self.names(ensemble[1])
+        self.names(ensemble[2])
+        self.stop_all()
+
+        ensemble.settings["reconfigEnabled"] = "false"
+        for members in ([1, 2], []):
+            for server_id in members or [1]:
+                ensemble.restart(server_id, voters(members))
+            self.assertEqual(self.members(ensemble[1]), ensemble.lines(voters(members)))
+
+    def test_if_no_history_has_a_quorum_all_servers_say_so(self):
+        ensemble = self.begin()
+        self.restore(self.backup(), ensemble[1])
+        shutil.rmtree(ensemble[2].data())
+        ensemble[1].start()
+        ensemble[3].start()
+        ensemble[1].wait_for_log("Start server 2. The data that a quorum has will be served")
+
+        ensemble[2].start()
+        for server_id in THREE:
+            ensemble[server_id].wait_for_log("server 2 can't vote because of lost or missing data. No data has a quorum")
+
     def test_configuration_files_that_cannot_be_written_do_not_undo_a_reconfiguration(self):
         ensemble = self.begin(FOUR, **RECONFIG)
         self.stop_all()

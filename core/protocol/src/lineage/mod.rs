@@ -279,7 +279,7 @@ impl fmt::Display for Conflict {
             Conflict::Different(zxid) => write!(f, "the two histories differ at transaction {zxid}"),
             Conflict::Skipped(zxid) => write!(f, "one history has continued without transaction {zxid} of the other"),
             Conflict::UnknownEpoch(epoch) => write!(f, "the quorum has never agreed on epoch {epoch}"),
-            Conflict::Restored => f.write_str("a backup was restored on only one of the two servers"),
+            Conflict::Restored => f.write_str("one of them was left out when the other was restored from a backup"),
         }
     }
 }

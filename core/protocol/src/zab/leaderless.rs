@@ -2,6 +2,7 @@
 
 use crate::collections::BTreeSet;
 use crate::id::ServerId;
+use crate::lineage::{Conflict, Relation};
 use crate::time::Instant;
 use crate::zab::Peer;
 use alloc::vec::Vec;
@@ -24,11 +25,53 @@ pub enum NoLeader {
     LongerLog(ServerId),
     /// It hears this candidate, but can't connect to its quorum port.
     QuorumPort(ServerId),
+    /// The voters have different histories, and none of them has a quorum among those that it hears.
+    #[non_exhaustive]
+    Histories {
+        /// Two voters whose histories differ. This server may be one of them.
+        servers: (ServerId, ServerId),
+        /// The proof.
+        conflict: Conflict,
+        /// Voters that it doesn't hear.
+        silent: Vec<ServerId>,
+        /// Voters that have lost data or have an empty disk.
+        without_data: Vec<ServerId>,
+    },
 }
 
 impl Peer {
     /// Why this server has found no leader. `None` if nothing that it has heard explains that.
     pub fn why_no_leader(&self, now: Instant) -> Option<NoLeader> {
+        self.different_histories(now).or_else(|| self.missing_voters(now))
+    }
+
+    fn different_histories(&self, now: Instant) -> Option<NoLeader> {
+        let (state, own) = (&self.state, self.state.present_lineage()?);
+        let lineage = |voter: &ServerId| match state.peers.get(voter) {
+            Some(info) => info.is_recent(&state.config, now).then_some(&info.lineage),
+            None => (*voter == state.config.id).then_some(&own),
+        };
+        let (heard, silent): (Vec<_>, Vec<_>) = state.members.voters().into_iter().partition(|v| lineage(v).is_some());
+
+        // Apache's server shows its epoch only while it votes for itself.
+        let has_lost_data =
+            |voter: &ServerId| lineage(voter).is_some_and(|lineage| lineage.current.is_none() && lineage.has_disk_id());
+        let (without_data, usable): (Vec<_>, Vec<_>) = heard.into_iter().partition(has_lost_data);
+        let conflict = |one: &ServerId, other: &ServerId| match lineage(one)?.relation_to(lineage(other)?) {
+            Relation::Foreign(conflict) => Some(conflict),
+            Relation::Shared | Relation::Unknown => None,
+        };
+
+        let allies = |one| usable.iter().filter(|other| conflict(one, other).is_none()).copied().collect();
+        if usable.iter().any(|one| state.members.has_quorum(&allies(one))) {
+            return None;
+        }
+        let mut pairs = usable.iter().flat_map(|one| usable.iter().map(move |other| (one, other)));
+        let (servers, conflict) = pairs.find_map(|(one, other)| Some(((*one, *other), conflict(one, other)?)))?;
+        Some(NoLeader::Histories { servers, conflict, silent, without_data })
+    }
+
+    fn missing_voters(&self, now: Instant) -> Option<NoLeader> {
         let (state, me) = (&self.state, self.state.config.id);
         let info = |voter: &ServerId| state.heard(*voter, now).filter(|info| info.hears_me());
         let (reached, silent): (Vec<_>, Vec<_>) =

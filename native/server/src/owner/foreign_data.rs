@@ -5,7 +5,7 @@ use tracing::{error, warn};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::time::Instant;
-use zebu_core::zab::Peer;
+use zebu_core::zab::{NoLeader, Peer};
 
 /// How long the next election may take before a server says that it stays out.
 const ERROR_DELAY: Duration = Duration::from_secs(2);
@@ -31,7 +31,7 @@ impl ForeignDataLog {
 
         // Empty servers that have a leader need a moment to give way to the only copy of the data.
         let first_error_at = now + peer.state().config.tick + ERROR_DELAY;
-        self.error_at = peer.has_foreign_data().then(|| self.error_at.unwrap_or(first_error_at));
+        self.error_at = stays_out(peer, now).then(|| self.error_at.unwrap_or(first_error_at));
 
         for (server, conflict) in peer.foreign_servers() {
             if self.error_at.is_some_and(|at| at <= now) {
@@ -52,6 +52,11 @@ impl ForeignDataLog {
             }
         }
     }
+}
+
+/// Whether the ensemble has another history than this server. If no history has a quorum, there is none to join.
+pub fn stays_out(peer: &Peer, now: Instant) -> bool {
+    peer.has_foreign_data() && !matches!(peer.why_no_leader(now), Some(NoLeader::Histories { .. }))
 }
 
 fn way_to_keep_data(peer: &Peer) -> &'static str {

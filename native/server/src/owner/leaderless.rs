@@ -1,6 +1,6 @@
 //! Warns in the log when a server has not found a leader for a while, and says what is missing.
 
-use crate::owner::foreign_data::RESTORE_STEPS;
+use crate::owner::foreign_data::{RESTORE_STEPS, stays_out};
 use std::time::Duration;
 use tracing::warn;
 use zebu_core::config::Ensemble;
@@ -10,32 +10,46 @@ use zebu_core::time::Instant;
 use zebu_core::zab::{NoLeader, Peer, Role};
 
 /// Elections usually take less than a second.
-const FIRST_WARNING_DELAY: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How often the same cause is repeated.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]
 pub struct Leaderless {
     since: Option<Instant>,
-    warn_at: Option<Instant>,
+    check_at: Option<Instant>,
+    /// The last cause that was logged, and when.
+    warned: Option<(String, Instant)>,
 }
 
 impl Leaderless {
     /// Logs a warning if it is time for one. To be called whenever the server has done something.
     pub fn check(&mut self, peer: &Peer, now: Instant) {
-        if peer.phase() == PhaseName::Broadcast || peer.has_foreign_data() {
+        if peer.phase() == PhaseName::Broadcast || stays_out(peer, now) {
             *self = Leaderless::default();
             return;
         }
         let since = *self.since.get_or_insert(now);
-        let warn_at = *self.warn_at.get_or_insert(since + FIRST_WARNING_DELAY);
-        if now < warn_at {
+        if now < *self.check_at.get_or_insert(since + CHECK_INTERVAL) {
             return;
         }
-        self.warn_at = Some(now + WARNING_INTERVAL);
-        let why = difference(peer).or_else(|| explain(&peer.why_no_leader(now)?, peer));
-        warn!("no leader for {} seconds: {}", now.since(since).as_secs(), why.unwrap_or_else(|| progress(peer)));
+        self.check_at = Some(now + CHECK_INTERVAL);
+
+        // An operator who has followed the last advice waits for the next one.
+        let why = cause(peer, now);
+        if self.warned.as_ref().is_none_or(|(last, at)| *last != why || now.since(*at) >= WARNING_INTERVAL) {
+            warn!("no leader for {} seconds: {why}", now.since(since).as_secs());
+            self.warned = Some((why, now));
+        }
     }
+}
+
+fn cause(peer: &Peer, now: Instant) -> String {
+    let why = peer.why_no_leader(now);
+    let difference = difference(peer).filter(|_| !matches!(why, Some(NoLeader::Histories { .. })));
+    difference.or_else(|| explain(&why?, peer)).unwrap_or_else(|| progress(peer))
 }
 
 /// How far the election has come, if nothing is known to be wrong.
@@ -63,19 +77,26 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
             "server {server} was elected, but this server can't connect to its quorum port, the first port in \
              server.{server}. Open that port"
         )),
+        NoLeader::Histories { servers: (one, other), conflict, silent, without_data, .. } => {
+            let mut facts =
+                format!("the data of server {one} belongs to another ensemble than that of server {other}: {conflict}");
+            if !without_data.is_empty() {
+                facts += &format!(". Also, {} can't vote because of lost or missing data", named(without_data));
+            }
+            Some(match silent.as_slice() {
+                [] => format!("{facts}. No data has a quorum. Choose the right one, {RESTORE_STEPS}"),
+                _ => format!(
+                    "{facts}. Start {}. The data that a quorum has will be served, and the other data is kept",
+                    named(silent)
+                ),
+            })
+        }
         _ => None,
     }
 }
 
 /// What another server has that keeps this one from electing a leader.
 fn difference(peer: &Peer) -> Option<String> {
-    if let Some((server, conflict)) = peer.foreign_servers().next() {
-        return Some(format!(
-            "this server's data belongs to another ensemble than that of server {server}: {conflict}. Start all other \
-             servers. The data that a quorum has will be served, and the other data is kept"
-        ));
-    }
-
     if let Some((server, list)) = peer.servers_with_other_lists().next() {
         let voters: Vec<_> = list.voters().map(|voter| voter.to_string()).collect();
         return Some(format!(
