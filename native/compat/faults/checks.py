@@ -111,6 +111,10 @@ def check_final(world: World) -> None:
             record.violation(f"server {server_id} lacks {len(lost)} acknowledged sequential znodes: {lost[:5]}")
         living = set(world.living)
         live = {f"/live/{name}" for name in final.children("/live")}
+        # A client learns of an expiry when it next connects. It then judges that expiry itself.
+        deadline = time.monotonic() + workloads.UNNOTICED
+        while living & set(world.living) - live and time.monotonic() < deadline:
+            time.sleep(0.1)
         if lost := sorted(living & set(world.living) - live):
             record.violation(f"server {server_id} lacks ephemeral znodes of sessions that live: {lost}")
         seen[server_id] = (names, numbers)
