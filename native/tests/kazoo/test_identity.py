@@ -123,7 +123,7 @@ class Identity(EnsembleTest):
         self.names(ensemble[2])
         self.stop_all()
 
-        ensemble.settings["reconfigEnabled"] = "false"
+        ensemble.settings |= {"reconfigEnabled": "false", "standaloneEnabled": "true"}
         for members in ([1, 2], []):
             for server_id in members or [1]:
                 ensemble.restart(server_id, voters(members))
