@@ -141,3 +141,12 @@ fn a_new_voter_leaves_an_elected_server_whose_disk_hangs_and_that_does_not_list_
     script.until(json!({ "state": { "at": 3, "is": "looking" } })).run(1200);
     script.step(json!({ "expect": { "serving": "1,2,4" } })).play();
 }
+
+#[test]
+fn a_quorum_connection_that_silently_loses_an_answer_does_not_cost_init_limit() {
+    for kind in ["ACKEPOCH", "ACK"] {
+        let mut script = Script::running(json!({ "init_limit": 300 }), THREE);
+        script.stop(THREE).press(hold_next(kind, 1)).start(&[1, 2]).run(4000);
+        script.step(json!({ "expect": { "serving": "1,2" } })).play();
+    }
+}

@@ -113,6 +113,10 @@ impl Peer {
         let now = cx.now.mono;
         let Some(patience) = self.patience.as_mut().filter(|patience| patience.check_at <= now) else { return };
         patience.plan_next(&self.state, now);
+        if matches!(self.role, Role::Learning(_)) && !self.state.is_all_synced() {
+            // The leader is silent because it waits for this disk.
+            patience.excused_until = now;
+        }
         let patience = *patience;
 
         match self.check_voters(now).and_then(|()| self.check_leader(patience, now)) {

@@ -110,7 +110,11 @@ impl Leader {
         let awaits_data = |l: &LearnerConn| {
             l.is_loading() || matches!(l.step, LearnerStep::AwaitsSnapshot { .. } | LearnerStep::FromDisk { .. })
         };
-        self.learners.values().any(|l| l.server == server && (self.established().is_none() || awaits_data(l)))
+        // If it owes an answer, it must not wait as well. The connection may have lost that answer.
+        let awaits_others = |l: &LearnerConn| {
+            self.established().is_none() && !matches!(l.step, LearnerStep::EpochSent | LearnerStep::Syncing)
+        };
+        self.learners.values().any(|l| l.server == server && (awaits_others(l) || awaits_data(l)))
     }
 
     /// The epoch that learners join, and the end of the history that is committed once they have joined. Before the
