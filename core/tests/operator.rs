@@ -136,6 +136,13 @@ fn a_future_member_with_the_longest_log_leads() {
 }
 
 #[test]
+fn a_future_member_gets_the_vote_of_a_server_that_lacks_the_change() {
+    let mut script = with_open_reconfig(&[("3", "1")]);
+    script.press(cut("3", "2")).press(json!({ "ask": { "client": "A", "line": "create /late" } })).run(100);
+    script.stop(&[3]).until(json!({ "exists": { "at": "1,2,4", "path": "/late" } })).write(&[1, 2, 4]).play();
+}
+
+#[test]
 fn a_future_member_and_a_server_that_doesnt_know_it_stop_answering_each_other() {
     let mut script = with_open_reconfig(&[("3", "1")]);
     script.stop(THREE).start(&[1]);

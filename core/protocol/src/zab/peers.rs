@@ -10,7 +10,9 @@ use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState, Vote};
 use crate::zab::election::ReceivedNotification;
 use crate::zab::election::contact::Contact;
+use crate::zab::election::future_member::open_change_in;
 use crate::zab::{Peer, PeerState, StepContext};
+use alloc::boxed::Box;
 
 /// What is known about another server.
 #[derive(Clone, Debug)]
@@ -40,6 +42,9 @@ pub(super) struct PeerInfo {
     /// Its last vote.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) vote: Option<Vote>,
+    /// The open change with which it could be elected, if it is a future member.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) next: Option<Box<Ensemble>>,
 }
 
 impl PeerInfo {
@@ -86,6 +91,7 @@ impl PeerState {
             state,
             relation: before.map_or(Relation::Unknown, |before| before.relation),
             list: self.other_list(config),
+            next: open_change_in(config).map(Box::new),
             is_fresh: *is_fresh,
             looking_until,
             disproved_by: before.filter(|before| before.lineage == lineage).and_then(|before| before.disproved_by),

@@ -12,8 +12,8 @@
 //! An open reconfiguration has a cost: a leader needs a quorum of both configurations, and nobody in these quorums may
 //! have a longer history. The longest history may be on a future member. Ignoring it is not safe: the future members may
 //! have committed it alone, if the reconfiguration was committed and its leader died before the others heard of it. So
-//! that member may be elected, which Apache's server doesn't allow. Only servers that have logged the reconfiguration
-//! can vote for it.
+//! that member may be elected, which Apache's server doesn't allow. `election/future_member.rs` has how it gets the votes
+//! of servers that lack the reconfiguration.
 
 use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};

@@ -29,6 +29,9 @@ pub(in crate::zab) struct Doubts {
     pub(in crate::zab) silent_leader: Option<ServerId>,
     /// When it gave up its last role, unless it has told the others since.
     pub(in crate::zab) stood_down_at: Option<Instant>,
+    /// The version of the open change that it only knows from a candidate.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) borrowed_change: Option<i64>,
     pub(super) told: BTreeMap<ServerId, Told>,
 }
 
@@ -44,7 +47,7 @@ impl Peer {
         let is_undecided = voting.finalize_at.is_none() || !has_quorum;
         self.doubts.has_waited |= voting.stalls_at.take_if(|at| is_undecided && *at <= cx.now.mono).is_some();
         let is_stalled = is_undecided && voting.stalls_at.is_none();
-        if self.restart_outdated_election(cx) {
+        if self.review_open_change(cx) || self.restart_outdated_election(cx) {
             return;
         }
 

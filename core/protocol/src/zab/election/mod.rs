@@ -37,6 +37,7 @@
 //! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit. | Zxids don't prove a common history. | `../foreign_data.rs` |
 //! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
+//! | 23 | As a future member with the longest log, show the open change to servers that lack it. | They could not vote for you, and you not for them. | `future_member.rs` |
 //!
 //! `earlier.rs` has the rules that only old links and recordings use.
 //!
@@ -53,6 +54,7 @@ mod admission;
 pub(super) mod contact;
 mod earlier;
 pub(super) mod first_hand;
+pub(super) mod future_member;
 mod joining;
 mod retry;
 mod votes;

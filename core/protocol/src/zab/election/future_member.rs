@@ -1,0 +1,82 @@
+//! Rule 23: a future member has the longest log, and needs the vote of a server that doesn't know it.
+//!
+//! Notifications only carry committed configurations. So such a candidate adds the open one, in a line of its own:
+//!
+//! ```text
+//! #zebu.next server.2=… server.3=… version=30000001f
+//! ```
+//!
+//! A voter that has no open change takes it as proposed, for as long as the candidate sends it. That is safe: it only
+//! needs one more quorum then, and a leader drops a change that is not in its history.
+
+use super::Election;
+use crate::config::Ensemble;
+use crate::id::Zxid;
+use crate::time::Instant;
+use crate::zab::peers::PeerInfo;
+use crate::zab::{Peer, Role, StepContext};
+use alloc::format;
+use alloc::string::String;
+
+/// The start of the line.
+const PREFIX: &str = "#zebu.next ";
+
+/// The open change in the text of a notification.
+pub(in crate::zab) fn open_change_in(text: &str) -> Option<Ensemble> {
+    let words = text.lines().find_map(|line| line.strip_prefix(PREFIX))?;
+    Ensemble::parse(&words.replace(' ', "\n")).ok()
+}
+
+impl Peer {
+    /// The line with the open change, if this server is a future member that could win a stalled election with it.
+    pub(in crate::zab) fn open_change_line(&self, now: Instant) -> Option<String> {
+        let (state, me) = (&self.state, self.state.config.id);
+        let is_future_member = state.is_eligible() && !state.members.committed.may_lead(me);
+        let next = state.members.proposed.as_ref().filter(|_| self.doubts.has_waited && is_future_member)?;
+
+        let own = state.own_vote();
+        let could_follow = |(server, info): &(_, &PeerInfo)| {
+            info.hears_me()
+                && info.candidacy(*server).is_some_and(|vote| (vote.epoch, vote.zxid) <= (own.epoch, own.zxid))
+        };
+        let voters = state.all_heard(now).filter(could_follow).map(|(server, _)| server).chain([me]).collect();
+        let could_lead = match self.role {
+            Role::Looking(_) => own.leader == me && state.members.has_quorum(&voters),
+            Role::Leading(_) => true,
+            Role::Learning(_) => false,
+        };
+        could_lead.then(|| format!("{PREFIX}{}\n", next.text().replace('\n', " ")))
+    }
+
+    /// Takes over the open change of a candidate, or drops it again. Returns whether the election has restarted for that.
+    pub(super) fn review_open_change(&mut self, cx: &mut StepContext<'_>) -> bool {
+        let state = &self.state;
+        let is_successor = |next: &&Ensemble| {
+            next.version() > state.members.committed.version() && Zxid(next.version()).epoch() < state.epoch_limit()
+        };
+        let mut offered =
+            state.all_heard(cx.now.mono).filter_map(|(_, info)| info.next.as_deref()).filter(is_successor);
+
+        match &state.members.proposed {
+            None if state.config.reconfig.is_enabled() => {
+                let Some(next) = offered.next().cloned() else { return false };
+                drop(offered);
+                self.doubts.borrowed_change = Some(next.version());
+                self.state.propose_config(next, cx);
+            }
+            Some(open) if self.doubts.borrowed_change == Some(open.version()) => {
+                if offered.any(|next| next == open) {
+                    return false;
+                }
+                drop(offered);
+                self.doubts.borrowed_change = None;
+                self.state.discard_unconfirmed_config(cx);
+            }
+            Some(_) | None => return false,
+        }
+
+        self.role = Role::Looking(Election::waiting(None));
+        self.begin_election(cx);
+        true
+    }
+}
