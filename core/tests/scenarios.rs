@@ -154,6 +154,24 @@ fn an_error_in_a_scenario_names_the_step() {
     }
 }
 
+#[test]
+fn a_program_can_still_play_a_scenario_that_was_written_for_earlier_rules() {
+    let steps = serde_json::json!([
+        { "do": { "press": { "restart": "1,2" } } },
+        { "do": { "run": { "ms": 1500 } } },
+        { "do": { "press": { "restart": 3 } } },
+        { "do": { "run": { "ms": 100 } } },
+        { "do": { "press": { "restart": 4 } } },
+        { "do": { "until": { "condition": { "leader": { "server": 4 } }, "within_ms": 5000 } } },
+    ]);
+    let (title, world) = (serde_json::json!({ "en": "", "zh": "" }), serde_json::json!({ "start": "none" }));
+    let file = serde_json::json!({ "name": "old", "title": title, "world": world, "steps": steps });
+    let scenario: Scenario = serde_json::from_value(file).unwrap();
+
+    assert!(Player::with_extras(scenario.clone(), Extras::default()).run_to_end().is_err());
+    assert_eq!(Player::new(scenario).run_to_end(), Ok(()));
+}
+
 /// After going back to a checkpoint, the same events lead to the same state.
 #[test]
 fn going_back_and_forward_gives_the_same_state() {

@@ -1,7 +1,7 @@
 //! Builds scenarios step by step, so that a test can vary roles and orders.
 
 use serde_json::{Value, json};
-use zebu_core::scenario::{Player, Scenario};
+use zebu_core::scenario::{Extras, Player, Scenario};
 
 /// A scenario that is being written.
 pub struct Script {
@@ -85,7 +85,7 @@ impl Script {
     pub fn count_events(&self) -> u64 {
         let file = json!({ "name": "test", "title": { "en": "", "zh": "" }, "world": self.world, "steps": self.steps });
         let scenario: Scenario = serde_json::from_value(file.clone()).unwrap();
-        let mut player = Player::new(scenario);
+        let mut player = Player::with_extras(scenario, Extras::default());
         let result = player.run_to_end();
         assert_eq!((player.world().violated(), result), (None, Ok(())), "\n{file}");
         player.world().events()

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_protocol::state_hash::StateHash;
@@ -123,12 +124,14 @@ pub struct Player {
     facts: Facts,
     records: Vec<TraceRecord>,
     digest: StateHash,
+    /// Nothing names an edition, and nothing has happened yet.
+    may_change_edition: bool,
 }
 
 impl Player {
     /// Starts at the beginning of the scenario.
     pub fn new(scenario: Scenario) -> Player {
-        Player::with_extras(scenario, Extras::default())
+        Player { may_change_edition: true, ..Player::with_extras(scenario, Extras::default()) }
     }
 
     /// Like [`Player::new`], for a scenario with a deployment or timed faults.
@@ -152,6 +155,7 @@ impl Player {
             facts: Facts::default(),
             records: Vec::new(),
             digest: StateHash::new(),
+            may_change_edition: false,
         }
     }
 
@@ -172,6 +176,7 @@ impl Player {
 
     /// The world, to give it other commands. After that the scenario may take another course.
     pub fn world_mut(&mut self) -> &mut AnyWorld {
+        self.may_change_edition = false;
         &mut self.world
     }
 
@@ -266,9 +271,25 @@ impl Player {
 
     /// Runs to the end.
     ///
+    /// A scenario in [`Player::new`] may have been written for an earlier release. If it fails with the present rules
+    /// but breaks no invariant, and passes with the earlier ones, then that run counts. [`Player::extras`] has its edition.
+    ///
     /// # Errors
     /// Like [`Player::advance`].
     pub fn run_to_end(&mut self) -> Result<(), ScenarioError> {
+        let may_repeat = self.may_change_edition && self.position == 0 && self.began.is_none();
+        let result = self.run_remaining_steps();
+        if result.is_ok() || !may_repeat || self.world.violated().is_some() {
+            return result;
+        }
+
+        let mut earlier = Player::with_extras(self.scenario.clone(), Extras::default().in_edition(Edition::unnamed()));
+        earlier.run_remaining_steps().or(result)?;
+        *self = earlier;
+        Ok(())
+    }
+
+    fn run_remaining_steps(&mut self) -> Result<(), ScenarioError> {
         while self.advance()? != Progress::Finished {}
         Ok(())
     }
