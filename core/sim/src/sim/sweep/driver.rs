@@ -44,8 +44,8 @@ enum Phase {
     Operator(Box<Operator>),
     /// The next fault or request.
     Faults,
-    /// A leader, if one is possible with the links that are left.
-    PartialLinks,
+    /// A leader, if one is possible with the links that are left. The members had this version when the wait began.
+    PartialLinks(i64),
     /// A write after only this quorum was repaired.
     PartialRecovery(BTreeSet<ServerId>),
     /// A write after everything was repaired, and agreement.
@@ -206,7 +206,13 @@ impl SweepDriver {
                 }
             }
             Phase::Faults => self.inject_faults(world),
-            Phase::PartialLinks => {
+            // A leader has committed a change meanwhile. The new members get the same time for their election.
+            Phase::PartialLinks(version)
+                if world.committing_leader().is_none() && *version != world.members().committed.version() =>
+            {
+                self.wait_for_leader(world);
+            }
+            Phase::PartialLinks(_) => {
                 self.check_leader(world);
                 self.repair(world);
             }
@@ -313,7 +319,7 @@ impl SweepDriver {
     }
 
     fn wait_for_leader(&mut self, world: &World) {
-        self.phase = Phase::PartialLinks;
+        self.phase = Phase::PartialLinks(world.members().committed.version());
         self.next = Some(world.now() + world.spec.election_bound());
     }
 
