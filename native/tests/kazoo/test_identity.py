@@ -139,7 +139,7 @@ class Identity(EnsembleTest):
 
         ensemble[2].start()
         for server_id in THREE:
-            ensemble[server_id].wait_for_log("server 2 can't vote because of lost or missing data. No data has a quorum")
+            ensemble[server_id].wait_for_log("2 can't vote because of lost or missing data. No data has a quorum")
 
     def test_configuration_files_that_cannot_be_written_do_not_undo_a_reconfiguration(self):
         ensemble = self.begin(FOUR, **RECONFIG)
