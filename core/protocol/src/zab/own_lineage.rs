@@ -103,8 +103,7 @@ impl PeerState {
         // with a server that has nothing but a snapshot. They seldom change, so look each time the counter doubles.
         let has_doubled = before.counter().leading_zeros() != zxid.counter().leading_zeros();
         if has_doubled && self.edition.records_identity() {
-            let known = core::mem::replace(&mut lineage.oldest, state_machine.oldest_znodes());
-            self.lineage_version += u64::from(known.created != lineage.oldest.created);
+            lineage.oldest = state_machine.oldest_znodes();
         }
     }
 

@@ -232,7 +232,7 @@ impl Process {
         self.server.as_ref().map_or(0, |server| server.peer().lineage_version())
     }
 
-    fn store_lineage(&mut self) {
+    pub fn store_lineage(&mut self) {
         if let Some(lineage) = self.server.as_ref().and_then(|server| server.peer().lineage()) {
             self.stored_lineage = self.lineage_version();
             self.disk.media.lineage = lineage;

@@ -181,9 +181,9 @@ impl World {
             self.step_within(Some(end))?;
         }
 
-        // A real server begins to write a changed lineage at once, and this one has run for longer than that takes.
+        // A real server stores its lineage every few seconds, and when it is stopped.
         if self.edition.records_identity() {
-            self.processes[index].store_changed_lineage(self.now);
+            self.processes[index].store_lineage();
         }
 
         self.kill_client(OPERATOR);
