@@ -54,7 +54,7 @@ impl ForeignDataLog {
     }
 }
 
-/// Whether the ensemble has another history than this server. If no history has a quorum, there is none to join.
+/// Whether this server must stay out because the ensemble has a different history. False if no history has a quorum.
 pub fn stays_out(peer: &Peer, now: Instant) -> bool {
     peer.has_foreign_data() && !matches!(peer.why_no_leader(now), Some(NoLeader::Histories { .. }))
 }
