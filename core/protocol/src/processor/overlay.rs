@@ -4,6 +4,7 @@
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::id::{SessionId, Zxid};
 use crate::tree::node::{self, NodeKind};
+use crate::tree::preload::PRELOAD_COUNT;
 use crate::tree::{Node, Tree, digest, path};
 use crate::wire::record::Acl;
 use crate::wire::snapshot_body::StatPersisted;
@@ -99,6 +100,9 @@ pub(super) struct Overlay {
     /// The same for [`Touched::paths`].
     #[cfg_attr(feature = "checkpoint", serde(skip))]
     spare_paths: Vec<Vec<Arc<str>>>,
+    /// Sessions whose ephemerals in the tree will be deleted. There may be too many to give each an entry in `nodes`.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    closing: BTreeMap<SessionId, Zxid>,
 }
 
 impl Overlay {
@@ -123,6 +127,11 @@ impl Overlay {
             {
                 self.sessions.remove(&session);
             }
+            if let Some(session) = touched.session
+                && self.closing.get(&session) == Some(&touched.zxid)
+            {
+                self.closing.remove(&session);
+            }
         }
         self.shrink();
     }
@@ -144,8 +153,14 @@ impl Overlay {
     pub fn get(&self, tree: &Tree, path: &str) -> Option<ChangeRecord> {
         match self.nodes.get(path) {
             Some(pending) => pending.node.clone(),
-            None => tree.get(path).map(|node| ChangeRecord::of(tree, node)),
+            None => self.remaining(tree, path).map(|node| ChangeRecord::of(tree, node)),
         }
+    }
+
+    /// The tree's znode, unless it goes with its session.
+    fn remaining<'a>(&self, tree: &'a Tree, path: &str) -> Option<&'a Node> {
+        let goes = |node: &Node| matches!(node.kind(), NodeKind::Ephemeral(owner) if self.closing.contains_key(&owner));
+        tree.get(path).filter(|node| self.closing.is_empty() || !goes(node))
     }
 
     /// The number of transactions in flight.
@@ -213,7 +228,7 @@ impl<'a> Draft<'a> {
     pub fn exists(&self, path: &str) -> bool {
         match self.overlay.nodes.get(path) {
             Some(pending) => pending.node.is_some(),
-            None => self.tree.exists(path),
+            None => self.overlay.remaining(self.tree, path).is_some(),
         }
     }
 
@@ -226,12 +241,50 @@ impl<'a> Draft<'a> {
     }
 
     /// The ephemerals that the session will own, in order.
-    pub fn ephemerals_of(&self, session: SessionId) -> Vec<Arc<str>> {
-        let in_tree = self.tree.ephemerals_of(session).filter(|path| !self.overlay.nodes.contains_key(*path));
+    fn ephemerals_of(&self, session: SessionId) -> Vec<Arc<str>> {
         let from = (session, Arc::from(""));
-        let pending = self.overlay.owned.range(from..).take_while(|(owner, _)| *owner == session).map(|(_, path)| path);
-        let all: BTreeSet<&Arc<str>> = in_tree.chain(pending).collect();
-        all.into_iter().cloned().collect()
+        let pending = self.overlay.owned.range(from..).take_while(|(owner, _)| *owner == session);
+        let mut all: Vec<Arc<str>> = pending.map(|(_, path)| path.clone()).collect();
+
+        if !self.overlay.closing.contains_key(&session) {
+            let has_pending = !all.is_empty();
+            all.extend(
+                self.tree.ephemerals_of(session).filter(|path| !self.overlay.nodes.contains_key(*path)).cloned(),
+            );
+            if has_pending {
+                all.sort();
+            }
+        }
+        all
+    }
+
+    /// Ends a session, and returns the paths of its ephemerals in order. This can't be undone.
+    pub fn close_session(&mut self, session: SessionId) -> Vec<Arc<str>> {
+        let (paths, zxid) = (self.ephemerals_of(session), self.zxid);
+        for (parent_path, siblings) in path::by_parent(&paths) {
+            let Some(mut parent) = self.get(parent_path) else { continue };
+            parent.children = parent.children.saturating_sub(siblings.len());
+            self.update(parent_path, parent, |stat| node::child_deleted(stat, zxid));
+            for some in siblings.chunks(PRELOAD_COUNT) {
+                self.tree.preload_paths(some);
+                some.iter().for_each(|path| self.delete_ephemeral(path));
+            }
+        }
+
+        if !paths.is_empty() {
+            self.overlay.closing.insert(session, zxid);
+        }
+        self.set_session(session, false);
+        paths
+    }
+
+    /// Only a znode that has an entry gets a new one. [`Overlay::closing`] stands for the others.
+    fn delete_ephemeral(&mut self, path: &str) {
+        if let Some(Pending { node: Some(node), .. }) = self.overlay.nodes.get(path) {
+            self.put(path, None, -i64::from(node.digest));
+        } else if let Some(node) = self.tree.get(path).filter(|_| digest::is_counted(path)) {
+            self.digest = self.digest.wrapping_sub(i64::from(node.digest()));
+        }
     }
 
     /// Creates `path` below `parent`.
@@ -363,7 +416,31 @@ impl<'a> Draft<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::txn::TxnHeader;
     use alloc::format;
+
+    #[test]
+    fn the_end_of_a_session_needs_an_entry_for_each_parent_only() {
+        for count in [1000, 10_000] {
+            let (mut overlay, mut tree, session) = (Overlay::default(), Tree::new(), SessionId(1));
+            let txn = |zxid, body| Txn { header: TxnHeader { session, cxid: 0, zxid, time_ms: 0 }, body, digest: None };
+            for n in 1..=count {
+                let (path, acl) = (format!("/{n}"), Acl::open());
+                let create = TxnBody::Create { v2: false, path, data: None, acl, ephemeral: true, parent_cversion: -1 };
+                tree.apply(&txn(Zxid(n), create));
+            }
+
+            let mut draft = Draft::begin(&mut overlay, &tree, Zxid(count + 1), 0);
+            assert_eq!(draft.close_session(session).len() as i64, count);
+            assert!(!draft.exists("/1") && draft.get("/1").is_none() && draft.close_session(session).is_empty());
+            let digest = draft.keep();
+            assert_eq!(overlay.nodes.len(), 1);
+
+            tree.apply(&txn(Zxid(count + 1), TxnBody::CloseSession { paths: None }));
+            overlay.drop_upto(tree.applied());
+            assert_eq!((digest, overlay.nodes.len(), overlay.closing.len()), (tree.digest(), 0, 0));
+        }
+    }
 
     #[test]
     fn the_tables_shrink_after_a_burst() {

@@ -196,31 +196,33 @@ impl Prep {
 /// Makes sure that a transaction's body fits into `room`. A larger one would be rejected by peers or could not be
 /// logged, and would stop the ensemble.
 ///
-/// If a closeSession is too large, it names only one ephemeral znode for each parent, and only as many as fit. Every
-/// server deletes the others too, because it knows the session's ephemerals. The named ones make sure that the parents
-/// get the same Stat if the log is replayed over a snapshot in which the children are already gone. So all ephemerals
-/// of a session are deleted in one transaction, however many there are. (Apache's server makes a transaction that its
-/// followers then reject.)
-///
 /// # Errors
-/// [`ZkError::BadArguments`] if anything else is too large. A multi or an ACL can grow beyond the size of its request.
+/// [`ZkError::BadArguments`] if it is too large. A multi or an ACL can grow beyond the size of its request.
 fn bounded(body: TxnBody, room: usize) -> Result<TxnBody, ZkError> {
-    let fits = |body: &TxnBody| body.encoded_len() <= room;
-    match body {
-        TxnBody::CloseSession { paths: Some(paths) } if 4 + paths.iter().map(|p| 4 + p.len()).sum::<usize>() > room => {
-            let (mut left, mut parents, mut named) = (room.saturating_sub(4), BTreeSet::new(), Vec::new());
-            for path in &paths {
-                let is_first = path::split(path).is_some_and(|(parent, _)| parents.insert(parent));
-                if is_first && let Some(rest) = left.checked_sub(4 + path.len()) {
-                    left = rest;
-                    named.push(path.clone());
-                }
-            }
-            Ok(TxnBody::CloseSession { paths: Some(named) })
-        }
-        body if fits(&body) => Ok(body),
-        _ => Err(ZkError::BadArguments),
+    let fits = matches!(body, TxnBody::CloseSession { .. }) || body.encoded_len() <= room;
+    if fits { Ok(body) } else { Err(ZkError::BadArguments) }
+}
+
+/// The ephemerals that a closeSession names: all of them, if they fit into `room`.
+///
+/// Otherwise it names only one for each parent, and only as many as fit. Every server deletes the others too, because
+/// it knows the session's ephemerals. The named ones make sure that the parents get the same Stat if the log is replayed
+/// over a snapshot in which the children are already gone. So all ephemerals of a session are deleted in one
+/// transaction, however many there are. (Apache's server makes a transaction that its followers then reject.)
+fn named_ephemerals(paths: &[Arc<str>], room: usize) -> Vec<String> {
+    if 4 + paths.iter().map(|path| 4 + path.len()).sum::<usize>() <= room {
+        return paths.iter().map(ToString::to_string).collect();
     }
+
+    let (mut left, mut parents, mut named) = (room.saturating_sub(4), BTreeSet::new(), Vec::new());
+    for (parent, siblings) in path::by_parent(paths) {
+        let Some(path) = siblings.first().filter(|_| parents.insert(parent)) else { continue };
+        if let Some(rest) = left.checked_sub(4 + path.len()) {
+            left = rest;
+            named.push(path.to_string());
+        }
+    }
+    named
 }
 
 /// Prepares one transaction.
@@ -503,15 +505,8 @@ impl TxnBuilder<'_> {
     }
 
     fn close_session(&mut self) -> TxnBody {
-        let paths = self.draft.ephemerals_of(self.session);
-        for path in &paths {
-            let parent = path::split(path).and_then(|(parent, _)| Some((parent, self.draft.get(parent)?)));
-            if let (Some(node), Some(parent)) = (self.draft.get(path), parent) {
-                self.draft.delete(path, &node, parent);
-            }
-        }
-        self.draft.set_session(self.session, false);
-        TxnBody::CloseSession { paths: Some(paths.iter().map(|path| path.to_string()).collect()) }
+        let paths = self.draft.close_session(self.session);
+        TxnBody::CloseSession { paths: Some(named_ephemerals(&paths, self.room)) }
     }
 }
 

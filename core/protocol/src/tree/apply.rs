@@ -7,8 +7,10 @@
 
 use super::acl::AclTable;
 use super::node::{self, Node, NodeKind};
+use super::preload::PRELOAD_COUNT;
 use super::{Change, Tree, path};
 use crate::error::ZkError;
+use crate::id::Zxid;
 use crate::wire::client::{EventKind, OpResult, Outcome, Response};
 use crate::wire::record::Acl;
 use crate::wire::txn::{Txn, TxnBody, TxnHeader};
@@ -196,18 +198,42 @@ impl Tree {
         if !was_there {
             return Err(ZkError::NoNode);
         }
-        if let Some(node) = self.remove(path) {
-            changes.add(changes.of(EventKind::Deleted, path, &self.acls, node.acl_key()));
-            self.acls.release(node.acl_key());
-            if matches!(node.kind(), NodeKind::Ttl(_)) {
-                self.ttl_counts.deleted += 1;
-            }
-            if !node.children().is_empty() {
-                self.remove_below(path, &node);
-            }
-        }
+        self.delete_unlisted(path, changes);
         changes.add(parent_change);
         Ok(Response::Empty)
+    }
+
+    /// Like [`Tree::delete`] for each of these existing znodes, but finds and changes their parent only once.
+    fn delete_siblings(&mut self, zxid: Zxid, parent_path: &str, paths: &[Arc<str>], changes: &mut Changes<'_>) {
+        let Some(parent) = self.nodes.get_mut(parent_path) else { return };
+        let parent_change = changes.of(EventKind::ChildrenChanged, parent_path, &self.acls, parent.acl_key());
+        let names = parent.children_mut();
+        for path in paths {
+            names.remove(path[parent_path.len()..].trim_start_matches('/'));
+        }
+        let moved = parent.update_stat(|stat| node::child_deleted(stat, zxid));
+        self.move_digest(parent_path, moved);
+
+        for some in paths.chunks(PRELOAD_COUNT) {
+            self.preload_paths(some);
+            for path in some {
+                self.delete_unlisted(path, changes);
+                changes.add(parent_change.clone());
+            }
+        }
+    }
+
+    /// Deletes a znode whose parent no longer has its name.
+    fn delete_unlisted(&mut self, path: &str, changes: &mut Changes<'_>) {
+        let Some(node) = self.remove(path) else { return };
+        changes.add(changes.of(EventKind::Deleted, path, &self.acls, node.acl_key()));
+        self.acls.release(node.acl_key());
+        if matches!(node.kind(), NodeKind::Ttl(_)) {
+            self.ttl_counts.deleted += 1;
+        }
+        if !node.children().is_empty() {
+            self.remove_below(path, &node);
+        }
     }
 
     /// Removes the nodes below a deleted node. Only necessary in a replay: the children were created later, after the
@@ -270,10 +296,13 @@ impl Tree {
             // In a replay, the node may already be gone.
             let _ = self.delete(header, path, changes);
         }
+
         // Delete the remaining ephemeral znodes too. Old records have no list at all.
-        let left: Vec<Arc<str>> = self.ephemerals_of(header.session).cloned().collect();
-        for path in left {
-            let _ = self.delete(header, &path, changes);
+        let left = self.ephemerals.remove(&header.session).into_iter().flatten();
+        // A snapshot from elsewhere could give the root an owner.
+        let left: Vec<Arc<str>> = left.filter(|path| &**path != path::ROOT).collect();
+        for (parent_path, siblings) in path::by_parent(&left) {
+            self.delete_siblings(header.zxid, parent_path, siblings, changes);
         }
         self.sessions.remove(&header.session);
     }

@@ -4,6 +4,7 @@
 //! server.
 
 use crate::error::ZkError;
+use alloc::sync::Arc;
 
 /// The root.
 pub const ROOT: &str = "/";
@@ -52,6 +53,22 @@ pub fn split(path: &str) -> Option<(&str, &str)> {
     Some((if parent.is_empty() { ROOT } else { parent }, name))
 }
 
+/// The runs of paths that have the same parent, each with that parent. All paths must be valid.
+pub(crate) fn by_parent(paths: &[Arc<str>]) -> impl Iterator<Item = (&str, &[Arc<str>])> {
+    let mut rest = paths;
+    core::iter::from_fn(move || {
+        let first = rest.first()?;
+        let (parent, name) = split(first)?;
+        let prefix = &first[..first.len() - name.len()];
+        let is_sibling =
+            |path: &&Arc<str>| path.strip_prefix(prefix).is_some_and(|name| !name.as_bytes().contains(&b'/'));
+
+        let run;
+        (run, rest) = rest.split_at(rest.iter().take_while(is_sibling).count());
+        Some((parent, run))
+    })
+}
+
 /// The path, its parent, and so on, up to the root.
 pub fn with_ancestors(path: &str) -> impl Iterator<Item = &str> {
     core::iter::successors(Some(path), |path| if *path == ROOT { None } else { split(path).map(|(parent, _)| parent) })
@@ -65,6 +82,13 @@ pub fn key(path: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn siblings_that_follow_each_other_are_one_run() {
+        let paths = ["/a", "/a-b", "/a/b", "/a/c", "/a/c/d", "/a/e", "/ab/c"].map(Arc::from);
+        let runs = by_parent(&paths).map(|(parent, run)| (parent, run.len()));
+        assert!(runs.eq([("/", 2), ("/a", 2), ("/a/c", 1), ("/a", 1), ("/ab", 1)]));
+    }
 
     #[test]
     fn only_valid_paths_are_accepted() {

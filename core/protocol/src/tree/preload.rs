@@ -5,6 +5,7 @@
 
 use super::{Node, Tree};
 use alloc::string::String;
+use alloc::sync::Arc;
 use core::hint::black_box;
 
 /// The most znodes of one call.
@@ -57,6 +58,11 @@ impl Tree {
     pub(crate) fn preload_with_parents<'a>(&self, paths: impl Iterator<Item = &'a str>) {
         let both = paths.flat_map(|path| [Some(path), super::path::split(path).map(|(parent, _)| parent)]);
         self.preload_nodes(both.map(|path| path.map(str::as_bytes)));
+    }
+
+    /// Loads the first few of these znodes.
+    pub(crate) fn preload_paths(&self, paths: &[Arc<str>]) {
+        self.preload_nodes(paths.iter().map(|path| Some(path.as_bytes())));
     }
 
     /// Loads the first few of the znodes whose paths are `prefix` and one of the names.
