@@ -19,6 +19,9 @@ const CHUNK: usize = (128 << 10) / size_of::<Node>();
 /// How many numbers each change adds to a new table.
 const REFILL_STEP: usize = 16;
 
+/// The same while the table is nearly empty. Then most numbers touch a new page of memory, which takes far longer.
+const FIRST_REFILL_STEP: usize = 2;
+
 /// A set of nodes with different paths.
 #[derive(Clone, Default)]
 pub(super) struct NodeTable {
@@ -134,8 +137,9 @@ impl NodeTable {
             self.missing_below = self.len;
         }
 
+        let count = if self.numbers.len() < self.len / 64 { FIRST_REFILL_STEP } else { REFILL_STEP };
         // In separate loops, so that the CPU waits for several loads from memory at once.
-        let step = self.missing_below.saturating_sub(REFILL_STEP) as u32..self.missing_below as u32;
+        let step = self.missing_below.saturating_sub(count) as u32..self.missing_below as u32;
         let mut hashes = [0; REFILL_STEP];
         for (path_hash, number) in hashes.iter_mut().zip(step.clone()) {
             *path_hash = hash(at(&self.chunks, number).path_bytes());
