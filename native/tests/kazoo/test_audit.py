@@ -58,6 +58,17 @@ class Audit(EnsembleTest):
         self.assertEqual((create["session"], create["user"]), (session, r"127.0.0.1,bob\tx=1\n"))
         self.assertEqual((create["znode_type"], set_acl["acl"]), ("ephemeral_sequential", "digest:ann:x:r"))
 
+    def test_each_ephemeral_is_logged_once_also_if_the_transaction_names_only_some(self):
+        server = self.make(size=3).start().followers()[0]
+        client = self.ensemble.client(server)
+        paths = [client.create(f"/{number:02}{'x' * 100_000}", ephemeral=True) for number in range(20)]
+        client.stop()
+        server.stop()
+        self.ensemble.start().client(server).create("/later")
+        server.stop()
+        logged = [path for operation, path, _ in summary(server.log) if operation.startswith("ephemeral")]
+        self.assertEqual([path[:3] for path in logged], [path[:3] for path in paths])
+
     def test_a_write_without_a_response_is_logged(self):
         leader = self.make(size=2, syncLimit=60).start().leader()
         follower = self.ensemble.followers()[0]

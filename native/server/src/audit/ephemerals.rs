@@ -1,62 +1,81 @@
 //! Audits the deletion of ephemeral znodes at the end of their session.
+//!
+//! The paths come from the tree, since the transaction may name only some or none. A session may have so many that a
+//! thread of its own writes the lines.
 
 use super::log::{AuditLog, AuditResult};
-use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
-use zebu_core::effect::{Effect, Record};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::thread::JoinHandle;
 use zebu_core::id::{SessionId, Zxid};
-use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::server::ReadStore;
-use zebu_core::wire::op::OpCode;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_core::server::Recovered;
+use zebu_core::wire::txn::{Txn, TxnBody};
 
-/// The sessions whose end is in the transaction log, but not applied yet. Afterwards the tree no longer has their paths.
+/// With more sessions waiting for a slow audit log, the server waits too.
+const MOST_WAITING: usize = 4096;
+
 #[derive(Debug)]
+enum Message {
+    Ended(SessionId, Vec<Arc<str>>),
+    Stop,
+}
+
+/// Takes the sessions that have ended.
+#[derive(Clone, Debug)]
 pub struct EphemeralAudit {
-    log: Arc<AuditLog>,
-    closing: Mutex<BTreeMap<SessionId, (Zxid, Vec<String>)>>,
+    sender: SyncSender<Message>,
+    /// The last transaction from before the start. Some of those are applied again.
+    known: Zxid,
 }
 
 impl EphemeralAudit {
-    /// Writes to `log`.
-    pub fn new(log: Arc<AuditLog>) -> EphemeralAudit {
-        EphemeralAudit { log, closing: Mutex::default() }
+    /// Whether this is the end of a session that no earlier run of the server has seen.
+    pub fn covers(&self, txn: &Txn) -> bool {
+        matches!(txn.body, TxnBody::CloseSession { .. }) && txn.header.zxid > self.known
     }
 
-    /// Follows the effects of the core.
-    pub fn observe(&self, effects: &[Effect], store: &impl ReadStore) {
-        let mut closing = self.closing.lock();
-        for effect in effects {
-            match effect {
-                Effect::Store { record: Record::Txn { zxid, txn }, .. } => {
-                    if TxnHeader::peek(txn).is_ok_and(|(_, kind)| kind == OpCode::CloseSession.code())
-                        && let Ok(Txn { header, body: TxnBody::CloseSession { paths }, .. }) = Txn::decode(txn.clone())
-                    {
-                        // An Apache leader with closeSessionTxn.enabled=false doesn't list the paths.
-                        let paths = paths.unwrap_or_else(|| {
-                            store.read(|state| {
-                                state.tree.ephemerals_of(header.session).map(ToString::to_string).collect()
-                            })
-                        });
-                        closing.entry(header.session).or_insert((*zxid, paths));
-                    }
-                }
-                Effect::Store { record: Record::Truncate { to }, .. } => closing.retain(|_, (zxid, _)| *zxid <= *to),
-                Effect::Store { record: Record::Install { .. }, .. } => closing.clear(),
-                Effect::Report(ProtocolEvent::SessionClosed { session }) => {
-                    for path in closing.remove(session).into_iter().flat_map(|(_, paths)| paths) {
-                        self.deleted(*session, &path);
-                    }
-                }
-                _ => {}
-            }
+    /// Records that these znodes were deleted with their session.
+    pub fn deleted(&self, session: SessionId, paths: Vec<Arc<str>>) {
+        if !paths.is_empty() {
+            // The thread is stopped only after the last transaction.
+            let _ = self.sender.send(Message::Ended(session, paths));
         }
     }
+}
 
-    fn deleted(&self, session: SessionId, path: &str) {
-        let (session, operation) = (format!("{:#x}", session.0), "ephemeralZNodeDeletionOnSessionCloseOrExpire");
-        let fields = [("session", &*session), ("user", &self.log.user), ("operation", operation), ("znode", path)];
-        self.log.write(&fields, AuditResult::Success);
+/// The thread. When it is dropped, it writes all lines that are left.
+#[derive(Debug)]
+pub struct EphemeralWriter {
+    pub audit: EphemeralAudit,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl EphemeralWriter {
+    pub fn start(log: Arc<AuditLog>, recovered: &Recovered) -> io::Result<EphemeralWriter> {
+        let known = recovered.entries.last().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
+        let (sender, receiver) = sync_channel(MOST_WAITING);
+        let thread = std::thread::Builder::new().name("zebu-audit".into()).spawn(move || {
+            while let Ok(Message::Ended(session, paths)) = receiver.recv() {
+                write(&log, session, &paths);
+            }
+        })?;
+        Ok(EphemeralWriter { audit: EphemeralAudit { sender, known }, thread: Some(thread) })
+    }
+}
+
+impl Drop for EphemeralWriter {
+    fn drop(&mut self) {
+        // Both fail only after a panic of the thread, which has already been logged.
+        let _ = self.audit.sender.send(Message::Stop);
+        let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+fn write(log: &AuditLog, session: SessionId, paths: &[Arc<str>]) {
+    let (session, operation) = (format!("{:#x}", session.0), "ephemeralZNodeDeletionOnSessionCloseOrExpire");
+    for path in paths {
+        let fields = [("session", &*session), ("user", &log.user), ("operation", operation), ("znode", path)];
+        log.write(&fields, AuditResult::Success);
     }
 }

@@ -4,6 +4,6 @@ mod ephemerals;
 mod log;
 mod writes;
 
-pub use ephemerals::EphemeralAudit;
+pub use ephemerals::{EphemeralAudit, EphemeralWriter};
 pub use log::{AuditLog, AuditResult, ServerAudit};
 pub use writes::WriteAudit;

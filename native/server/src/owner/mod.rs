@@ -267,9 +267,6 @@ impl Owner<'_> {
         let Owner { fx, outputs, latency, .. } = self;
         let mut records = Records::new();
         if !fx.as_slice().is_empty() {
-            if let Some(audit) = &outputs.audit {
-                audit.observe(fx.as_slice(), &outputs.context.tree);
-            }
             self.halted =
                 outputs::carry_out(fx, self.server.peer(), outputs, latency, &mut records, &mut self.snapshots);
             if let Some(quorum) = &outputs.quorum {

@@ -1,6 +1,5 @@
 //! Passes the core's effects to the network, the clients, the disk and the log.
 
-use crate::audit::EphemeralAudit;
 use crate::config_file::ServerLine;
 use crate::context::trace_mask::{self, TraceMask};
 use crate::context::{OwnerRequest, ServerContext, role};
@@ -35,8 +34,6 @@ pub struct Outputs {
     pub quorum: Option<Quorum<OwnerRequest>>,
     /// The election port; `None` on a standalone server.
     pub election: Option<Election>,
-    /// The audit of ephemeral znodes, if there is an audit log.
-    pub audit: Option<EphemeralAudit>,
     /// Called when the members change.
     pub on_members: Box<OnMembers>,
 }

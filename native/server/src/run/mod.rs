@@ -6,7 +6,7 @@ mod tasks;
 
 pub use error::ServeError;
 
-use crate::audit::{EphemeralAudit, ServerAudit};
+use crate::audit::{EphemeralWriter, ServerAudit};
 use crate::config_file::{Finding, ZooCfg, warnings};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::kerberos::Acceptor;
@@ -54,8 +54,8 @@ pub struct Prepared {
     metrics_ports: Vec<prometheus_http::Port>,
     /// Locked until the server has stopped.
     dirs: Dirs,
-    /// Logs the stop when it is dropped.
-    _audit: Option<ServerAudit>,
+    /// Logs the last ephemerals and then the stop, when it is dropped.
+    _audit: (Option<EphemeralWriter>, Option<ServerAudit>),
 }
 
 impl Prepared {
@@ -81,12 +81,11 @@ impl Prepared {
         let admin_scheme = Scheme::for_admin(&cfg, tls.admin.clone());
         let audit_log = audit.as_ref().map(|audit| audit.log.clone());
         let chosen = clients.block_on(choose_client_ports(&mut cfg, &tls))?;
-        let context = Arc::new(ServerContext {
-            audit: audit_log,
-            kerberos,
-            tls,
-            ..ServerContext::new(cfg, metrics, last_snapshot)
-        });
+        let ephemerals = audit_log.clone().map(|log| EphemeralWriter::start(log, &recovered)).transpose()?;
+        let mut context =
+            ServerContext { audit: audit_log, kerberos, tls, ..ServerContext::new(cfg, metrics, last_snapshot) };
+        context.tree.audit = ephemerals.as_ref().map(|writer| writer.audit.clone());
+        let context = Arc::new(context);
 
         let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
         let mut listeners =
@@ -98,11 +97,18 @@ impl Prepared {
         let port = Arc::new(ClientPort::new(context.clone(), descriptors));
         let on_members =
             Box::new(listeners.accept_clients(&context.cfg, port, context.tls.client.clone(), clients.handle()));
-        let ephemerals = context.audit.clone().map(EphemeralAudit::new);
-        let outputs = Outputs { context, audit: ephemerals, storage, quorum, election, on_members };
+        let outputs = Outputs { context, storage, quorum, election, on_members };
 
         let owner = OwnerStart { runtime, outputs, recovered, lineage, dir: dirs.snapshots.clone(), cut_links: None };
-        Ok(Prepared { owner, clients, peers, admin_scheme, metrics_ports: listeners.metrics, dirs, _audit: audit })
+        Ok(Prepared {
+            owner,
+            clients,
+            peers,
+            admin_scheme,
+            metrics_ports: listeners.metrics,
+            dirs,
+            _audit: (ephemerals, audit),
+        })
     }
 
     pub(crate) fn context(&self) -> Arc<ServerContext> {

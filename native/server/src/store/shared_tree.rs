@@ -3,6 +3,7 @@
 
 use super::received;
 use super::snapshots::{SnapshotFile, Unusable};
+use crate::audit::EphemeralAudit;
 use crate::clients::client_conns::{ClientConns, ConnHandle};
 use crate::clients::events::RunBuilder;
 use crate::clients::message_queue::MessageQueue;
@@ -30,12 +31,13 @@ pub struct SharedTree {
     state: Arc<RwLock<ReadState>>,
     links: Arc<ClientConns>,
     metrics: Arc<Metrics>,
+    pub(crate) audit: Option<EphemeralAudit>,
 }
 
 impl SharedTree {
     /// Creates an empty tree whose watch events go to `links`.
     pub fn new(links: Arc<ClientConns>, metrics: Arc<Metrics>) -> SharedTree {
-        SharedTree { state: Arc::default(), links, metrics }
+        SharedTree { state: Arc::default(), links, metrics, audit: None }
     }
 
     /// Changes the tree in a way that fires no watches.
@@ -151,11 +153,18 @@ impl ReadStore for SharedTree {
 
     fn apply_txn(&mut self, txn: &Txn) -> (Applied, Vec<Fired>) {
         let (begun, zxid, mut run) = (Instant::now(), txn.header.zxid, RunBuilder::default());
+        let audit = self.audit.as_ref().filter(|audit| audit.covers(txn));
+        let ephemerals =
+            audit.map(|_| self.read(|state| state.tree.ephemerals_of(txn.header.session).cloned().collect()));
+
         let mut state = self.state.write();
         let applied = state.apply_notifying(txn, |fired| self.notify(zxid, fired, &mut run));
         self.links.queue_events(zxid, &mut run);
         drop(state);
 
+        if let Some((audit, paths)) = audit.zip(ephemerals) {
+            audit.deleted(txn.header.session, paths);
+        }
         self.metrics.applied.lock().commit_process_time.took(begun.elapsed());
         (applied, Vec::new())
     }
