@@ -116,6 +116,7 @@ pub fn parse(
 
     show_entries(&mut cfg, entries, usage);
     check_observer_port(&cfg, keys)?;
+    service::drop_local_sessions_if_standalone(&mut cfg);
     add_remarks(&mut cfg, keys, voters);
     Ok(cfg)
 }

@@ -1,5 +1,6 @@
 //! The keys for znodes, quotas and sessions.
 
+use super::ZooCfg;
 use super::error::ConfigError;
 use super::keys::{Keys, millis};
 use zebu_core::config::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
@@ -51,6 +52,14 @@ fn local_sessions(keys: &mut Keys<'_>) -> Result<LocalSessions, ConfigError> {
     })
 }
 
+/// Apache's standalone server has no local sessions. Clients of such a file expect ephemerals, and to survive a restart.
+pub fn drop_local_sessions_if_standalone(cfg: &mut ZooCfg) {
+    if cfg.standalone && cfg.service.local_sessions != LocalSessions::Off {
+        cfg.service.local_sessions = LocalSessions::Off;
+        cfg.remarks.push("localSessionsEnabled has no effect on a standalone server, as in Apache's server".into());
+    }
+}
+
 fn owner_kinds(keys: &mut Keys<'_>, id: ServerId) -> Result<OwnerKinds, ConfigError> {
     let extended = keys.flag("extendedTypesEnabled", false)?;
     let emulate = keys.flag("emulate353TTLNodes", false)?;
@@ -88,7 +97,6 @@ fn containers(keys: &mut Keys<'_>) -> Result<ContainerRules, ConfigError> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::ZooCfg;
     use super::*;
     use std::path::Path;
     use std::time::Duration;
@@ -96,6 +104,13 @@ mod tests {
     fn read(text: &str) -> Result<ZooCfg, ConfigError> {
         let text = format!("dataDir=/tmp/zebu-config-test\nclientPort=2181\n{text}\n");
         ZooCfg::from_bytes(Path::new("zoo.cfg"), text.as_bytes())
+    }
+
+    #[test]
+    fn a_standalone_server_has_no_local_sessions() {
+        let cfg = read("localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true").unwrap();
+        assert_eq!(cfg.core().service.local_sessions, LocalSessions::Off);
+        assert!(matches!(&cfg.remarks[..], [remark] if remark.contains("no effect on a standalone")));
     }
 
     #[test]
@@ -118,11 +133,6 @@ mod tests {
             ("enforceQuota=true", ServiceRules { enforce_quota: true, ..default.clone() }),
             ("readonlymode.enabled=true", ServiceRules { read_only: true, ..default.clone() }),
             ("localSessionsUpgradingEnabled=true", default.clone()),
-            ("localSessionsEnabled=true", ServiceRules { local_sessions: LocalSessions::On, ..default.clone() }),
-            (
-                "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true",
-                ServiceRules { local_sessions: LocalSessions::Upgrading, ..default.clone() },
-            ),
             ("jute.maxbuffer=5000", ServiceRules { max_txn: 9992, ..default.clone() }),
             ("jute.maxbuffer=5000\njute.maxbuffer.extrasize=2000", ServiceRules { max_txn: 6992, ..default.clone() }),
             ("jute.maxbuffer=5000\njute.maxbuffer.extrasize=0", ServiceRules { max_txn: 6016, ..default.clone() }),
