@@ -1,7 +1,10 @@
 """Over TLS, clients that poll the socket before each packet get every packet at once."""
 
+import json
+import os
 import socket
 import struct
+import subprocess
 
 import raw
 from certificates import Authority
@@ -55,3 +58,20 @@ class Records(EnsembleTest):
             self.client.create(f"/{size}", bytes(size))
         self.send(*[(GET_DATA, raw.string(f"/{size}") + b"\0") for size in sizes * 10])
         self.assertEqual([len(self.packet()) - 88 for _ in sizes * 10], sizes * 10)
+
+    def bench(self, *arguments, ca=None):
+        where = ["-s", self.ensemble[1].address, "--ca", ca or self.ensemble[1].folder / "trust.pem", "--json", "-"]
+        return subprocess.run([os.environ["ZEBU"], "bench", *arguments, *where], capture_output=True, text=True)
+
+    def test_the_benchmark_works_over_tls(self):
+        brief = ["--duration", "1", "--connections", "2"]
+        large = ["mix", "--warm-up", "0", "--size", "900000", "--znodes", "3", *brief]
+        for arguments in (large, ["sessions", *brief], ["watch", "--watchers", "5", "--changes", "3"]):
+            done = self.bench(*arguments)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            [result] = json.loads(done.stdout)["targets"][0]["rounds"]
+            self.assertTrue(result["operations"] > 0 and not result["errors"], result)
+
+        self.assertEqual(self.bench("--cert", self.ensemble[1].folder / "key.pem", "sessions", *brief).returncode, 0)
+        refused = self.bench("mix", ca=Authority(self.ensemble.folder, "Stranger").path)
+        self.assertIn("is not signed by an authority in the trust store", refused.stderr)

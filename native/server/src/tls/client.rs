@@ -2,6 +2,7 @@
 
 use super::certificate::{Host, Role};
 use super::client_cfg::ClientTlsCfg;
+use super::codec::TlsCodec;
 use super::error::TlsError;
 use super::explain::explain;
 use super::host_check::HostCheck;
@@ -17,6 +18,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::rustls::{ClientConfig, ClientConnection};
 
 /// Opens TLS connections.
 #[derive(Clone)]
@@ -64,6 +66,20 @@ impl ClientTls {
     /// # Errors
     /// The server doesn't use TLS, or is not trusted ([`io::ErrorKind::InvalidData`]).
     pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+        let (config, name) = self.config(host)?;
+        TlsConnector::from(config).connect(name, stream).await.map_err(explain)
+    }
+
+    /// Begins a connection to the server `host`, for a caller that reads and writes the socket itself.
+    ///
+    /// # Errors
+    /// `host` is neither a host name nor an address.
+    pub fn codec(&self, host: &str) -> io::Result<TlsCodec> {
+        let (config, name) = self.config(host)?;
+        Ok(TlsCodec::new(ClientConnection::new(config, name).map_err(io::Error::other)?))
+    }
+
+    fn config(&self, host: &str) -> io::Result<(Arc<ClientConfig>, ServerName<'static>)> {
         let name = ServerName::try_from(host.to_owned()).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?;
         let check =
             HostCheck { known: vec![Host::parse(host)], look_up: None, switch: "--insecure-no-hostname".into() };
@@ -74,6 +90,6 @@ impl ClientTls {
             Some(identity) => builder.with_client_cert_resolver(identity.key.clone()),
             None => builder.with_no_client_auth(),
         };
-        TlsConnector::from(Arc::new(config)).connect(name, stream).await.map_err(explain)
+        Ok((Arc::new(config), name))
     }
 }

@@ -4,6 +4,7 @@ use super::client_cfg::ClientTlsCfg;
 use super::error::TlsError;
 use super::status::{Expiry, Problem, Usage};
 use crate::config_file::TlsCfg;
+use bytes::BytesMut;
 use std::io;
 use tokio::net::TcpStream;
 
@@ -60,6 +61,24 @@ impl ClientTls {
     }
 
     pub async fn connect(&self, _: &str, _: TcpStream) -> io::Result<TcpStream> {
+        match *self {}
+    }
+
+    pub fn codec(&self, _: &str) -> io::Result<TlsCodec> {
+        match *self {}
+    }
+}
+
+/// Would encrypt and decrypt the bytes of a connection.
+#[derive(Debug)]
+pub enum TlsCodec {}
+
+impl TlsCodec {
+    pub fn encrypt(&mut self, _: &[u8], _: &mut BytesMut) -> io::Result<()> {
+        match *self {}
+    }
+
+    pub fn decrypt(&mut self, _: &[u8], _: &mut BytesMut) -> io::Result<()> {
         match *self {}
     }
 }

@@ -5,6 +5,8 @@ mod certificate;
 #[cfg(feature = "tls")]
 mod client;
 mod client_cfg;
+#[cfg(feature = "tls")]
+mod codec;
 #[cfg(not(feature = "tls"))]
 mod disabled;
 #[cfg(feature = "tls")]
@@ -38,7 +40,7 @@ mod trust;
 
 pub use client_cfg::ClientTlsCfg;
 #[cfg(not(feature = "tls"))]
-pub use disabled::{ClientTls, Tls, TlsStream, explain, record_per_packet};
+pub use disabled::{ClientTls, Tls, TlsCodec, TlsStream, explain, record_per_packet};
 pub use error::TlsError;
 pub use ports::PortTls;
 pub use record::{first_byte, is_handshake, is_record};
@@ -46,6 +48,7 @@ pub use status::{Expiry, Problem, Severity, Usage};
 #[cfg(feature = "tls")]
 pub use {
     client::ClientTls,
+    codec::TlsCodec,
     endpoint::{Tls, TlsStream},
     explain::explain,
     packets::record_per_packet,

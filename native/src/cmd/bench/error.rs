@@ -23,8 +23,18 @@ pub enum BenchError {
         source: io::Error,
     },
     /// A server accepts connections but opens no session.
-    #[error("{0} accepts no sessions; does it have a quorum?")]
+    #[error(
+        "{0} accepts no sessions; check its quorum and maxClientCnxns. A TLS port needs --ca, and others don't take it"
+    )]
     NoSession(String),
+    /// A server doesn't use TLS, or one side doesn't trust the other.
+    #[error("TLS with {host} failed: {source}")]
+    Tls {
+        /// The server.
+        host: String,
+        /// The reason.
+        source: io::Error,
+    },
     /// A connection failed under load.
     #[error("connection to {host} failed: {why}")]
     Broke {
@@ -86,7 +96,7 @@ pub enum BenchError {
         /// The system's error.
         why: io::Error,
     },
-    /// Options that are not valid together.
+    /// Options that are not valid together, or a file of an option that can't be used.
     #[error("{0}")]
     Options(String),
 }

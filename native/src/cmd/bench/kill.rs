@@ -1,12 +1,12 @@
 //! `zebu bench kill`: measures how long writes are interrupted when the leader is killed.
 
 use super::error::BenchError;
+use super::host::Host;
 use super::progress::Progress;
 use super::report::{Better, Round};
 use super::target::{REQUEST_TIMEOUT, Session, Target, connect_request, leader};
 use super::template;
 use super::workload::Workload;
-use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{scope, sleep};
@@ -53,7 +53,7 @@ impl Options {
     }
 }
 
-fn shell(command: &str, leader: SocketAddr) -> Result<(), BenchError> {
+fn shell(command: &str, leader: &Host) -> Result<(), BenchError> {
     let failed = |why: String| BenchError::Command { command: command.into(), why };
     let status = user::shell(command).env("ZEBU_BENCH_LEADER", leader.to_string()).status();
     match status {
@@ -66,7 +66,7 @@ fn shell(command: &str, leader: SocketAddr) -> Result<(), BenchError> {
 /// Writes to `path` again and again, through any of `hosts`, until `stop` is set. Records when each write was
 /// acknowledged.
 fn write(
-    hosts: &[SocketAddr],
+    hosts: &[&Host],
     first: usize,
     timeout_ms: i32,
     path: &str,
@@ -128,7 +128,7 @@ impl Workload for Options {
     fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
         let leads = leader(target)?;
         let survivors: Vec<_> =
-            target.hosts.iter().enumerate().filter(|(n, _)| *n != leads).map(|(_, host)| *host).collect();
+            target.hosts.iter().enumerate().filter(|(n, _)| *n != leads).map(|(_, host)| host).collect();
         let (acknowledged, stop) = (Mutex::new(Vec::new()), AtomicBool::new(false));
         let around = Duration::from_secs(self.around);
         let killed = scope(|threads| {

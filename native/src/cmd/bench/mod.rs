@@ -4,6 +4,7 @@
 mod create;
 mod discovery;
 mod error;
+mod host;
 mod kill;
 mod load;
 mod memory;
@@ -19,7 +20,9 @@ mod template;
 mod watch;
 mod workload;
 
+use crate::cmd::cli::access::TlsAccess;
 use crate::output::{say, say_error};
+use clap::builder::Resettable;
 use error::BenchError;
 use processes::Processes;
 use progress::Progress;
@@ -35,7 +38,8 @@ use zebu_core::wire::client::Request;
 
 /// Benchmark Zebu or any other ZooKeeper server.
 #[derive(Debug, clap::Args)]
-#[command(after_help = AFTER_HELP)]
+// Options may stand on both sides of the workload. `requires` would look at one side only.
+#[command(after_help = AFTER_HELP, mut_args = |option| option.global(true).requires(Resettable::Reset))]
 pub struct Args {
     #[command(subcommand)]
     load: Load,
@@ -59,38 +63,33 @@ The exit code is 1 if the benchmark could not be completed.";
 #[derive(Debug, clap::Args)]
 struct Common {
     /// Comma-separated servers.
-    #[arg(
-        short,
-        long,
-        global = true,
-        value_name = "HOST:PORT,…",
-        default_value = "localhost:2181",
-        conflicts_with = "compare"
-    )]
+    #[arg(short, long, value_name = "HOST:PORT,…", default_value = "localhost:2181", conflicts_with = "compare")]
     server: ConnectString,
     /// Compare two ensembles, each given as comma-separated servers.
-    #[arg(long, global = true, num_args = 2, value_names = ["A", "B"])]
+    #[arg(long, num_args = 2, value_names = ["A", "B"])]
     compare: Vec<ConnectString>,
     /// Name of the ensemble in the report. With --compare, give it once per ensemble.
-    #[arg(long, global = true, value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     name: Vec<String>,
     /// Ids of the servers' processes on this machine, to report their CPU time and memory. Repeat it for the second ensemble
     /// of --compare.
-    #[arg(long, global = true, value_name = "PID,…")]
+    #[arg(long, value_name = "PID,…")]
     pids: Vec<String>,
     /// Number of measurements per ensemble [default: 1, or 5 with --compare]. The benchmarks `memory`, `multi` and `idle`
     /// always run once.
-    #[arg(long, global = true, value_name = "N", value_parser = workload::at_least_one)]
+    #[arg(long, value_name = "N", value_parser = workload::at_least_one)]
     rounds: Option<usize>,
     /// Write the results as JSON to this file. With `-`, the JSON replaces the table on standard output.
-    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Znode below which the benchmark creates its znodes.
-    #[arg(long, global = true, value_name = "PATH", default_value = "/zebu-bench")]
+    #[arg(long, value_name = "PATH", default_value = "/zebu-bench")]
     root: String,
     /// Session timeout to request.
-    #[arg(long, global = true, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(i32).range(1..))]
+    #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(i32).range(1..))]
     session_timeout: i32,
+    #[command(flatten)]
+    tls: TlsAccess,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -153,11 +152,12 @@ fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
             return Err(BenchError::Options(why));
         }
     }
+    let tls = common.tls.tls().map_err(BenchError::Options)?;
     let mut targets = Vec::new();
     for (n, to) in given.into_iter().enumerate() {
         let pids = common.pids.get(n).map_or(Ok(Vec::new()), |text| pids(text))?;
         let name = common.name.get(n).cloned().unwrap_or_else(|| to.to_string());
-        let target = Target::resolve(name, to, pids, common.session_timeout)?;
+        let target = Target::resolve(name, to, tls.as_ref(), pids, common.session_timeout)?;
         target.processes.cpu_seconds()?;
         targets.push(target);
     }

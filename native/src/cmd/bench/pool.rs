@@ -2,14 +2,16 @@
 //! allocating memory for them.
 
 use super::error::BenchError;
+use super::host::Host;
 use super::target::{REQUEST_TIMEOUT, Target, connect_request};
 use bytes::{Bytes, BytesMut};
-use std::io::{ErrorKind, Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use zebu_core::wire::client::{ConnectResponse, Request, request_frame, xid};
 use zebu_server::platform::poller::{Poller, Ready, Stream};
 use zebu_server::platform::socket::raise_descriptor_limit;
+use zebu_server::tls::TlsCodec;
 
 /// The most bytes of one read.
 const READ_SIZE: usize = 256 << 10;
@@ -45,6 +47,9 @@ pub struct Connection {
     host: SocketAddr,
     /// Bytes that are not written yet. Append to it, then call [`Pool::flush`].
     pub out: BytesMut,
+    tls: Option<TlsCodec>,
+    /// With TLS, what has become of `out`, and is not written yet.
+    records: BytesMut,
     written: usize,
     waits_to_write: bool,
     /// The beginning of a frame that is not complete yet.
@@ -62,6 +67,30 @@ impl Connection {
         self.next_xid
     }
 
+    /// Writes as much as the socket accepts. Returns whether that was everything.
+    fn write(&mut self) -> io::Result<bool> {
+        let mut bytes = &mut self.out;
+        if let Some(tls) = &mut self.tls {
+            tls.encrypt(bytes, &mut self.records)?;
+            bytes.clear();
+            bytes = &mut self.records;
+        }
+
+        while let Some(left) = bytes.get(self.written..).filter(|left| !left.is_empty()) {
+            match self.stream.write(left) {
+                Ok(0) => return Err(io::Error::other("the socket accepts no more data")),
+                Ok(count) => self.written += count,
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(false),
+                Err(error) => return Err(error),
+            }
+        }
+        bytes.clear();
+        self.written = 0;
+        self.last_sent = Instant::now();
+        Ok(true)
+    }
+
     fn broke(&self, why: impl ToString) -> BenchError {
         BenchError::Broke { host: self.host.to_string(), why: why.to_string() }
     }
@@ -75,6 +104,7 @@ pub struct Pool {
     ready: Vec<Ready>,
     connections: Vec<Option<Connection>>,
     scratch: Vec<u8>,
+    decrypted: BytesMut,
     pings_checked: Instant,
     ping: Bytes,
 }
@@ -90,7 +120,15 @@ impl Pool {
         let poller = Poller::new().map_err(BenchError::system("create a poller"))?;
         let ping = request_frame(xid::PING, &Request::Ping);
         let (connections, scratch) = (Vec::new(), vec![0; READ_SIZE]);
-        Ok(Pool { poller, ready: Vec::new(), connections, scratch, pings_checked: Instant::now(), ping })
+        Ok(Pool {
+            poller,
+            ready: Vec::new(),
+            connections,
+            scratch,
+            decrypted: BytesMut::new(),
+            pings_checked: Instant::now(),
+            ping,
+        })
     }
 
     /// Opens `count` sessions, spread over the target's servers, and waits until all are open.
@@ -123,16 +161,16 @@ impl Pool {
     ///
     /// # Errors
     /// The server can't be reached.
-    pub fn begin(&mut self, host: SocketAddr, timeout_ms: i32) -> Result<usize, BenchError> {
-        let refused = |source| BenchError::NoConnection { host: host.to_string(), source };
-        let stream = TcpStream::connect_timeout(&host, REQUEST_TIMEOUT).map_err(refused)?;
-        stream.set_nodelay(true).map_err(refused)?;
+    pub fn begin(&mut self, host: &Host, timeout_ms: i32) -> Result<usize, BenchError> {
+        let (stream, tls) = host.connect(REQUEST_TIMEOUT)?;
         let n = self.connections.iter().position(Option::is_none).unwrap_or(self.connections.len());
         let stream = self.poller.add(stream, n).map_err(BenchError::system("wait for a connection"))?;
         let connection = Connection {
             stream,
-            host,
+            host: host.address,
             out: BytesMut::from(&connect_request(timeout_ms, None).frame()[..]),
+            tls,
+            records: BytesMut::new(),
             written: 0,
             waits_to_write: false,
             partial: Vec::new(),
@@ -222,22 +260,7 @@ impl Pool {
     /// The connection fails.
     pub fn flush(&mut self, n: usize) -> Result<(), BenchError> {
         let Some(Some(connection)) = self.connections.get_mut(n) else { return Ok(()) };
-        while connection.written < connection.out.len() {
-            let left = connection.out.get(connection.written..).unwrap_or_default();
-            match connection.stream.write(left) {
-                Ok(0) => return Err(connection.broke("the socket accepts no more data")),
-                Ok(count) => connection.written += count,
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                Err(error) => return Err(connection.broke(error)),
-            }
-        }
-        let is_done = connection.written == connection.out.len();
-        if is_done {
-            connection.out.clear();
-            connection.written = 0;
-            connection.last_sent = Instant::now();
-        }
+        let is_done = connection.write().map_err(|error| connection.broke(error))?;
         if connection.waits_to_write == is_done {
             connection.waits_to_write = !is_done;
             self.poller
@@ -259,13 +282,22 @@ impl Pool {
         }
         let (head, tail) = self.scratch.split_at_mut(held);
         let count = match connection.stream.read(tail) {
+            Ok(0) if connection.session.is_none() => return Err(BenchError::NoSession(connection.host.to_string())),
             Ok(0) => return Err(connection.broke("closed by the server")),
             Ok(count) => count,
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => return Ok(()),
             Err(error) => return Err(connection.broke(error)),
         };
-        head.copy_from_slice(&connection.partial);
-        let mut rest = self.scratch.get(..held + count).unwrap_or_default();
+
+        let mut rest = if let Some(tls) = &mut connection.tls {
+            self.decrypted.clear();
+            self.decrypted.extend_from_slice(&connection.partial);
+            tls.decrypt(&tail[..count], &mut self.decrypted).map_err(|error| connection.broke(error))?;
+            &self.decrypted[..]
+        } else {
+            head.copy_from_slice(&connection.partial);
+            &self.scratch[..held + count]
+        };
         while let Some((length, after)) = rest.split_first_chunk::<4>() {
             let length = i32::from_be_bytes(*length);
             let size =
@@ -285,7 +317,9 @@ impl Pool {
         }
         connection.partial.clear();
         connection.partial.extend_from_slice(rest);
-        Ok(())
+
+        // A TLS handshake needs answers.
+        if connection.session.is_none() { self.flush(n) } else { Ok(()) }
     }
 }
 

@@ -1,18 +1,19 @@
 //! The ensemble that is measured.
 
 use super::error::BenchError;
+use super::host::{BlockingStream, Host};
 use super::processes::Processes;
 use super::template;
 use crate::client::server_status::{Role, ServerStatus};
-use bytes::{Bytes, BytesMut};
-use std::io::{ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use bytes::Bytes;
+use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 use zebu_core::client::ConnectString;
 use zebu_core::error::ZkError;
 use zebu_core::id::{SessionId, Zxid};
 use zebu_core::wire::client::{ConnectRequest, ConnectResponse, ReplyHeader, Request, request_frame};
 use zebu_core::wire::frame::split_frame;
+use zebu_server::tls::ClientTls;
 
 /// How long connecting, a handshake or one request may take.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -26,7 +27,7 @@ pub struct Target {
     /// Its name in the report.
     pub name: String,
     /// Its servers.
-    pub hosts: Vec<SocketAddr>,
+    pub hosts: Vec<Host>,
     /// The servers' processes, if given.
     pub processes: Processes,
     /// The session timeout to request.
@@ -41,22 +42,17 @@ impl Target {
     pub fn resolve(
         name: String,
         to: &ConnectString,
+        tls: Option<&ClientTls>,
         pids: Vec<u32>,
         session_timeout_ms: i32,
     ) -> Result<Target, BenchError> {
-        let mut hosts = Vec::new();
-        for host in &to.hosts {
-            let failed = |why: String| BenchError::NoAddress { host: host.to_string(), why };
-            let mut found =
-                (host.host.as_str(), host.port).to_socket_addrs().map_err(|error| failed(error.to_string()))?;
-            hosts.push(found.next().ok_or_else(|| failed("the name has no address".into()))?);
-        }
+        let hosts = to.hosts.iter().map(|host| Host::resolve(host, tls.cloned())).collect::<Result<_, _>>()?;
         Ok(Target { name, hosts, processes: Processes { pids }, session_timeout_ms })
     }
 
     /// The server for the `n`th connection.
-    pub fn host(&self, n: usize) -> SocketAddr {
-        self.hosts[n % self.hosts.len()]
+    pub fn host(&self, n: usize) -> &Host {
+        &self.hosts[n % self.hosts.len()]
     }
 
     /// Opens a session for requests before and after a measurement.
@@ -66,7 +62,7 @@ impl Target {
     pub fn session(&self) -> Result<Session, BenchError> {
         let mut last = BenchError::NoSession(self.name.clone());
         for host in &self.hosts {
-            match Session::open(*host, &connect_request(self.session_timeout_ms, None)) {
+            match Session::open(host, &connect_request(self.session_timeout_ms, None)) {
                 Ok(session) => return Ok(session),
                 Err(error) => last = error,
             }
@@ -87,9 +83,8 @@ pub fn connect_request(timeout_ms: i32, again: Option<&ConnectResponse>) -> Conn
 /// A session with one request at a time.
 #[derive(Debug)]
 pub struct Session {
-    stream: TcpStream,
-    host: SocketAddr,
-    incoming: BytesMut,
+    stream: BlockingStream,
+    host: Host,
     xid: i32,
     /// What the server granted.
     pub granted: ConnectResponse,
@@ -100,17 +95,17 @@ impl Session {
     ///
     /// # Errors
     /// The server can't be reached, or opens no session.
-    pub fn open(host: SocketAddr, request: &ConnectRequest) -> Result<Session, BenchError> {
-        let refused = |source| BenchError::NoConnection { host: host.to_string(), source };
-        let mut stream = TcpStream::connect_timeout(&host, REQUEST_TIMEOUT).map_err(refused)?;
-        stream.set_nodelay(true).and_then(|()| stream.set_read_timeout(Some(REQUEST_TIMEOUT))).map_err(refused)?;
-        stream.write_all(&request.frame()).map_err(refused)?;
-        let mut incoming = BytesMut::new();
-        let frame =
-            next_frame(&mut stream, host, &mut incoming).map_err(|_| BenchError::NoSession(host.to_string()))?;
+    pub fn open(host: &Host, request: &ConnectRequest) -> Result<Session, BenchError> {
+        let mut stream = BlockingStream::open(host, REQUEST_TIMEOUT)?;
+        stream.send(&request.frame()).map_err(|source| BenchError::NoConnection { host: host.to_string(), source })?;
+        let frame = next_frame(&mut stream, host).map_err(|error| match error {
+            BenchError::Tls { .. } => error,
+            _ => BenchError::NoSession(host.to_string()),
+        })?;
+
         let granted = ConnectResponse::decode(frame).ok().filter(|granted| granted.timeout_ms > 0);
         let granted = granted.ok_or_else(|| BenchError::NoSession(host.to_string()))?;
-        Ok(Session { stream, host, incoming, xid: 0, granted })
+        Ok(Session { stream, host: host.clone(), xid: 0, granted })
     }
 
     /// Sets how long a response may take.
@@ -118,7 +113,7 @@ impl Session {
     /// # Errors
     /// The socket is closed.
     pub fn set_timeout(&self, timeout: Duration) -> Result<(), BenchError> {
-        self.stream.set_read_timeout(Some(timeout)).map_err(BenchError::system("set a timeout"))
+        self.stream.socket.set_read_timeout(Some(timeout)).map_err(BenchError::system("set a timeout"))
     }
 
     /// Sends a request and waits for the response. Returns the error code, or 0.
@@ -128,9 +123,9 @@ impl Session {
     pub fn ask(&mut self, request: &Request) -> Result<i32, BenchError> {
         self.xid += 1;
         let broke = |why: String| BenchError::Broke { host: self.host.to_string(), why };
-        self.stream.write_all(&request_frame(self.xid, request)).map_err(|error| broke(error.to_string()))?;
+        self.stream.send(&request_frame(self.xid, request)).map_err(|error| broke(error.to_string()))?;
         loop {
-            let frame = next_frame(&mut self.stream, self.host, &mut self.incoming)?;
+            let frame = next_frame(&mut self.stream, &self.host)?;
             let (header, _) = ReplyHeader::decode(frame).map_err(|error| broke(error.to_string()))?;
             if header.xid == self.xid {
                 return Ok(header.err);
@@ -177,33 +172,31 @@ pub fn error_name(code: i32) -> String {
     ZkError::from_code(code).map_or_else(|| format!("error {code}"), |error| error.to_string())
 }
 
-fn next_frame(stream: &mut TcpStream, host: SocketAddr, incoming: &mut BytesMut) -> Result<Bytes, BenchError> {
+fn next_frame(stream: &mut BlockingStream, host: &Host) -> Result<Bytes, BenchError> {
     let broke = |why: String| BenchError::Broke { host: host.to_string(), why };
-    let mut part = [0; 4096];
     loop {
-        if let Some(frame) = split_frame(incoming, FRAME_MAX).map_err(|error| broke(error.to_string()))? {
+        if let Some(frame) = split_frame(&mut stream.incoming, FRAME_MAX).map_err(|error| broke(error.to_string()))? {
             return Ok(frame);
         }
-        match stream.read(&mut part) {
-            Ok(0) => return Err(broke("closed by the server".into())),
-            Ok(count) => incoming.extend_from_slice(part.get(..count).unwrap_or_default()),
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
-                return Err(broke("no response in time".into()));
-            }
-            Err(error) => return Err(broke(error.to_string())),
+        match stream.receive() {
+            Ok(false) => return Err(broke("closed by the server".into())),
+            Ok(true) => {}
+            Err(error) => match error.kind() {
+                ErrorKind::Interrupted => {}
+                ErrorKind::WouldBlock | ErrorKind::TimedOut => return Err(broke("no response in time".into())),
+                ErrorKind::InvalidData => return Err(BenchError::Tls { host: host.to_string(), source: error }),
+                _ => return Err(broke(error.to_string())),
+            },
         }
     }
 }
 
 /// The role in which a server serves clients; `None` while it doesn't.
-fn role(host: SocketAddr) -> Option<Role> {
-    let mut stream = TcpStream::connect_timeout(&host, Duration::from_secs(1)).ok()?;
-    stream.set_read_timeout(Some(Duration::from_secs(2))).ok()?;
-    stream.write_all(b"srvr").ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).ok()?;
-    answer.parse().ok().map(|status: ServerStatus| status.role)
+fn role(host: &Host) -> Option<Role> {
+    let mut stream = BlockingStream::open(host, Duration::from_secs(2)).ok()?;
+    stream.send(b"srvr").ok()?;
+    while stream.receive().is_ok_and(|is_open| is_open) {}
+    str::from_utf8(&stream.incoming).ok()?.parse().ok().map(|status: ServerStatus| status.role)
 }
 
 /// Waits until all servers serve clients, and returns the index of the leader.
@@ -213,7 +206,7 @@ fn role(host: SocketAddr) -> Option<Role> {
 pub fn leader(target: &Target) -> Result<usize, BenchError> {
     let deadline = Instant::now() + 2 * REQUEST_TIMEOUT;
     loop {
-        let roles: Vec<_> = target.hosts.iter().map(|host| role(*host)).collect();
+        let roles: Vec<_> = target.hosts.iter().map(role).collect();
         let leads = |role: &Option<Role>| matches!(role, Some(Role::Leader | Role::Standalone));
         let mut leaders = roles.iter().enumerate().filter(|(_, role)| leads(role));
         if let (Some((leader, _)), None) = (leaders.next(), leaders.next())

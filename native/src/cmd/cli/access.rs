@@ -60,7 +60,14 @@ impl TlsAccess {
     /// # Errors
     /// A file that can't be read or parsed, as a message.
     pub fn tls(&self) -> Result<Option<ClientTls>, String> {
-        let Some(ca) = &self.ca else { return Ok(None) };
+        if self.cert.is_none() && (self.key.is_some() || self.key_password_file.is_some()) {
+            return Err("--key and --key-password-file need --cert".into());
+        }
+        let Some(ca) = &self.ca else {
+            let needs_ca = self.cert.is_some() || self.insecure_no_hostname;
+            return if needs_ca { Err("--cert and --insecure-no-hostname need --ca".into()) } else { Ok(None) };
+        };
+
         let plain = |file: &Path| Store { file: file.into(), password: None, password_file: None };
         let password = self.key_password_file.as_deref().map(password).transpose()?;
         let identity = self.cert.as_deref().map(|cert| {
