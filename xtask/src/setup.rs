@@ -331,6 +331,27 @@ pub fn cli_mt(progress: &ProgressLine) -> Result<PathBuf> {
     Ok(cli_mt)
 }
 
+/// The folder with the shell and the tests of Apache's C client, built with TLS.
+///
+/// # Errors
+/// They can't be built.
+pub fn c_client_with_tls(progress: &ProgressLine) -> Result<PathBuf> {
+    let [script, wrapper] = ["build_c_client.py", "over_tls.c"].map(|name| root().join("native/compat/tls").join(name));
+    let home = target().join("test-tools/c-client");
+    install_if_changed(&[&script, &wrapper], &home, || {
+        if on_path("c++").is_none()
+            || !["cppunit", "openssl"].iter().all(|name| Path::new("/usr/include").join(name).is_dir())
+        {
+            apt_install(&["g++", "libcppunit-dev", "libssl-dev"], progress)?;
+        }
+        let mut build = Command::new(python(progress)?);
+        build.arg("-B").arg(&script).arg(&home).env("APACHE_CLASS_PATH", apache(progress)?.class_path);
+        progress.show("building Apache's C client");
+        run::require_success(&mut build, progress, COMMAND_TIMEOUT).map(drop)
+    })?;
+    Ok(home)
+}
+
 /// Checks that this machine can give each server its own network, disk and clock, and installs the tools for that.
 ///
 /// # Errors

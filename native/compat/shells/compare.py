@@ -20,15 +20,16 @@ sys.path.insert(0, str(HERE.parent))
 import differences  # noqa: E402
 import transcript  # noqa: E402
 from shells import SHELLS, ShellEnded  # noqa: E402
-from systems import ROLES, SYSTEMS, server_with, start  # noqa: E402
+from systems import ROLES, SYSTEMS, server_with, start, tls_address  # noqa: E402
 
 
-def run_session(shell_class, ensemble, server):
+def run_session(shell_class, ensemble, server, is_secure=False):
     """Runs the session with a server and returns the normalised output of each command."""
-    names = {"server": server.address, "servers": ",".join(s.address for s in ensemble.servers.values())}
+    address = tls_address if is_secure else lambda server: server.address
+    names = {"server": address(server), "servers": ",".join(map(address, ensemble.servers.values()))}
     session = (HERE / f"{shell_class.name}.session").read_text()
     normaliser = transcript.Normaliser()
-    shell = shell_class(server.address)
+    shell = shell_class(address(server), ensemble.folder if is_secure else None)
     blocks = []
     with contextlib.ExitStack() as stack:
         stack.callback(shell.kill)

@@ -11,7 +11,17 @@ import re
 import subprocess
 import threading
 
+from systems import c_certificates
+
 TIMEOUT = 30.0
+# TLS and SASL for the Java client, with the files in a folder.
+JAVA_SECURITY = (
+    "zookeeper.client.secure=true",
+    "zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
+    "zookeeper.ssl.keyStore.location={}/client.pem",
+    "zookeeper.ssl.trustStore.location={}/ca.pem",
+    "java.security.auth.login.config={}/jaas.conf",
+)
 
 
 class ShellEnded(Exception):
@@ -101,8 +111,13 @@ class ZkCli(Shell):
     marker_begin = re.compile(r"Sync is OK$")
     marker_end = re.compile(r"printwatches is (on|off)$")
 
-    def __init__(self, server):
-        super().__init__([os.environ["ZKCLI"], "-server", server], {"JVMFLAGS": "-Xmx96m"})
+    def __init__(self, server, secrets=None):
+        command = [os.environ["ZKCLI"]]
+        if secrets:
+            # The class path of Debian's script lacks parts of Netty.
+            flags = [f"-D{flag.format(secrets)}" for flag in JAVA_SECURITY]
+            command = ["java", *flags, "-cp", os.environ["APACHE_CLASS_PATH"], "org.apache.zookeeper.ZooKeeperMain"]
+        super().__init__([*command, "-server", server], {"JVMFLAGS": "-Xmx96m"})
 
 
 class CliMt(Shell):
@@ -113,9 +128,11 @@ class CliMt(Shell):
     marker_begin = re.compile(r"\[/end-of-answer\]: rc = 0$")
     marker_end = re.compile(r"\tname = /end-of-answer$")
 
-    def __init__(self, server):
+    def __init__(self, server, secrets=None):
+        # This client can't use SASL over TLS (ZOOKEEPER-3482).
+        tls = ["--ssl", c_certificates(secrets)] if secrets else []
         # The shell writes to both output streams. They stay in order only without buffering.
-        super().__init__(["stdbuf", "--output=0", os.environ["CLI_MT"], "-h", server])
+        super().__init__(["stdbuf", "--output=0", os.environ["CLI_MT"], "-h", server, *tls])
 
 
 SHELLS = {shell.name: shell for shell in (ZkCli, CliMt)}

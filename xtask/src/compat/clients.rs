@@ -39,7 +39,7 @@ fn zebu_only(zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
 fn scripts(system: &str, (key, value): (String, String), progress: &ProgressLine) -> Result<Outcome> {
     let python = setup::python(progress)?;
     let node = setup::node_with("node-client", "native/compat/clients/node/package.json", progress)?;
-    let rust = rust_client(progress)?;
+    let rust = rust_client(&[], progress)?;
     let commands = [vec!["node".into(), "node/client.mjs".into()], vec![rust.into_os_string()]];
     let mut all = Outcome::default();
     for client in commands {
@@ -54,11 +54,14 @@ fn scripts(system: &str, (key, value): (String, String), progress: &ProgressLine
 }
 
 /// Builds the test program of the Rust client, which isn't part of the workspace.
-fn rust_client(progress: &ProgressLine) -> Result<PathBuf> {
+///
+/// # Errors
+/// It can't be built.
+pub fn rust_client(options: &[&str], progress: &ProgressLine) -> Result<PathBuf> {
     let built = target().join("test-tools/rust-client");
     let mut build = cargo();
     build.current_dir(root().join("native/compat/clients/rust"));
-    build.args(["build", "--locked", "--target-dir"]).arg(&built);
+    build.args(["build", "--locked", "--target-dir"]).arg(&built).args(options);
     run::require_success(&mut build, progress, super::COMMAND_TIMEOUT)?;
     Ok(built.join("debug/zebu-compat-client"))
 }

@@ -16,6 +16,7 @@ mod predictions;
 mod procedures;
 mod report;
 mod shells;
+mod tls;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -42,6 +43,8 @@ pub const STAGES: &[Stage] = &[
     Stage { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
     Stage { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },
     Stage { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },
+    Stage { name: "clients-tls", about: "both shells and the Rust client, over TLS", run: tls::clients },
+    Stage { name: "c-tls", about: "test suite of the C client, over TLS", run: tls::c_tests },
     Stage {
         name: "mixed",
         about: "Zebu and Apache ZooKeeper in one ensemble, and reading each other's files",

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use zookeeper_client::{
-    Acl, Acls, AddWatchMode, AuthId, AuthUser, Client, CreateMode, CreateOptions, Error, EventType, MultiReadResult,
-    MultiWriteError, MultiWriteResult, Permission, WatchedEvent,
+    Acl, Acls, AddWatchMode, AuthId, AuthUser, Client, Connector, CreateMode, CreateOptions, Error, EventType,
+    MultiReadResult, MultiWriteError, MultiWriteResult, Permission, WatchedEvent,
 };
 
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,7 +23,30 @@ async fn main() -> Result<()> {
 }
 
 async fn connect(hosts: &str) -> Result<Client> {
-    Client::connector().with_session_timeout(Duration::from_secs(10)).connect(hosts).await.context("connect")
+    let connector = Client::connector().with_session_timeout(Duration::from_secs(10));
+    open(connector, hosts).await.context("connect")
+}
+
+#[cfg(not(feature = "secure"))]
+async fn open(connector: Connector, hosts: &str) -> Result<Client> {
+    Ok(connector.connect(hosts).await?)
+}
+
+/// Connects with TLS, and logs in with SASL.
+#[cfg(feature = "secure")]
+async fn open(connector: Connector, hosts: &str) -> Result<Client> {
+    use zookeeper_client::{SaslOptions, TlsOptions};
+    let folder = std::env::var("COMPAT_SECRETS")?;
+    let read = |name| std::fs::read_to_string(format!("{folder}/{name}"));
+    let own = read("client.pem")?;
+    let tls = TlsOptions::new().with_pem_ca(&read("ca.pem")?)?.with_pem_identity(&own, &own)?;
+
+    let client =
+        connector.with_tls(tls).with_sasl(SaslOptions::digest_md5("ann", "secret")).secure_connect(hosts).await?;
+    let users = client.list_auth_users().await?;
+    ensure!(users.contains(&AuthUser::new("sasl", "ann")), "{users:?}");
+    ensure!(users.contains(&AuthUser::new("x509", "CN=client")), "{users:?}");
+    Ok(client)
 }
 
 fn done(step: &str) {
@@ -61,6 +84,7 @@ async fn script(hosts: &str) -> Result<()> {
     done("create and get");
 
     watches(&one, &two, &top).await?;
+    pipelined(&one, &top).await?;
     kinds(&one, &top).await?;
     multi(&one, &top).await?;
     access(&one, &two, &top).await?;
@@ -126,6 +150,19 @@ async fn watches(one: &Client, two: &Client, top: &str) -> Result<()> {
     Ok(())
 }
 
+/// Many requests in flight, with an event for each.
+async fn pipelined(one: &Client, top: &str) -> Result<()> {
+    let mut watcher = one.watch(top, AddWatchMode::Persistent).await?;
+    let writes: Vec<_> = (1..=200).map(|version| one.set_data(top, b"next", Some(version))).collect();
+    for write in writes {
+        write.await?;
+        is(&watcher.changed().await, EventType::NodeDataChanged, top)?;
+    }
+    watcher.remove().await?;
+    done("pipelined writes of a watched znode");
+    Ok(())
+}
+
 /// Sequential nodes, containers, nodes with a time to live.
 async fn kinds(one: &Client, top: &str) -> Result<()> {
     let options = CreateMode::PersistentSequential.with_acls(OPEN);
@@ -184,14 +221,14 @@ async fn access(one: &Client, two: &Client, top: &str) -> Result<()> {
     ensure!(users.contains(&AuthUser::new("digest", "user1")), "{users:?}");
     one.create(&path, b"m", &CreateMode::Persistent.with_acls(Acls::creator_all())).await?;
     let (acls, _) = one.get_acl(&path).await?;
-    ensure!(
-        acls == [Acl::new(Permission::ALL, AuthId::new("digest", "user1:+owfoSBn/am19roBPzR1/MfCblE="))],
-        "{acls:?}"
-    );
+    let user = Acl::new(Permission::ALL, AuthId::new("digest", "user1:+owfoSBn/am19roBPzR1/MfCblE="));
+    ensure!(acls.contains(&user) && acls.len() == if cfg!(feature = "secure") { 3 } else { 1 }, "{acls:?}");
+    // The other client has the same certificate and the same SASL user.
+    one.set_acl(&path, &[user], Some(0)).await?;
     two.sync(&path).await?;
     refused(two.get_data(&path).await, Error::NoAuth)?;
-    let stat = one.set_acl(&path, &[Acl::new(Permission::ALL, AuthId::anyone())], Some(0)).await?;
-    ensure!(stat.aversion == 1);
+    let stat = one.set_acl(&path, &[Acl::new(Permission::ALL, AuthId::anyone())], Some(1)).await?;
+    ensure!(stat.aversion == 2);
     two.sync(&path).await?;
     ensure!(two.get_data(&path).await?.0 == b"m");
     done("access lists");
