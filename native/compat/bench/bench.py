@@ -12,6 +12,8 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
+from bare import bare
+from ephemerals import ephemerals
 from harness import FOLDER, MULTIS, ROUNDS, SECONDS, WARM_UP, ZNODES, bench, compare, hosts, median, running, workloads
 from large_tree import catch_up, large_tree
 from results import Figure, save, tables
@@ -57,6 +59,17 @@ def load() -> Iterator[Figure]:
             warm_up(workload, WARM_UP)
             report = compare(pair, *arguments, "--rounds", ROUNDS)
             yield from (paired(report, *figure) for figure in LOAD_FIGURES[workload])
+
+
+def tls() -> Iterator[Figure]:
+    """Writes and reads of clients with certificates."""
+    with running("zebu", "apache", tls=True) as pair:
+        files = ("--ca", pair[0].folder / "ca.pem", "--cert", pair[0].folder / "client.pem")
+        for workload, warm_up in (("writes", 5 * WARM_UP), ("reads", WARM_UP)):
+            if warm_up:
+                bench(*workloads(warm_up)[workload], *files, "-s", hosts(pair[1], tls=True), show=False)
+            report = compare(pair, *workloads(SECONDS)[workload], *files, "--rounds", ROUNDS, tls=True)
+            yield paired(report, f"{workload.capitalize()} per second over TLS", "throughput", 1)
 
 
 def multi() -> Iterator[Figure]:
@@ -107,7 +120,17 @@ def gap() -> Iterator[Figure]:
     yield paired(report, "Gap in writes after the leader is killed (ms)", "longest gap in writes", 1 / 3)
 
 
-PARTS = {"load": load, "multi": multi, "gap": gap, "memory": memory, "large-tree": large_tree, "catch-up": catch_up}
+PARTS = {
+    "load": load,
+    "tls": tls,
+    "multi": multi,
+    "gap": gap,
+    "memory": memory,
+    "large-tree": large_tree,
+    "catch-up": catch_up,
+    "ephemerals": ephemerals,
+    "bare": bare,
+}
 
 
 def main() -> int:

@@ -1,11 +1,14 @@
 """Purges old snapshots and logs during a benchmark, and limits its disk space.
 
-The shortest interval of autopurge is an hour. So its rule is applied from here, in the same way to both systems.
+The shortest interval of autopurge is an hour. So its rule is applied from here, in the same way to both systems. If
+Zebu is measured alone, `zebu purge` does it.
 """
 
 import contextlib
+import os
 import pathlib
 import re
+import subprocess
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -34,6 +37,12 @@ def purge(folder: pathlib.Path) -> None:
         path.unlink(missing_ok=True)
 
 
+def zebu_purge(folder: pathlib.Path) -> None:
+    """The same with the code of autopurge, which frees a large file in steps."""
+    if len(by_zxid(folder, "snapshot")) > RETAINED:
+        subprocess.run([os.environ["ZEBU"], "purge", folder], stdout=subprocess.DEVNULL, check=True)
+
+
 def used_gb(folder: pathlib.Path) -> float:
     blocks = 0
     for path in folder.rglob("*"):
@@ -44,7 +53,9 @@ def used_gb(folder: pathlib.Path) -> float:
 
 
 @contextlib.contextmanager
-def purging(folder: pathlib.Path, stop_servers: Callable[[], None]) -> Iterator[None]:
+def purging(
+    folder: pathlib.Path, stop_servers: Callable[[], None], purge: Callable[[pathlib.Path], None] = purge
+) -> Iterator[None]:
     """Purges the data of all servers below `folder`. Stops them and fails if it grows beyond the limit anyway."""
     done = threading.Event()
 

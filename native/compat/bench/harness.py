@@ -17,9 +17,10 @@ import disk
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from systems import ApacheServer  # first, because it adds the folder of `ensemble` to the path
+from systems import ApacheServer, tls_address, with_tls  # first, because it extends the path
 
 # isort: split
+from certificates import Authority
 from ensemble import Ensemble
 
 # Only checks that everything works; the figures are meaningless.
@@ -65,12 +66,16 @@ SYSTEMS = {"zebu": Ensemble, "apache": Apache}
 
 
 @contextlib.contextmanager
-def running(*systems: str, size: int = 3) -> Iterator[list[Ensemble]]:
+def running(*systems: str, size: int = 3, tls: bool = False) -> Iterator[list[Ensemble]]:
     """A new ensemble of each system, whose old files are purged."""
     # Apache's servers inherit the limit.
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     ensembles = [SYSTEMS[name](name, size, **SETTINGS) for name in systems]
+    if tls:
+        authority = Authority(FOLDER)
+        for ensemble in ensembles:
+            with_tls(ensemble, SETTINGS, authority)
 
     def stop() -> None:
         for process in [server.process for ensemble in ensembles for server in ensemble.servers.values()]:
@@ -79,7 +84,7 @@ def running(*systems: str, size: int = 3) -> Iterator[list[Ensemble]]:
 
     before = cpu_ticks()
     try:
-        with disk.purging(FOLDER, stop):
+        with disk.purging(FOLDER, stop, disk.purge if "apache" in systems else disk.zebu_purge):
             yield [ensemble.start() for ensemble in ensembles]
     finally:
         for ensemble in ensembles:
@@ -94,10 +99,10 @@ def cpu_ticks() -> list[int]:
     return list(map(int, pathlib.Path("/proc/stat").read_text().split()[1:9]))
 
 
-def hosts(ensemble: Ensemble) -> str:
+def hosts(ensemble: Ensemble, tls: bool = False) -> str:
     """The addresses of the running servers. The leader comes last, so that it gets the same clients in all systems."""
     servers = sorted(ensemble.servers.values(), key=lambda server: server.mode() == "leader")
-    return ",".join(server.address for server in servers if server.process)
+    return ",".join(tls_address(server) if tls else server.address for server in servers if server.process)
 
 
 def pids(ensemble: Ensemble) -> str:
@@ -114,10 +119,11 @@ def bench(*arguments: object, show: bool = True) -> dict:
     return json.loads(path.read_text())
 
 
-def compare(pair: list[Ensemble], *arguments: object, with_pids: bool = True) -> dict:
+def compare(pair: list[Ensemble], *arguments: object, with_pids: bool = True, tls: bool = False) -> dict:
     """Measures Zebu and Apache ZooKeeper in turns."""
     options = [word for ensemble in pair for word in ("--pids", pids(ensemble))] if with_pids else []
-    return bench(*arguments, "--compare", *map(hosts, pair), "--name", "zebu", "--name", "apache", *options)
+    both = [hosts(ensemble, tls) for ensemble in pair]
+    return bench(*arguments, "--compare", *both, "--name", "zebu", "--name", "apache", *options)
 
 
 def median(report: dict, system: str, name: str) -> float:

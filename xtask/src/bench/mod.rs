@@ -44,11 +44,14 @@ const PROFILE: &[Stage] = &[Stage { name: "profile", about: "CPU time by thread 
 const STAGES: &[Stage] = &[
     Stage { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
     Stage { name: "load", about: "reads, writes, watches, sessions and service discovery", run: load },
+    Stage { name: "tls", about: "reads and writes over TLS", run: tls },
     Stage { name: "multi", about: "CPU time, disk traffic and memory for multis on a large tree", run: multi },
     Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
     Stage { name: "memory", about: "memory per znode", run: memory },
     Stage { name: "large-tree", about: "latency, snapshots and start with ten million znodes", run: large_tree },
     Stage { name: "catch-up", about: "peak memory while a follower catches up", run: catch_up },
+    Stage { name: "ephemerals", about: "latency while a session with many ephemerals ends", run: ephemerals },
+    Stage { name: "bare", about: "CPU time at a low rate, compared with the least that is possible", run: bare },
     Stage { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
     Stage { name: "etcd", about: "throughput compared with etcd", run: etcd },
     Stage { name: "lab", about: "frame rate, seek time and memory of the lab", run: lab::run },
@@ -56,6 +59,10 @@ const STAGES: &[Stage] = &[
 
 fn load(progress: &ProgressLine) -> Result<Outcome> {
     benchmark("load", progress)
+}
+
+fn tls(progress: &ProgressLine) -> Result<Outcome> {
+    benchmark("tls", progress)
 }
 
 fn multi(progress: &ProgressLine) -> Result<Outcome> {
@@ -76,6 +83,14 @@ fn catch_up(progress: &ProgressLine) -> Result<Outcome> {
 
 fn large_tree(progress: &ProgressLine) -> Result<Outcome> {
     script(&["bench.py", "large-tree"], &[], progress)
+}
+
+fn ephemerals(progress: &ProgressLine) -> Result<Outcome> {
+    script(&["bench.py", "ephemerals"], &[], progress)
+}
+
+fn bare(progress: &ProgressLine) -> Result<Outcome> {
+    script(&["bench.py", "bare"], &[], progress)
 }
 
 fn scaling(progress: &ProgressLine) -> Result<Outcome> {
