@@ -163,8 +163,11 @@ impl Report {
         let names = named(rows);
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let mut head = format!("{:width$}", "");
-        for target in &self.targets {
-            let _ = write!(head, "  {:>12}", target.name.chars().take(12).collect::<String>());
+        // Ensembles on one host differ only in their ports.
+        let titles: Vec<_> = self.targets.iter().filter_map(|target| target.name.split(',').next()).collect();
+        let column = titles.iter().map(|title| title.chars().count()).fold(12, usize::max);
+        for title in titles {
+            let _ = write!(head, "  {title:>column$}");
         }
         if !self.ratios.is_empty() {
             head.push_str("   ratio   95 % interval");
@@ -174,7 +177,7 @@ impl Report {
             let _ = write!(text, "{name:width$}");
             for target in &self.targets {
                 let value = median(&mut values(&target.rounds, &metric.name));
-                let _ = write!(text, "  {:>12}", value.map_or("-".into(), figure));
+                let _ = write!(text, "  {:>column$}", value.map_or("-".into(), figure));
             }
             if let Some(ratio) = self.ratios.iter().find(|ratio| ratio.name == metric.name) {
                 let _ = write!(text, "  {:>6.2}   {:.2} to {:.2}", ratio.median, ratio.low, ratio.high);
