@@ -182,7 +182,9 @@ impl fmt::Display for StatusError {
             StatusError::NoAnswer => f.write_str(
                 "down: the server closed the connection without a response; if this port uses TLS, add --ca",
             ),
-            StatusError::Unexpected => f.write_str("the response is not from a ZooKeeper server"),
+            StatusError::Unexpected => {
+                f.write_str("the response is not from a ZooKeeper server; if this port uses TLS, add --ca")
+            }
         }
     }
 }

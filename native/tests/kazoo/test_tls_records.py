@@ -75,3 +75,12 @@ class Records(EnsembleTest):
         self.assertEqual(self.bench("--cert", self.ensemble[1].folder / "key.pem", "sessions", *brief).returncode, 0)
         refused = self.bench("mix", ca=Authority(self.ensemble.folder, "Stranger").path)
         self.assertIn("is not signed by an authority in the trust store", refused.stderr)
+
+    def test_tls_at_a_plain_port_is_named_on_both_sides(self):
+        server = self.ensemble[1]
+        server.stop()
+        self.ensemble.configure(server)
+        self.ensemble.start()
+        command = [os.environ["ZEBU"], "status", server.address, "--ca", server.folder / "trust.pem"]
+        self.assertIn("is this a TLS port?", subprocess.run(command, capture_output=True, text=True).stdout)
+        server.wait_for_log("the client uses TLS, but this port does not")

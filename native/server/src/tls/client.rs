@@ -67,7 +67,12 @@ impl ClientTls {
     /// The server doesn't use TLS, or is not trusted ([`io::ErrorKind::InvalidData`]).
     pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let (config, name) = self.config(host)?;
-        TlsConnector::from(config).connect(name, stream).await.map_err(explain)
+        TlsConnector::from(config).connect(name, stream).await.map_err(|error| match error.kind() {
+            kind @ io::ErrorKind::UnexpectedEof => {
+                io::Error::new(kind, "the server closed the connection during the TLS handshake; is this a TLS port?")
+            }
+            _ => explain(error),
+        })
     }
 
     /// Begins a connection to the server `host`, for a caller that reads and writes the socket itself.

@@ -123,7 +123,9 @@ impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ConnectError::Unreachable(why) | ConnectError::Broken(why) => f.write_str(why),
-            ConnectError::NotServing => f.write_str("the server closed the connection; that server may have no quorum"),
+            ConnectError::NotServing => {
+                f.write_str("the server closed the connection; that server may have no quorum, or expect TLS")
+            }
             ConnectError::Silent => f.write_str("the server did not answer in time"),
             ConnectError::Protocol(error) => error.fmt(f),
         }

@@ -240,7 +240,10 @@ impl Connection {
             if self.is_new
                 && let Some(&word) = self.incoming.bytes.first_chunk::<4>()
             {
-                if !four_letter::is_word(word) {
+                if crate::tls::is_record(&word) {
+                    warn!("client {remote}: closing connection, the client uses TLS, but this port does not");
+                    return Served::Ended;
+                } else if !four_letter::is_word(word) {
                     self.is_new = false;
                 } else {
                     let argument = self.incoming.bytes.get(4..).and_then(|rest| rest.first_chunk::<8>()).copied();
