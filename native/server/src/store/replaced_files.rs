@@ -181,7 +181,7 @@ pub(super) fn remind(snapshot_dir: &Path) -> Result<(), FileError> {
     if count > 0 {
         warn!(
             "{}/{PREFIX}*: replaced data takes disk space (directories: {count}); if no znodes are missing, remove it \
-             with `zebu purge --replaced`",
+             with `zebu purge --replaced DATADIR`",
             snapshot_dir.display()
         );
     }

@@ -21,7 +21,7 @@ pub struct Args {
     /// The transaction log directory. Needed only if zoo.cfg sets dataLogDir.
     #[arg(long, value_name = "DATALOGDIR")]
     log_dir: Option<PathBuf>,
-    /// Number of undamaged snapshots to keep. The logs needed to recover from these snapshots are kept too.
+    /// Number of undamaged snapshots to keep, at least 3. The logs needed to recover from these snapshots are kept too.
     #[arg(long, value_name = "N", default_value_t = KEEP_MIN, value_parser = clap::value_parser!(u64).range(KEEP_MIN..))]
     keep: u64,
     /// Also delete the data that the server has set aside (replaced-by.*). Check first that no znodes are missing.
