@@ -1,5 +1,10 @@
-//! The program of the lab.
+//! The lab in the browser. It shows `zebu-lab-model`, which has the state and all tests that need no browser.
+
+mod app;
+mod browser;
+mod pages;
+mod widgets;
 
 fn main() {
-    zebu_web::root::start();
+    app::root::start();
 }

@@ -1,15 +1,15 @@
 //! Connects the page with the lesson editor.
 
 use super::{App, Msg};
-use crate::action::Action;
 use crate::browser;
-use crate::editor::browser_storage::BrowserStorage;
-use crate::editor::page::{Page, focus_after};
-use crate::editor::{self, Edit, Editor};
-use crate::state::{OpenPanels, State};
+use crate::pages::editor::storage::BrowserStorage;
+use crate::pages::editor::{Page, focus_after};
 use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::editor::{self, Edit, Editor};
+use zebu_lab_model::state::{OpenPanels, State};
 
 /// The editor on the page.
 pub(super) struct Editing {

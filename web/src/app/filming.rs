@@ -1,11 +1,11 @@
 //! Filming the stage.
 
 use super::{App, Msg};
-use crate::action::{Action, Filming};
 use crate::browser::film::{Film, Taken, Words};
-use crate::components::Button;
-use crate::components::caption::scenario;
+use crate::widgets::Button;
 use yew::prelude::*;
+use zebu_lab_model::action::{Action, Filming};
+use zebu_lab_model::state::lesson_text::scenario;
 
 impl App {
     /// Begins or ends a film.

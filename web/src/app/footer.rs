@@ -1,24 +1,27 @@
 //! What is below the picture: the bar that belongs to it, playback, and the way through a lesson.
 
 use super::App;
-use crate::action::view_options::ViewAction;
-use crate::action::{Action, Dialog, Panel, View};
-use crate::app::render_schedule::Part;
-use crate::charts;
-use crate::components::caption::{ScenarioText, Steps};
-use crate::components::faults::timed;
-use crate::components::puzzle::controls::time_buttons;
-use crate::components::timeline::controls::{Controls, play_button};
-use crate::components::timeline::{self, TimelineBar, time_travel};
-use crate::components::view_switch::ViewSwitch;
-use crate::components::welcome::Invitation;
-use crate::components::{Button, icons};
-use crate::course::page::Page;
-use crate::live::knowledge;
-use crate::state::Situation;
+use crate::pages::lab::caption::Steps;
+use crate::pages::lab::faults::timed;
+use crate::pages::lab::puzzle::controls::time_buttons;
+use crate::pages::lab::timeline::{TimelineBar, time_travel};
+use crate::pages::lab::view_switch::ViewSwitch;
+use crate::pages::lab::welcome::Invitation;
+use crate::widgets::kept::kept;
+use crate::widgets::playback::{Controls, play_button};
+use crate::widgets::{Button, chart, icons};
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;
+use zebu_lab_model::action::view_options::ViewAction;
+use zebu_lab_model::action::{Action, Dialog, Panel, View};
+use zebu_lab_model::charts;
+use zebu_lab_model::course::page::Page;
+use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::live::knowledge;
+use zebu_lab_model::pictures::bands;
+use zebu_lab_model::state::Situation;
+use zebu_lab_model::state::lesson_text::ScenarioText;
 
 impl App {
     pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
@@ -40,7 +43,7 @@ impl App {
         html! {
             <footer class={classes!("foot", is_detailed.then_some("is-detailed"))}>
                 { self.picture_bar() }
-                { self.parts.show(Part::Foot, || self.playback()) }
+                { kept(self.parts.show(Part::Foot, || self.playback())) }
                 if let Some(referee) = state.referee() {
                     { time_buttons(state, referee) }
                 } else if let Some(scenario) = scenario {
@@ -146,7 +149,7 @@ impl App {
         let bookmarks = state.time.bookmarks.iter().filter(|mark| mark.line == run.branch());
         let bookmarks: Vec<u64> = bookmarks.map(|mark| mark.moment).collect();
         let is_zookeeper = state.spec().protocol.is_zookeeper();
-        let model = timeline::model(run.history(), &state.servers(), is_zookeeper, (now, frontier), &bookmarks);
+        let model = bands::model(run.history(), &state.servers(), is_zookeeper, (now, frontier), &bookmarks);
         let preview = html! { <>{ self.editor_page().map(|page| page.pins()) }{ self.preview() }</> };
 
         html! {
@@ -169,7 +172,7 @@ impl App {
     fn chart(&self) -> Option<Html> {
         let run = self.state.timeline();
         let (chart, end) = (charts::run::chart(&self.state.texts, run)?, run.measurements().0.millis().max(1));
-        Some(charts::view(&chart, &self.send.reform(move |time| Action::SeekPlace(time as f32 / end as f32))))
+        Some(chart::view(&chart, &self.send.reform(move |time| Action::SeekPlace(time as f32 / end as f32))))
     }
 
     fn preview(&self) -> Html {

@@ -3,47 +3,49 @@
 mod editor;
 mod filming;
 mod footer;
-mod live;
 mod navigation;
 mod panels;
 mod picture;
-mod render_schedule;
+pub mod root;
 mod update;
 
-use crate::action::{Action, Dialog, Panel, Theme, TimeAction};
-use crate::app::render_schedule::{Part, RenderSchedule};
 use crate::browser::address_bar::AddressBar;
-use crate::browser::embed;
 use crate::browser::film::{self, Film};
-use crate::browser::frame_loop::{FrameBudget, FrameLoop};
+use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch};
-use crate::components::caption::{Caption, ScenarioText, scenario};
-use crate::components::context::Lab;
-use crate::components::dialogs::Help;
-use crate::components::dialogs::branch_diff::BranchDiff;
-use crate::components::dialogs::setup::Setup;
-use crate::components::dialogs::share::{FileKind, Share};
-use crate::components::header::{Header, Section};
-use crate::components::notice::notice;
-use crate::components::puzzle::band::band;
-use crate::components::stage_text::{self, StageText};
-use crate::components::timeline::time_travel;
-use crate::components::{Button, Dispatch, welcome};
-use crate::pictures::servers::Stage as StageModel;
-use crate::pictures::servers::layout::LayoutCache;
-use crate::scenarios;
-use crate::sharing::{export, links};
-use crate::state::{Notice, OpenPanels, State};
-use crate::texts::Caption as Words;
-use crate::texts::Lang;
-use crate::texts::{deployments, protocols};
+use crate::pages::lab::branch_diff::BranchDiff;
+use crate::pages::lab::caption::Caption;
+use crate::pages::lab::puzzle::band::band;
+use crate::pages::lab::share::{FileKind, Share};
+use crate::pages::lab::stage_text::{self, StageText};
+use crate::pages::lab::timeline::time_travel;
+use crate::pages::live::bar::Bar;
+use crate::pages::live::requests::{Polled, Requests};
+use crate::widgets::context::Lab;
+use crate::widgets::dialog::Help;
+use crate::widgets::header::{Header, Section};
+use crate::widgets::kept::kept;
+use crate::widgets::notice::notice;
+use crate::widgets::setup::Setup;
+use crate::widgets::{Button, Dispatch};
 use gloo_events::EventListener;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
+use zebu_lab_model::action::{Action, Dialog, Panel, Theme, TimeAction};
+use zebu_lab_model::frames::budget::FrameBudget;
+use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
+use zebu_lab_model::lessons::scenarios;
+use zebu_lab_model::pictures::servers::Stage as StageModel;
+use zebu_lab_model::pictures::servers::layout::LayoutCache;
+use zebu_lab_model::route::embed;
+use zebu_lab_model::sharing::{export, links};
+use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
+use zebu_lab_model::state::{Notice, OpenPanels, State, welcome};
+use zebu_lab_model::texts::{Caption as Words, Lang, deployments, protocols};
 
 /// A message to the page component.
 pub enum Msg {
@@ -56,11 +58,11 @@ pub enum Msg {
     /// A frame, at this time of the browser in milliseconds.
     Frame(f64),
     /// A request to the lesson editor.
-    Edit(crate::editor::Edit),
+    Edit(zebu_lab_model::editor::Edit),
     /// What became of a picture of a film.
     Taken(film::Taken),
-    /// The response to a request for the steps of real servers from this position.
-    Polled(u64, Result<Vec<u8>, String>),
+    /// Steps of real servers have arrived, or have failed to.
+    Polled(Polled),
 }
 
 /// Milliseconds between two texts of the live region during playback.
@@ -81,7 +83,7 @@ pub struct App {
     editing: Option<editor::Editing>,
     frames: FrameLoop,
     pace: FrameBudget,
-    parts: RenderSchedule,
+    parts: RenderSchedule<Html>,
     layout_cache: LayoutCache,
     reduced: Media,
     drawing: Option<f64>,
@@ -99,8 +101,7 @@ pub struct App {
     /// The presenter's window.
     notes: Option<PresenterWindow>,
     timers: Timers,
-    /// Whether a request for the steps of real servers is under way.
-    is_polling: bool,
+    requests: Requests,
     _size: Option<SizeWatch>,
     _listeners: Vec<EventListener>,
 }
@@ -151,7 +152,7 @@ impl Component for App {
             notes: None,
             editing,
             timers: Timers::default(),
-            is_polling: false,
+            requests: Requests::new(send.clone(), ctx.link().callback(Msg::Polled)),
             painter: Painter::new(NodeRef::default()),
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             pace: FrameBudget::default(),
@@ -178,9 +179,9 @@ impl Component for App {
                 scenarios::add(&lines);
                 true
             }
-            Msg::Polled(from, result) => self.polled(from, result),
+            Msg::Polled(polled) => self.polled(polled),
             Msg::Edit(edit) => self.edit(edit),
-            Msg::Frame(at) => self.frame(ctx, at),
+            Msg::Frame(at) => self.frame(at),
             Msg::Taken(taken) => {
                 self.taken(taken);
                 true
@@ -222,10 +223,10 @@ impl Component for App {
         let centre = s.view_options.view.name();
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.is_embedded.to_string()}
-                data-live={self.live_kind()} data-editor={self.editor_page().map(|page| page.layout())}>
+                data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 <main class="centre">
-                    { self.live_bar() }
+                    { self.live().view() }
                     if s.welcome.is_some() {
                         <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
                     } else if let Some(referee) = s.referee() {
@@ -241,11 +242,11 @@ impl Component for App {
                         { self.film_bar() }
                         if s.lasso { { self.lasso() } }
                     </div>
-                    { self.parts.show(Part::Lower, || self.lower()) }
+                    { kept(self.parts.show(Part::Lower, || self.lower())) }
                 </main>
                 { self.footer(scenario) }
                 if s.has_panels() { { self.panel_buttons() } }
-                { self.parts.show(Part::Drawer, || self.drawer()) }
+                { kept(self.parts.show(Part::Drawer, || self.drawer())) }
                 <StageText rows={stage_text::rows(&s.view, s.mirror())} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
@@ -261,6 +262,20 @@ impl Component for App {
 }
 
 impl App {
+    fn live(&self) -> Bar<'_> {
+        Bar { state: &self.state, send: &self.send }
+    }
+
+    /// Returns whether the page has to be drawn.
+    fn polled(&mut self, polled: Polled) -> bool {
+        let is_changed = self.requests.receive(polled, &self.state).is_some_and(|action| self.state.reduce(action));
+        if is_changed {
+            self.parts.all();
+            self.picture();
+        }
+        is_changed
+    }
+
     /// Makes the picture of the moment and tells the painter.
     fn picture(&mut self) {
         self.state.look();
@@ -448,7 +463,7 @@ impl App {
 fn message_handler(ctx: &Context<App>) -> Callback<String> {
     let link = ctx.link().clone();
     Callback::from(move |text: String| {
-        if let Some(action) = embed::action(&text) {
+        if let Some(action) = zebu_lab_model::action::embed::action(&text) {
             link.send_message(Msg::Do(action));
         }
     })

@@ -3,12 +3,12 @@
 use super::App;
 use crate::browser::address_bar::AddressBar;
 use crate::browser::{self, handover, progress};
-use crate::components::course::dialog::Course;
-use crate::components::dialogs::Frame;
-use crate::course::page::Page;
-use crate::scenarios;
-use crate::state::State;
+use crate::pages::course::dialog::Course;
+use crate::widgets::dialog::Frame;
 use yew::prelude::*;
+use zebu_lab_model::course::page::Page;
+use zebu_lab_model::lessons::scenarios;
+use zebu_lab_model::state::State;
 
 /// Applies what was chosen on another page, and begins to keep the address.
 pub(super) fn take_over(state: &mut State) -> AddressBar {

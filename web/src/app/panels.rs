@@ -1,35 +1,34 @@
 //! The panels around the picture: what of the state each of them shows.
 
 use super::App;
-use crate::action::{Action, Panel};
-use crate::components::faults::Faults;
-use crate::components::faults::links::Links;
-use crate::components::faults::timed;
-use crate::components::live;
-use crate::components::panels::checks::Checks;
-use crate::components::panels::clients::Clients;
-use crate::components::panels::display::Display;
-use crate::components::panels::events::{EventList, SHOWN};
-use crate::components::panels::figures::{self, Figures};
-use crate::components::panels::inspector::{Inspector, Totals};
-use crate::components::panels::ledger::Ledger;
-use crate::components::panels::members::Members;
-use crate::components::panels::protocols::model;
-use crate::components::stage::legend::Legend;
-use crate::components::timeline::time_travel::{self, TimeMenu};
-use crate::components::{Button, icons};
-use crate::history::event_index::Entry;
-use crate::live::knowledge;
-use crate::pictures::tree::differences;
-use crate::scene::ledger::Ledger as LedgerModel;
-use crate::texts::captions;
-use crate::texts::next_event;
+use crate::pages::lab::faults::links::Links;
+use crate::pages::lab::faults::{Faults, timed};
+use crate::pages::lab::panels::checks::Checks;
+use crate::pages::lab::panels::clients::Clients;
+use crate::pages::lab::panels::display::Display;
+use crate::pages::lab::panels::events::{EventList, SHOWN};
+use crate::pages::lab::panels::figures::{self, Figures};
+use crate::pages::lab::panels::inspector::Inspector;
+use crate::pages::lab::panels::ledger::Ledger;
+use crate::pages::lab::panels::members::Members;
+use crate::pages::lab::panels::protocols::model;
+use crate::pages::lab::stage::legend::Legend;
+use crate::pages::lab::timeline::time_travel::{self, TimeMenu};
+use crate::pages::live;
+use crate::widgets::{Button, icons};
 use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::check::Rule;
 use zebu_core::sim::trace::TraceEvent;
+use zebu_lab_model::action::{Action, Panel};
+use zebu_lab_model::forms::inspector::{Inspected, Totals};
+use zebu_lab_model::history::event_index::Entry;
+use zebu_lab_model::live::knowledge;
+use zebu_lab_model::pictures::ledger::Ledger as LedgerModel;
+use zebu_lab_model::pictures::tree::differences;
+use zebu_lab_model::texts::{captions, next_event};
 
 /// The most highlights in the list.
 const LANDMARKS: usize = 40;
@@ -120,7 +119,7 @@ impl App {
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
             Panel::Timeline => self.timeline_details(),
             Panel::Figures => html! { <Figures counts={flow.counts(now)} writes={figures::listed(flow.writes(now))}/> },
-            Panel::Checks => html! { <>{ self.assumptions() }{ self.checks() }</> },
+            Panel::Checks => html! { <>{ self.live().assumptions() }{ self.checks() }</> },
             Panel::Display => html! { <Display options={state.view_options.clone()}/> },
         }
     }
@@ -131,12 +130,14 @@ impl App {
             return html! {};
         };
         let totals = mirror.and_then(|mirror| Totals::of(mirror.server(server.id)?));
+        let (differs, owners) = (differences(&state.scene(), state.selected), self.owners());
+        let inspected = Inspected { server: server.clone(), differs, owners, now: state.view.at, totals };
 
         html! {
             <>
                 { mirror.map(|mirror| live::server::overview(state, mirror, server)) }
                 if knowledge::has_details(mirror, server.id) {
-                    <Inspector server={server.clone()} differs={differences(&state.scene(), state.selected)} owners={self.owners()} now={state.view.at} {totals}/>
+                    <Inspector {inspected}/>
                 }
             </>
         }
@@ -182,7 +183,7 @@ impl App {
         html! {
             <div class="panel-form">
                 { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
-                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.earlier_incidents()}/>
+                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.live().earlier_incidents()}/>
                 if state.scenario().is_none() && !state.has_real_data() {
                     <Button label={t.t("see.record")} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
                 }

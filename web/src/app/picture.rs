@@ -1,29 +1,29 @@
 //! The picture in the middle of the page, and what opens on top of it.
 
 use super::App;
-use crate::action::{Action, Target, View};
-use crate::components::faults::timed;
-use crate::components::live;
-use crate::components::picture::Picture;
-use crate::components::puzzle;
-use crate::components::stage::lasso::Lasso;
-use crate::components::stage::menu::Menu;
-use crate::components::stage::spacetime::SpaceTime;
-use crate::components::stage::{Stage, with_messages};
-use crate::drawing::{Drawing, point};
-use crate::live::knowledge;
-use crate::pictures::legend::Legend as LegendModel;
-use crate::pictures::servers::layout::LayoutCache;
-use crate::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
-use crate::scene::space::Point;
-use crate::scene::spacetime::{Diagram, TEXT};
-use crate::state::State;
-use crate::state::live::Live;
-use crate::texts::captions;
+use crate::pages::lab::faults::timed;
+use crate::pages::lab::stage::Stage;
+use crate::pages::lab::stage::lasso::Lasso;
+use crate::pages::lab::stage::menu::Menu;
+use crate::pages::lab::stage::spacetime::SpaceTime;
+use crate::pages::lab::{puzzle, tree};
+use crate::pages::live;
+use crate::widgets::picture::{Picture, with_messages};
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::sim::view::Place;
+use zebu_lab_model::action::{Action, Target, View};
+use zebu_lab_model::drawing::{Drawing, point};
+use zebu_lab_model::geometry::Point;
+use zebu_lab_model::live::knowledge;
+use zebu_lab_model::pictures::legend::Legend as LegendModel;
+use zebu_lab_model::pictures::servers::layout::LayoutCache;
+use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
+use zebu_lab_model::pictures::spacetime::{Diagram, TEXT};
+use zebu_lab_model::state::State;
+use zebu_lab_model::state::live::Live;
+use zebu_lab_model::texts::captions;
 
 /// From this speed on, as a power of two, the text on messages can't be read, and nothing has time to glide.
 const TOO_FAST: i8 = 3;
@@ -60,7 +60,10 @@ impl App {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
             View::Seat => with_messages(&self.stage, glides, self.painter.root()),
-            View::Tree => crate::components::tree::view(s, glides),
+            View::Tree => {
+                let read = s.znode_details().map(|answer| live::znode::view(&s.texts, &answer));
+                tree::view(s, glides, read, live::znode::problem(s))
+            }
             View::Applications => live::applications::view(s),
             View::Incidents => live::incidents::view(s),
             View::SpaceTime if s.view.servers.iter().any(|server| knowledge::has_details(s.mirror(), server.id)) => {
@@ -82,7 +85,7 @@ impl App {
         let flights = self.state.in_flight();
         let messages = match view_options.view {
             View::Seat => seat::messages(flights, view, texts),
-            _ => crate::texts::responses::messages(texts, flights),
+            _ => zebu_lab_model::texts::responses::messages(texts, flights),
         };
         self.painter.update(&messages, now, &self.stage, jumped);
     }

@@ -1,24 +1,24 @@
 //! What the page does for a frame of the browser, and for an action of the user.
 
 use super::App;
-use super::render_schedule::Part;
-use crate::action::view_options::ViewAction;
-use crate::action::{Action, TimeAction};
-use crate::browser::frame_loop::FrameRate;
 use crate::browser::presenter::PresenterWindow;
 use crate::browser::{self, film};
-use crate::pictures::packets::Motion;
-use crate::state::State;
 use yew::Context;
+use zebu_lab_model::action::view_options::ViewAction;
+use zebu_lab_model::action::{Action, TimeAction};
+use zebu_lab_model::frames::budget::FrameRate;
+use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::pictures::packets::Motion;
+use zebu_lab_model::state::State;
 
 /// Moves between two pictures of a film: all that are due, at any speed.
 const FILM_MOVES: usize = 2000;
 
 impl App {
     /// Runs one frame. Returns whether the page has to be drawn.
-    pub(super) fn frame(&mut self, ctx: &Context<App>, at: f64) -> bool {
+    pub(super) fn frame(&mut self, at: f64) -> bool {
         // A hidden page has no frames, and so asks for nothing.
-        self.exchange(ctx);
+        self.requests.exchange(&mut self.state);
 
         let Some(dt) = self.time_step(at) else { return false };
         let filming = self.film.is_some();

@@ -1,10 +1,11 @@
 //! Keeps the address and the browser's history in step with what is on screen.
 
-use crate::action::Action;
 use crate::browser;
-use crate::course::page::Page;
-use crate::state::{Position, Screen, State};
 use wasm_bindgen::JsValue;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::course::page::Page;
+use zebu_lab_model::route::embed;
+use zebu_lab_model::state::{Position, Screen, State};
 
 /// Safari refuses more than 100 changes in 30 seconds. So after a burst of changes, each waits so many milliseconds.
 const INTERVAL: f64 = 450.0;
@@ -36,7 +37,7 @@ impl AddressBar {
         if state.shows_course() && self.covered.as_ref() == Some(&hash) {
             return Action::Open(None);
         }
-        Action::Route(if hash.is_empty() { browser::embed::parse(&browser::search()).route(hash) } else { hash })
+        Action::Route(if hash.is_empty() { embed::parse(&browser::search()).route(hash) } else { hash })
     }
 
     /// Takes note that the state has followed the browser.

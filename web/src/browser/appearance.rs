@@ -1,7 +1,7 @@
 //! Language, title and theme of the pages beside the lab.
 
 use crate::browser;
-use crate::texts::Lang;
+use zebu_lab_model::texts::Lang;
 
 /// Shows a new page in the stored theme.
 pub fn begin(lang: Lang, title: &str) {

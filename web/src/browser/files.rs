@@ -5,15 +5,9 @@ use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{Event, FileList, HtmlInputElement};
 use yew::Callback;
+use zebu_lab_model::explore::designer::import::File;
 
 const MOST_FILES: u32 = 20;
-
-/// A file of the user. One that is too large ends one byte after the limit.
-#[derive(Clone)]
-pub struct File {
-    pub name: String,
-    pub bytes: Vec<u8>,
-}
 
 /// Calls back with the chosen files, or with nothing if they can't be read or are too many.
 pub fn read_chosen(input: &HtmlInputElement, limit: usize, done: Callback<Option<Vec<File>>>) {

@@ -1,9 +1,9 @@
 //! Carries an action from another page to the lab.
 
-use crate::action::Action;
 use crate::browser;
-use crate::course::page::Page;
 use std::cell::Cell;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::course::page::Page;
 
 thread_local! {
     /// What was chosen on another page, until the lab has opened.

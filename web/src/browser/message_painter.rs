@@ -1,14 +1,14 @@
 //! The painter of messages: a pool of SVG groups whose transforms alone are set in a frame. Yew never touches them.
 
-use crate::history::messages::Side;
-use crate::pictures::packets::message_path::pill;
-use crate::pictures::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
-use crate::pictures::servers::Stage;
 use web_sys::{Document, Element};
 use yew::NodeRef;
 use zebu_core::collections::BTreeMap;
 use zebu_core::sim::view::Flight;
 use zebu_core::time::Instant;
+use zebu_lab_model::history::messages::Side;
+use zebu_lab_model::pictures::packets::message_path::pill;
+use zebu_lab_model::pictures::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
+use zebu_lab_model::pictures::servers::Stage;
 
 const SVG: &str = "http://www.w3.org/2000/svg";
 

@@ -3,12 +3,10 @@
 pub mod address_bar;
 pub mod appearance;
 pub mod digest_check;
-pub mod embed;
 pub mod files;
 pub mod film;
 pub mod frame_loop;
 pub mod handover;
-pub mod keyboard;
 pub mod live;
 pub mod message_painter;
 pub mod picture;
@@ -17,12 +15,12 @@ pub mod progress;
 mod svg_painter;
 pub mod timers;
 
-use crate::action::{Action, Dialog};
 use gloo_events::EventListener;
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use web_sys::{Element, HtmlElement, KeyboardEvent, ResizeObserver, Window};
 use yew::Callback;
+use zebu_lab_model::action::{Action, Dialog, keyboard};
 
 fn window() -> Option<Window> {
     web_sys::window()
@@ -54,7 +52,7 @@ pub fn on_hash(changed: Callback<String>) -> Option<EventListener> {
     Some(EventListener::new(&window, "hashchange", move |_| changed.emit(hash())))
 }
 
-/// Calls back with the scenarios that the page loads after the program, see [`crate::scenarios::add`]. They may be there
+/// Calls back with the scenarios that the page loads after the program, see [`zebu_lab_model::lessons::scenarios::add`]. They may be there
 /// already.
 pub fn on_scenarios(loaded: Callback<String>) -> Option<EventListener> {
     let text = || js_sys::Reflect::get(&js_sys::global(), &"zebuScenarios".into()).ok()?.as_string();
@@ -157,8 +155,8 @@ pub fn read_file(input: &web_sys::HtmlInputElement, read: Callback<String>) {
 }
 
 /// What has the focus.
-pub fn focus() -> crate::browser::keyboard::Focus {
-    use crate::browser::keyboard::Focus;
+pub fn focus() -> zebu_lab_model::action::keyboard::Focus {
+    use zebu_lab_model::action::keyboard::Focus;
     let Some(element) = window().and_then(|w| w.document()).and_then(|d| d.active_element()) else {
         return Focus::Page;
     };

@@ -1,9 +1,9 @@
 //! The lessons and puzzles that were done in this browser.
 
-use crate::action::view_options::ViewOptions;
 use crate::browser;
-use crate::course::progress::Progress;
 use zebu_core::collections::BTreeSet;
+use zebu_lab_model::action::view_options::ViewOptions;
+use zebu_lab_model::course::progress::Progress;
 
 const FINISHED: &str = "zebu-finished";
 const SOLVED: &str = "zebu-solved";

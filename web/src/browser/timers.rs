@@ -1,9 +1,9 @@
 //! Delays that don't depend on animation frames, so that they also pass while the page is hidden.
 
-use crate::action::Action;
-use crate::state::{Notice, Pause, State};
 use gloo_timers::callback::Timeout;
 use yew::Callback;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::state::{Notice, Pause, State};
 
 /// The delays that are running. Each ends when its reason is gone.
 #[derive(Default)]

@@ -1,19 +1,18 @@
 //! Makes a film of the stage. Playback advances by a fixed step for each picture, so the film runs smoothly however slow
 //! the machine is, and is usually done before it would have been played.
 
-mod line_break;
 mod video_encoder;
-pub mod webm;
 
 use crate::browser::film::video_encoder::VideoEncoder;
-use crate::browser::film::webm::Frame;
 use crate::browser::picture::{self, words};
 use crate::browser::{self, svg_painter};
-use crate::history::playback::pace::reading;
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{Blob, BlobPropertyBag, CanvasRenderingContext2d, HtmlCanvasElement};
 use yew::Callback;
+use zebu_lab_model::film::webm::Frame;
+use zebu_lab_model::film::{line_break, webm};
+use zebu_lab_model::history::playback::pace::reading;
 
 /// Milliseconds of a picture.
 const EACH: u64 = 50;

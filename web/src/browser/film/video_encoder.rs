@@ -1,13 +1,13 @@
 //! The browser's video encoder, which turns the pictures on a canvas into frames of VP8. Not every browser has one, and
 //! none has one on a page that came over plain HTTP from another computer.
 
-use crate::browser::film::webm::{Colours, Frame};
 use crate::browser::picture::words;
 use js_sys::{Array, Function, Object, Reflect, Uint8Array};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::HtmlCanvasElement;
 use yew::Callback;
+use zebu_lab_model::film::webm::{Colours, Frame};
 
 /// Bits per second: drawings stay sharp.
 const BITS: u32 = 8_000_000;

@@ -1,0 +1,82 @@
+//! Puts scenarios and texts into the program, so that the lab works from any folder and without network: without the
+//! white space that only people need, and with each text's key once for both languages.
+//!
+//! With `ZEBU_LESSONS=separate`, the program has only the first lesson, and the page loads the others after it.
+
+use serde_json::{Map, Value};
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+/// The lesson that the first screen leads to.
+const FIRST: &str = "one-server";
+
+fn main() {
+    let files = Path::new(&env::var("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../../static");
+    let out = PathBuf::from(env::var("OUT_DIR").expect("cargo sets it"));
+    let write = |name: &str, text: String| fs::write(out.join(name), text).expect("the output folder is writable");
+    println!("cargo::rustc-env=ZEBU_FIRST_LESSON={FIRST}");
+    println!("cargo::rerun-if-env-changed=ZEBU_LESSONS");
+    let is_separate = env::var("ZEBU_LESSONS").is_ok_and(|value| value == "separate");
+    write("scenarios.rs", scenarios(&files.join("scenarios"), is_separate));
+    write("earlier-scenarios.rs", scenarios(&files.join("earlier-scenarios"), false));
+
+    let [en, zh] = ["en", "zh"].map(|lang| texts(&files.join("texts").join(lang)));
+    let only = en.keys().find(|key| !zh.contains_key(*key)).or(zh.keys().find(|key| !en.contains_key(*key)));
+    assert_eq!(only, None, "static/texts: a text in one language only");
+    write("keys.txt", lines(en.keys().map(String::as_str)));
+    for (lang, texts) in [("en", &en), ("zh", &zh)] {
+        write(&format!("{lang}.txt"), lines(en.keys().filter_map(|key| texts.get(key)?.as_str())));
+    }
+}
+
+/// A file as JSON; the program is built anew when it changes.
+fn json(file: &Path) -> Value {
+    println!("cargo::rerun-if-changed={}", file.display());
+    let text = fs::read_to_string(file).unwrap_or_else(|e| panic!("{}: {e}", file.display()));
+    serde_json::from_str(&text).unwrap_or_else(|e| panic!("{}: {e}", file.display()))
+}
+
+/// The texts of one language: all files of a folder together.
+fn texts(folder: &Path) -> Map<String, Value> {
+    let mut all = Map::new();
+    for file in json_files(folder) {
+        let Value::Object(texts) = json(&file) else { panic!("{}: no object", file.display()) };
+        for (key, text) in texts {
+            assert!(text.is_string(), "{}: {key} is not a string", file.display());
+            assert!(all.insert(key.clone(), text).is_none(), "{}: {key} is also in another file", file.display());
+        }
+    }
+    all
+}
+
+/// The JSON files in a folder, by name. The program is built anew when one is added or removed.
+fn json_files(folder: &Path) -> Vec<PathBuf> {
+    println!("cargo::rerun-if-changed={}", folder.display());
+    let entries = fs::read_dir(folder).unwrap_or_else(|e| panic!("{}: {e}", folder.display()));
+    let mut files: Vec<_> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
+    files.retain(|file| file.extension().is_some_and(|e| e == "json"));
+    files.sort();
+    files
+}
+
+/// Each text in a line of its own.
+fn lines<'a>(texts: impl Iterator<Item = &'a str>) -> String {
+    let texts: Vec<&str> = texts.collect();
+    assert!(texts.iter().all(|text| !text.contains('\n')), "static/texts: a text of two lines");
+    texts.join("\n")
+}
+
+/// Names and texts of all scenarios, as a piece of the program.
+fn scenarios(folder: &Path, only_first: bool) -> String {
+    let mut code = String::from("&[\n");
+    for file in json_files(folder) {
+        let name = file.file_stem().map(|s| s.to_string_lossy().into_owned()).unwrap_or_default();
+        if only_first && name != FIRST {
+            continue;
+        }
+        writeln!(code, "    ({name:?}, {:?}),", json(&file).to_string()).expect("a string takes it");
+    }
+    code.push(']');
+    code
+}

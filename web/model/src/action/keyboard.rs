@@ -1,0 +1,143 @@
+//! Translates keys into actions. Keys typed in a field belong to the field.
+
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, Dialog, TimeAction, View};
+use crate::history::run_until::Goal;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::Command;
+
+/// What has the focus when a key is pressed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Focus {
+    /// Nothing in particular.
+    Page,
+    /// A button or the like: Space and Enter are its own.
+    Button,
+    /// A field, a list, a slider: all keys are its own.
+    Field,
+}
+
+/// The action of `key`; `None` if the page leaves it alone.
+pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> Option<Action> {
+    if key == "Escape" {
+        return Some(if dialog.is_some() { Action::Open(None) } else { Action::Menu(None) });
+    }
+    if focus == Focus::Field || dialog.is_some() && !matches!(key, "?") {
+        return None;
+    }
+    if focus == Focus::Button && matches!(key, " " | "Enter") {
+        return None;
+    }
+    Some(match key {
+        " " => Action::Toggle,
+        "ArrowRight" if shift => Action::NextMilestone,
+        "ArrowRight" => Action::Step,
+        "ArrowLeft" => Action::StepBack,
+        "[" => Action::Faster(-1),
+        "]" => Action::Faster(1),
+        "PageDown" | "." | "n" | "Enter" | "ArrowDown" => Action::NextScenarioStep,
+        "PageUp" | "ArrowUp" => Action::PreviousScenarioStep,
+        "l" => Action::View(ViewAction::Legend),
+        "b" => Action::Black,
+        "x" => Action::View(ViewAction::Laser),
+        "t" => Action::View(ViewAction::Show(View::SpaceTime)),
+        "r" => Action::View(ViewAction::Show(View::Servers)),
+        "k" => Action::KillSelected,
+        "f" => Action::FreezeSelected,
+        "h" => Action::Command(Command::HealAll),
+        "s" | "p" => Action::StageMode,
+        "u" => Action::Time(TimeAction::Undo),
+        "g" => Action::Lasso,
+        "?" if dialog == Some(Dialog::Help) => Action::Open(None),
+        "?" => Action::Open(Some(Dialog::Help)),
+        digit => match digit.parse() {
+            Ok(n @ 1..=9) => Action::Select(ServerId(n)),
+            _ => return None,
+        },
+    })
+}
+
+/// The action of `key` while Alt is held.
+pub fn alt_action(key: &str, focus: Focus, dialog: Option<Dialog>) -> Option<Action> {
+    let ours = key == "ArrowRight" && focus != Focus::Field && dialog.is_none();
+    ours.then_some(Action::Time(TimeAction::Until(Goal::Reply)))
+}
+
+pub const KEYS: [(&str, &str); 23] = [
+    ("␣", "help.space"),
+    ("→", "help.right"),
+    ("←", "help.left"),
+    ("⇧ →", "help.shiftright"),
+    ("⌥ →", "help.altright"),
+    ("[  ]", "help.speed"),
+    ("u", "help.undo"),
+    ("b", "help.mark"),
+    ("g", "help.lasso"),
+    ("1 … 9", "help.digits"),
+    ("k", "help.kill"),
+    ("f", "help.freeze"),
+    ("h", "help.heal"),
+    ("PgDn . ↵ ↓", "help.next"),
+    ("PgUp ↑", "see.help.back"),
+    ("l", "see.help.legend"),
+    ("t", "see.help.spacetime"),
+    ("r", "see.help.ring"),
+    ("s p", "help.stage"),
+    ("b", "see.help.black"),
+    ("x", "see.help.laser"),
+    ("?", "help.this"),
+    ("Esc", "help.escape"),
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::texts::{Lang, Texts};
+
+    #[test]
+    fn keys_depend_on_the_focus() {
+        use Focus::{Button, Field, Page};
+        for (key, shift, focus, expected) in [
+            (" ", false, Page, Some(Action::Toggle)),
+            (" ", false, Button, None),
+            (" ", false, Field, None),
+            ("ArrowRight", false, Button, Some(Action::Step)),
+            ("ArrowRight", true, Page, Some(Action::NextMilestone)),
+            ("ArrowRight", false, Field, None),
+            ("ArrowLeft", false, Page, Some(Action::StepBack)),
+            ("3", false, Page, Some(Action::Select(ServerId(3)))),
+            ("0", false, Page, None),
+            ("3", false, Field, None),
+            ("y", false, Page, None),
+            ("Enter", false, Page, Some(Action::NextScenarioStep)),
+            ("Enter", false, Button, None),
+            ("PageDown", false, Button, Some(Action::NextScenarioStep)),
+            (".", false, Page, Some(Action::NextScenarioStep)),
+            ("ArrowDown", false, Page, Some(Action::NextScenarioStep)),
+            ("ArrowUp", false, Page, Some(Action::PreviousScenarioStep)),
+            ("PageUp", false, Page, Some(Action::PreviousScenarioStep)),
+            ("l", false, Page, Some(Action::View(ViewAction::Legend))),
+            ("b", false, Page, Some(Action::Black)),
+            ("?", true, Page, Some(Action::Open(Some(Dialog::Help)))),
+            ("Escape", false, Field, Some(Action::Menu(None))),
+            ("u", false, Page, Some(Action::Time(TimeAction::Undo))),
+        ] {
+            assert_eq!(action(key, shift, focus, None), expected, "{key:?} {focus:?}");
+        }
+        assert_eq!(action(" ", false, Page, Some(Dialog::Setup)), None);
+        let reply = Action::Time(TimeAction::Until(Goal::Reply));
+        assert_eq!(alt_action("ArrowRight", Button, None), Some(reply));
+        assert_eq!(alt_action("ArrowLeft", Page, None), None, "the browser's own");
+        assert_eq!(alt_action("ArrowRight", Field, None), None);
+        assert_eq!(action("Escape", false, Page, Some(Dialog::Setup)), Some(Action::Open(None)));
+        assert_eq!(action("?", false, Page, Some(Dialog::Help)), Some(Action::Open(None)));
+    }
+
+    #[test]
+    fn every_key_has_its_words() {
+        let t = Texts::load(Lang::En);
+        for key in KEYS.iter().map(|(_, k)| *k) {
+            assert!(t.has(key), "{key}");
+        }
+    }
+}

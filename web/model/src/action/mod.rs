@@ -1,0 +1,303 @@
+//! Everything that a viewer can do on the page, as values.
+
+pub mod embed;
+pub mod keyboard;
+mod panel;
+mod tree_options;
+mod view;
+pub mod view_options;
+
+pub use panel::Panel;
+pub use tree_options::{MAX_ZOOM, TreeAction, TreeOptions};
+pub use view::{Highlight, View};
+
+use crate::course::page::Page;
+use crate::history::run_until::Goal;
+use crate::live::lookups::Topic;
+use crate::texts::Lang;
+use view_options::ViewAction;
+use zebu_core::config::{BrokenRule, MemberKind};
+use zebu_core::id::ServerId;
+use zebu_core::sim::PublishedBug;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::timed_fault::FaultCommand;
+
+/// Light or dark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Theme {
+    /// As the system says.
+    System,
+    /// Light.
+    Light,
+    /// Dark.
+    Dark,
+}
+
+/// The open dialog.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dialog {
+    /// Keys and signs.
+    Help,
+    /// A page of the course.
+    Course(Page),
+    /// The ensemble's make-up.
+    Setup,
+    /// This run as a link, a file, a picture.
+    Share,
+    /// Two branches of the run compared.
+    Branches,
+}
+
+/// What was clicked on the stage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// A server.
+    Server(ServerId),
+    /// The link between two.
+    Link(ServerId, ServerId),
+    /// A message in transit.
+    Message(u64),
+    /// A client.
+    Client(ClientId),
+    /// The site of the deployment with this index.
+    Site(usize),
+}
+
+/// What a student can ask for in a puzzle, besides moves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PuzzleAction {
+    /// The next hint.
+    Hint,
+    /// Back to the start of the student's turn, without any move.
+    TryAgain,
+    /// Load the known solution, ready to be played.
+    ShowSolution,
+    /// Play this attempt from its start.
+    Replay,
+}
+
+/// An action of the viewer, or of the page itself.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Action {
+    /// A frame of so many seconds, in which at most so many moves may be made.
+    Frame(f64, usize),
+    /// Something about the puzzle on the stage.
+    Puzzle(PuzzleAction),
+    /// Play.
+    Play,
+    /// Pause.
+    Pause,
+    /// Play or pause.
+    Toggle,
+    /// One event.
+    Step,
+    /// One event back.
+    StepBack,
+    /// To the next important event.
+    NextMilestone,
+    /// To a moment.
+    Seek(u64),
+    /// To a place of the timeline, 0 to 1.
+    SeekPlace(f32),
+    /// Speed, relative.
+    Faster(i8),
+    /// A command to the simulated world.
+    Command(Command),
+    /// Schedule or end a timed fault.
+    Fault(FaultCommand),
+    /// Partition by groups as typed.
+    Partition(String),
+    /// An operation typed for a client, through a server or its own.
+    Ask {
+        /// The client; a new one is connected first.
+        client: ClientId,
+        /// Through which server.
+        via: Option<ServerId>,
+        /// As typed.
+        line: String,
+    },
+    /// A recipe for a client, as typed.
+    RunRecipe {
+        /// The client; a new one is connected first.
+        client: ClientId,
+        /// As typed.
+        line: String,
+    },
+    /// Another ensemble, from its beginning.
+    Setup {
+        /// Voting servers.
+        servers: u32,
+        /// Observers.
+        observers: u32,
+        /// The seed.
+        seed: u64,
+        /// A rule broken from the beginning.
+        broken: Option<BrokenRule>,
+        /// A bug that all servers have.
+        bug: Option<PublishedBug>,
+        /// Which protocol the servers run.
+        protocol: Protocol,
+        /// Its members may change.
+        reconfig: bool,
+    },
+    /// The same again from its beginning.
+    Reset,
+    /// The part of the address after `#`.
+    Route(String),
+    /// A scenario.
+    Scenario(String),
+    /// The text in the course's search field has changed.
+    SearchLessons(String),
+    /// Forget which answers were given.
+    ForgetAnswers,
+    /// To free mode. The run of the first screen goes on there.
+    Leave,
+    /// To the scenario's next step; at once, if it is already playing towards it.
+    NextScenarioStep,
+    /// To the scenario's previous step.
+    PreviousScenarioStep,
+    /// Take back what the lesson didn't plan.
+    BackToLesson,
+    /// To the scenario's end at once.
+    RunToEnd,
+    /// Select a server.
+    Select(ServerId),
+    /// Open or close the menu of something on the stage.
+    Menu(Option<Target>),
+    /// Open or close a dialog.
+    Open(Option<Dialog>),
+    /// Open a panel.
+    Show(Panel),
+    /// Close a panel.
+    Hide(Panel),
+    /// Kill or restart the selected server.
+    KillSelected,
+    /// Pause or resume the selected server.
+    FreezeSelected,
+    /// Change the language.
+    Language(Lang),
+    /// Change light and dark; the argument says what the system wants.
+    ToggleTheme(bool),
+    /// Only the picture, or everything.
+    StageMode,
+    /// Show all tools beside a lesson, or only the lesson.
+    Tools,
+    /// A choice about the picture.
+    View(ViewAction),
+    /// Reconfigure: servers that join (or change their role), and servers that leave.
+    Members { join: Vec<(ServerId, MemberKind)>, leave: Vec<ServerId> },
+    /// An action about filming.
+    Film(Filming),
+    /// The presenter's window.
+    Notes,
+    /// Begin to record the run, or stop and hand it over as a file.
+    Record,
+    /// A scenario file that was opened.
+    OpenFile(String),
+    /// Search for a short run in which this rule or bug loses a write.
+    Search(Option<BrokenRule>, Option<PublishedBug>),
+    /// End the search without a result.
+    CancelSearch,
+    /// A black screen while a class is taught, and back.
+    Black,
+    /// Start or cancel the lasso.
+    Lasso,
+    /// An action of time travel.
+    Time(TimeAction),
+    /// Something in the live mode.
+    Live(LiveAction),
+    /// Close the notice.
+    Dismiss,
+    /// The stage has this size now.
+    Resize(f64, f64),
+    /// There was time to read: a lesson that plays by itself goes on.
+    Continue,
+}
+
+/// An action of time travel.
+#[derive(Clone, Debug, PartialEq)]
+pub enum TimeAction {
+    /// Play on to a goal at once.
+    Until(Goal),
+    /// Let so many simulated seconds pass at once.
+    Skip(u32),
+    /// Stop on the way.
+    Stop,
+    /// Switch to another branch.
+    Branch(u32),
+    /// Undo the last command.
+    Undo,
+    /// Bookmark this moment.
+    Mark,
+    /// Rename a bookmark.
+    Rename(usize, String),
+    /// Delete a bookmark.
+    Unmark(usize),
+    /// Go to a bookmark.
+    GoMark(usize),
+    /// Compare the current branch with another one.
+    Compare(u32),
+    /// Go to a moment of a branch.
+    Go(u32, u64),
+    /// Look at a place of the timeline, from 0 to 1, without going there.
+    Hover(Option<f32>),
+    /// A file or a text that was pasted.
+    Import(String),
+    /// The typed text is not a zxid.
+    NoZxid(String),
+    /// The browser can't make a picture, and why.
+    PictureFailed(String),
+}
+
+/// An action about filming.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Filming {
+    /// Film so many seconds from here on.
+    Start(u32),
+    /// That is enough: save what there is.
+    Enough,
+    /// Drop the film.
+    Drop,
+    /// It is saved: length in tenths of a second, and bytes.
+    Saved(u32, usize),
+    /// The browser refuses.
+    Failed(String),
+}
+
+/// A change of the live mode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LiveAction {
+    /// Show the real servers.
+    Open,
+    /// Steps have arrived.
+    Received(Vec<u8>),
+    /// No steps have arrived, with the server's reason if there is one.
+    Failed(String),
+    /// A command was refused for this reason.
+    Refused(String),
+    /// Open a saved capture.
+    OpenFile(Vec<u8>),
+    /// Go to the newest step, and keep up with it.
+    Follow,
+    /// Play the last change again.
+    Replay,
+    /// Start a simulation from this moment.
+    WhatIf,
+    /// Start that simulation again.
+    Restart,
+    /// Open the deployment of this moment in Explore.
+    Explore,
+    /// The response to a question, or the error that the server sent.
+    Answered(Topic, Result<Vec<u8>, String>),
+    /// Show this znode in the tree, with its details.
+    ShowZnode(String),
+    /// Show the servers at this time, in milliseconds since 1970.
+    ShowTime(i64),
+}
+
+impl From<TreeAction> for Action {
+    fn from(action: TreeAction) -> Action {
+        Action::View(ViewAction::Tree(action))
+    }
+}

@@ -1,0 +1,262 @@
+//! The view options: which view, what is selected, which answers were given. None of them changes the run.
+
+use super::tree_options::{TreeAction, TreeOptions};
+use super::view::{Highlight, View};
+use zebu_core::collections::BTreeMap;
+use zebu_core::id::ServerId;
+use zebu_core::sim::view::Place;
+
+/// The layout of the servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub enum Geometry {
+    /// Along an ellipse.
+    #[default]
+    Ring,
+    /// The leader above, all others in a row.
+    Row,
+    /// In two or three datacentres.
+    Centres,
+}
+
+impl Geometry {
+    /// All of them, in the order in which they are offered.
+    pub const ALL: [Geometry; 3] = [Geometry::Ring, Geometry::Row, Geometry::Centres];
+
+    /// Its name in addresses and texts.
+    pub fn name(self) -> &'static str {
+        match self {
+            Geometry::Ring => "ring",
+            Geometry::Row => "row",
+            Geometry::Centres => "centres",
+        }
+    }
+
+    /// The geometry of this name.
+    pub fn named(name: &str) -> Option<Geometry> {
+        Geometry::ALL.into_iter().find(|g| g.name() == name)
+    }
+}
+
+/// The layout of the servers: its geometry, and dragged servers, in thousandths of width and height.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct Places {
+    /// The geometry.
+    pub geometry: Geometry,
+    /// Dragged servers.
+    pub moved: Vec<(ServerId, u16, u16)>,
+}
+
+/// An event that was picked: where, and at which moment of the run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Pick {
+    /// Where it happened.
+    pub place: Place,
+    /// After so many moves.
+    pub moment: u64,
+}
+
+/// A change of the view options.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ViewAction {
+    /// What the middle shows.
+    Show(View),
+    /// A choice in the tree.
+    Tree(TreeAction),
+    /// Pick an event, or none.
+    Pick(Option<Pick>),
+    /// Columns of sessions in the logs: shown or folded.
+    Fold,
+    /// More of the older columns.
+    Older,
+    /// An answer to a question: the scenario's name, the step, the choice.
+    Answer(String, usize, usize),
+    /// The legend.
+    Legend,
+    /// A black screen, and back.
+    Black,
+    /// The pointer as a large dot.
+    Laser,
+    /// How the servers stand.
+    Geometry(Geometry),
+    /// A server was dragged: its place, as shares of width and height.
+    Move(ServerId, (f64, f64)),
+    /// Back to the places that the geometry gives.
+    Tidy,
+    /// Zxids and phases on the servers, or their values.
+    Details,
+    /// The challenge is given up: show why.
+    GiveUp,
+}
+
+/// A change of the view options.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ViewOptions {
+    /// What the middle shows.
+    pub view: View,
+    /// What the lesson points at.
+    pub highlight: Highlight,
+    /// The choices in the tree.
+    pub tree: TreeOptions,
+    /// The picked event.
+    pub pick: Option<Pick>,
+    /// Sessions are folded in the logs.
+    pub fold: bool,
+    /// Columns of the logs that are drawn.
+    pub columns: usize,
+    /// Answers by scenario and step.
+    pub answers: BTreeMap<(String, usize), usize>,
+    /// The legend is open.
+    pub legend: bool,
+    /// The screen is black.
+    pub black: bool,
+    /// The pointer is a large dot.
+    pub laser: bool,
+    /// The servers show zxids and phases.
+    pub details: bool,
+    /// How the servers stand.
+    pub geometry: Geometry,
+    /// Servers that were dragged.
+    pub moved: BTreeMap<ServerId, (f64, f64)>,
+    /// The challenge was given up.
+    pub given_up: bool,
+    /// How often the challenge was begun.
+    pub attempts: u32,
+    /// A run is recorded, from this moment on.
+    pub recording: Option<u64>,
+}
+
+/// Columns drawn at first, and more with every request.
+const COLUMNS: usize = crate::pictures::ledger::COLUMNS;
+
+impl Default for ViewOptions {
+    fn default() -> ViewOptions {
+        ViewOptions {
+            view: View::Servers,
+            highlight: Highlight::default(),
+            tree: TreeOptions::default(),
+            pick: None,
+            fold: false,
+            columns: COLUMNS,
+            answers: BTreeMap::new(),
+            legend: false,
+            black: false,
+            laser: false,
+            details: false,
+            geometry: Geometry::Ring,
+            moved: BTreeMap::new(),
+            given_up: false,
+            attempts: 0,
+            recording: None,
+        }
+    }
+}
+
+impl ViewOptions {
+    /// Changes it.
+    pub fn choose(&mut self, choice: ViewAction) {
+        match choice {
+            ViewAction::Show(view) => (self.view, self.tree.opened) = (view, None),
+            ViewAction::Tree(action) => self.tree.choose(action, &self.highlight),
+            ViewAction::Pick(pick) => self.pick = pick,
+            ViewAction::Fold => self.fold = !self.fold,
+            ViewAction::Older => self.columns = self.columns.saturating_add(COLUMNS * 2),
+            ViewAction::Answer(scenario, step, choice) => {
+                self.answers.insert((scenario, step), choice);
+            }
+            ViewAction::Legend => self.legend = !self.legend,
+            ViewAction::Black => self.black = !self.black,
+            ViewAction::Laser => self.laser = !self.laser,
+            ViewAction::Geometry(geometry) => {
+                self.geometry = geometry;
+                self.moved.clear();
+            }
+            ViewAction::Move(server, (x, y)) => {
+                self.moved.insert(server, (x.clamp(0.0, 1.0), y.clamp(0.0, 1.0)));
+            }
+            ViewAction::Details => self.details = !self.details,
+            ViewAction::Tidy => self.moved.clear(),
+            ViewAction::GiveUp => self.given_up = true,
+        }
+    }
+
+    /// The layout of the servers, for a link.
+    pub fn places(&self) -> Places {
+        let share = |share: f64| (share * 1000.0).round() as u16;
+        let moved = self.moved.iter().map(|(id, (x, y))| (*id, share(*x), share(*y))).collect();
+        Places { geometry: self.geometry, moved }
+    }
+
+    /// Takes the layout from a link.
+    pub fn take_places(&mut self, places: &Places) {
+        self.choose(ViewAction::Geometry(places.geometry));
+        for (id, x, y) in &places.moved {
+            self.choose(ViewAction::Move(*id, (f64::from(*x) / 1000.0, f64::from(*y) / 1000.0)));
+        }
+    }
+
+    /// All answers as one line, to be kept for the next visit.
+    pub fn answers_as_text(&self) -> String {
+        self.answers
+            .iter()
+            .map(|((name, step), choice)| format!("{name}/{step}={choice}"))
+            .collect::<Vec<_>>()
+            .join(";")
+    }
+
+    /// Takes up answers that were kept; what can't be read is left out.
+    pub fn take_answers(&mut self, text: &str) {
+        for part in text.split(';') {
+            let parsed = part.split_once('=').and_then(|(place, choice)| {
+                let (name, step) = place.rsplit_once('/')?;
+                Some(((name.to_string(), step.parse().ok()?), choice.parse().ok()?))
+            });
+            self.answers.extend(parsed);
+        }
+    }
+
+    /// Another run begins; `again`: the same as before.
+    pub fn begin(&mut self, again: bool) {
+        self.pick = None;
+        self.tree = TreeOptions::default();
+        self.recording = None;
+        self.highlight = Highlight::default();
+        self.columns = COLUMNS;
+        self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };
+        if !again {
+            self.given_up = false;
+            self.moved.clear();
+            self.view = View::Servers;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_answer_counts() {
+        let mut view_options = ViewOptions::default();
+        view_options.choose(ViewAction::Answer("a".into(), 3, 1));
+        view_options.choose(ViewAction::Answer("a".into(), 3, 0));
+        view_options.choose(ViewAction::Answer("a".into(), 4, 2));
+        assert_eq!(view_options.answers.get(&("a".into(), 3)), Some(&0), "whoever repeats a passage answers again");
+        assert_eq!(view_options.answers.len(), 2);
+        let mut again = ViewOptions::default();
+        again.take_answers(&view_options.answers_as_text());
+        again.take_answers("nonsense;a/b=c;=;/1=");
+        assert_eq!(again.answers, view_options.answers);
+    }
+
+    #[test]
+    fn attempts_are_counted_and_another_run_begins_anew() {
+        let mut view_options = ViewOptions::default();
+        view_options.begin(false);
+        view_options.begin(true);
+        view_options.choose(ViewAction::GiveUp);
+        view_options.choose(ViewAction::Legend);
+        assert_eq!((view_options.attempts, view_options.given_up), (2, true));
+        view_options.begin(false);
+        assert_eq!((view_options.attempts, view_options.given_up, view_options.legend), (1, false, true));
+    }
+}

@@ -1,0 +1,226 @@
+//! The order of the lessons: chapters, and paths through them.
+
+/// Lessons under one heading.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Section {
+    /// The last part of its text key.
+    pub name: &'static str,
+    /// Their names, with spaces between them.
+    lessons: &'static str,
+}
+
+impl Section {
+    pub fn lessons(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.lessons.split_whitespace()
+    }
+}
+
+const fn section(name: &'static str, lessons: &'static str) -> Section {
+    Section { name, lessons }
+}
+
+/// A chapter. Each lesson is in exactly one.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Chapter {
+    pub main: Section,
+    /// The lesson whose picture stands for the chapter.
+    pub cover: &'static str,
+    /// Lessons that no later main lesson relies on.
+    optional: &'static str,
+}
+
+impl Chapter {
+    pub fn optional(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.optional.split_whitespace()
+    }
+
+    /// The main lessons, then the optional ones.
+    pub fn lessons(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.main.lessons().chain(self.optional())
+    }
+}
+
+/// A selection of lessons, in an order of its own.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Path {
+    pub name: &'static str,
+    pub sections: &'static [Section],
+}
+
+impl Path {
+    pub fn named(name: &str) -> Option<&'static Path> {
+        PATHS.iter().find(|path| path.name == name)
+    }
+
+    pub fn lessons(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.sections.iter().flat_map(Section::lessons)
+    }
+}
+
+/// The main lessons of all chapters.
+pub fn main_lessons() -> impl Iterator<Item = &'static str> {
+    CHAPTERS.iter().flat_map(|chapter| chapter.main.lessons())
+}
+
+/// The chapter of a lesson.
+pub fn chapter_of(lesson: &str) -> Option<&'static Chapter> {
+    CHAPTERS.iter().find(|chapter| chapter.lessons().any(|name| name == lesson))
+}
+
+/// The next lesson on a path, or else in the course. An optional lesson leads to the next optional one of its chapter.
+pub fn after(lesson: &str, path: Option<&Path>) -> Option<&'static str> {
+    let next = |names: &mut dyn Iterator<Item = &'static str>| names.skip_while(|name| *name != lesson).nth(1);
+    match path {
+        Some(path) => next(&mut path.lessons()),
+        None => next(&mut main_lessons()).or_else(|| next(&mut chapter_of(lesson)?.optional())),
+    }
+}
+
+const PROLOGUE: Section = section("prologue", "one-server two-copies a-majority");
+
+pub static CHAPTERS: [Chapter; 8] = [
+    Chapter { main: PROLOGUE, cover: "two-copies", optional: "" },
+    Chapter {
+        main: section(
+            "majority",
+            "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one",
+        ),
+        cover: "leader-in-minority",
+        optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
+    },
+    Chapter {
+        main: section(
+            "recovery",
+            "epoch-bump zxid-beats-id committed-survives only-one-had-it old-leader-truncated diff-or-snapshot \
+             recovery-and-broadcast",
+        ),
+        cover: "diff-or-snapshot",
+        optional: "zxid-64-bits epoch-beats-zxid epoch-skipped old-leader-snapshot away-and-back zookeeper-4643 \
+                   zookeeper-4643-fixed zookeeper-4646 zookeeper-4646-fixed zookeeper-4882 zookeeper-4882-fixed",
+    },
+    Chapter {
+        main: section("data", "znode-kinds session-expiry session-moves one-shot-watch access-lists"),
+        cover: "one-shot-watch",
+        optional: "persistent-watch containers-and-ttl memory-model",
+    },
+    Chapter {
+        main: section("uses", "config-push unique-ids membership exclusive-lock lock-herd lock-queue master-election"),
+        cover: "lock-queue",
+        optional: "shared-lock queue barriers collectors paused-lock-holder",
+    },
+    Chapter {
+        main: section("operation", "observers reads-scale snapshot-and-replay rolling-restart members-change"),
+        cover: "snapshot-and-replay",
+        optional: "preallocated-log stop-with-damaged-logs",
+    },
+    Chapter {
+        main: section(
+            "protocols",
+            "2pc-commit-and-abort 2pc-blocks 3pc-commit-and-abort 3pc-splits paxos-learners paxos-adopts \
+             duelling-proposers raft-election raft-replication",
+        ),
+        cover: "2pc-blocks",
+        optional: "2pc-decision-in-the-log 2pc-peers-finish 3pc-does-not-block paxos-free duelling-back-off \
+                   duelling-leader zab-and-paxos paper-zab-discovery zookeeper-elects-history raft-equal-timeouts \
+                   raft-short-timeouts raft-long-timeouts raft-leader-in-minority raft-log-repair raft-earlier-term \
+                   raft-counts-earlier-term crash-zookeeper crash-paper-zab crash-raft crash-paxos crash-2pc crash-3pc",
+    },
+    Chapter {
+        main: section(
+            "puzzles",
+            "puzzle-no-majority exercise-leader-steps-down exercise-two-leaders puzzle-stale-read \
+             puzzle-two-lock-holders puzzle-block-2pc exercise-unknown-result puzzle-discarded-write \
+             puzzle-lose-a-write exercise-elect-server-1 puzzle-split-3pc puzzle-stop-all-writes",
+        ),
+        cover: "exercise-two-leaders",
+        optional: "split-brain-challenge",
+    },
+];
+
+pub static PATHS: [Path; 3] = [
+    Path { name: "10-minutes", sections: &[PROLOGUE, section("majority", "leader-crash")] },
+    Path {
+        name: "90-minutes",
+        sections: &[
+            PROLOGUE,
+            section(
+                "majority",
+                "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one \
+                 exercise-leader-steps-down exercise-two-leaders",
+            ),
+            section(
+                "recovery",
+                "epoch-bump zxid-beats-id committed-survives only-one-had-it old-leader-truncated \
+                 diff-or-snapshot recovery-and-broadcast exercise-unknown-result",
+            ),
+            section("data", "znode-kinds session-expiry session-moves one-shot-watch"),
+            section("uses", "exclusive-lock lock-herd lock-queue master-election"),
+            section("operation", "observers reads-scale snapshot-and-replay rolling-restart"),
+            section("protocols", "2pc-commit-and-abort 2pc-blocks paxos-learners raft-election"),
+        ],
+    },
+    Path {
+        name: "study-text",
+        sections: &[
+            section("roles", "leader-crash observers"),
+            section("zxid", "zxid-64-bits epoch-bump"),
+            section("phases", "recovery-and-broadcast paper-zab-discovery zookeeper-elects-history"),
+            section("voting", "one-after-the-other id-breaks-ties zxid-beats-id"),
+            section("broadcast", "majority-in-order leader-in-minority"),
+            section("znodes", "znode-kinds"),
+            section("summary", "four-tolerate-one one-shot-watch committed-survives old-leader-truncated quorum-lost"),
+            section("commit", "2pc-commit-and-abort 2pc-blocks 3pc-commit-and-abort 3pc-does-not-block 3pc-splits"),
+            section("paxos", "paxos-learners paxos-adopts paxos-free duelling-proposers duelling-leader"),
+            section("paxos-and-zab", "zab-and-paxos"),
+            section("synchronisation", "epoch-skipped diff-or-snapshot"),
+            section("access", "access-lists"),
+            section("storage", "preallocated-log snapshot-and-replay memory-model"),
+            section(
+                "uses",
+                "config-push membership unique-ids collectors master-election exclusive-lock shared-lock queue \
+                 barriers",
+            ),
+            section("scaling", "reads-scale rolling-restart members-change"),
+        ],
+    },
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lessons::scenarios;
+    use crate::texts::{Lang, Texts};
+    use std::iter::successors;
+
+    #[test]
+    fn every_scenario_is_in_one_chapter() {
+        let mut listed: Vec<&str> = CHAPTERS.iter().flat_map(Chapter::lessons).collect();
+        let mut all: Vec<&str> = scenarios::names().collect();
+        listed.sort_unstable();
+        all.sort_unstable();
+
+        assert_eq!(listed, all);
+        assert!(CHAPTERS.iter().all(|chapter| chapter_of(chapter.cover) == Some(chapter)));
+    }
+
+    #[test]
+    fn next_lesson_goes_through_the_course_and_through_each_path_once() {
+        assert!(successors(Some(scenarios::FIRST), |name| after(name, None)).eq(main_lessons()));
+        assert_eq!(after("id-breaks-ties", None), Some("fourth-in-grace"));
+
+        for path in &PATHS {
+            let visited = successors(path.lessons().next(), |name| after(name, Some(path)));
+            assert!(visited.eq(path.lessons()), "{}", path.name);
+            assert_eq!(path.lessons().find(|name| chapter_of(name).is_none()), None);
+        }
+    }
+
+    #[test]
+    fn every_section_has_a_heading() {
+        let texts = Texts::load(Lang::En);
+        let of_paths = PATHS.iter().flat_map(|path| path.sections);
+        for Section { name, .. } in CHAPTERS.iter().map(|chapter| &chapter.main).chain(of_paths) {
+            assert!(texts.has(&format!("course.part.{name}")), "{name}");
+        }
+    }
+}

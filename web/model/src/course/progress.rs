@@ -1,0 +1,70 @@
+//! How far a student is.
+
+use crate::lessons::catalog::Entry;
+use zebu_core::collections::BTreeSet;
+
+/// What a browser remembers.
+#[derive(Debug, Default, PartialEq)]
+pub struct Progress {
+    /// The lessons that were played to their end.
+    pub finished: BTreeSet<String>,
+    pub solved: BTreeSet<String>,
+    /// The lesson of each answered question. Earlier versions of the lab stored nothing else about lessons.
+    pub answered: Vec<String>,
+}
+
+/// How far a student is with one lesson.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    New,
+    Started,
+    Done,
+}
+
+impl Progress {
+    pub fn status(&self, entry: &Entry) -> Status {
+        let answers = self.answered.iter().filter(|name| *name == entry.name).count();
+        let is_done = match entry.is_puzzle {
+            true => self.solved.contains(entry.name),
+            false => self.finished.contains(entry.name) || answers >= entry.questions.max(1),
+        };
+
+        match (is_done, answers) {
+            (true, _) => Status::Done,
+            (false, 0) => Status::New,
+            (false, _) => Status::Started,
+        }
+    }
+
+    pub fn count_done(&self, entries: &[&Entry]) -> usize {
+        entries.iter().filter(|entry| self.status(entry) == Status::Done).count()
+    }
+
+    /// The first of these lessons that isn't done.
+    pub fn next<'a>(&self, entries: &[&'a Entry]) -> Option<&'a Entry> {
+        entries.iter().copied().find(|entry| self.status(entry) != Status::Done)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lessons::catalog::Catalog;
+
+    #[test]
+    fn answers_complete_a_lesson_but_not_a_puzzle() {
+        let catalog = Catalog::read();
+        let entries = catalog.entries(["leader-in-minority", "exercise-two-leaders"].into_iter());
+        let (lesson, puzzle) = (entries[0], entries[1]);
+
+        let mut progress = Progress { answered: vec![lesson.name.into(), puzzle.name.into()], ..Progress::default() };
+        assert_eq!([progress.status(lesson), progress.status(puzzle)], [Status::Started; 2]);
+
+        progress.answered = vec![lesson.name.into(); lesson.questions];
+        progress.finished.insert(puzzle.name.into());
+        assert_eq!(progress.next(&entries), Some(puzzle));
+
+        progress.solved.insert(puzzle.name.into());
+        assert_eq!((progress.count_done(&entries), progress.next(&entries)), (2, None));
+    }
+}

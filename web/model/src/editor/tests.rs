@@ -1,0 +1,245 @@
+use super::draft::{Draft, Field};
+use super::edit::{Change, Edit};
+use super::lesson_file::{export, import};
+use super::session::{Editor, Screen};
+use super::storage::{Saved, Storage};
+use crate::action::{Action, TimeAction, View};
+use crate::history::run_until::Goal;
+use crate::lessons::storyboard::Lesson;
+use crate::lessons::{scenario_file, scenarios};
+use crate::state::State;
+use crate::texts::Lang;
+use crate::texts::protocols::PROTOCOLS;
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use zebu_core::collections::BTreeMap;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::timed_fault::FaultCommand;
+
+#[derive(Default)]
+struct Memory {
+    texts: RefCell<BTreeMap<String, String>>,
+    open: Cell<Option<u32>>,
+    is_full: Cell<bool>,
+}
+
+impl Storage for Rc<Memory> {
+    fn keys(&self) -> Vec<String> {
+        self.texts.borrow().keys().cloned().collect()
+    }
+
+    fn get(&self, key: &str) -> Option<String> {
+        self.texts.borrow().get(key).cloned()
+    }
+
+    fn set(&self, key: &str, text: &str) -> bool {
+        if !self.is_full.get() {
+            self.texts.borrow_mut().insert(key.into(), text.into());
+        }
+        !self.is_full.get()
+    }
+
+    fn remove(&self, key: &str) {
+        self.texts.borrow_mut().remove(key);
+    }
+
+    fn open_draft(&self) -> Option<u32> {
+        self.open.get()
+    }
+
+    fn set_open_draft(&self, number: u32) {
+        self.open.set(Some(number));
+    }
+}
+
+struct Tab {
+    editor: Editor,
+    state: State,
+}
+
+impl Tab {
+    fn open(memory: &Rc<Memory>) -> Tab {
+        let mut state = State::new(Lang::En);
+        Tab { editor: Editor::new(Box::new(memory.clone()), &mut state), state }
+    }
+
+    /// Three passages: a slow link, a write, and a crash.
+    fn with_lesson(memory: &Rc<Memory>, protocol: Protocol) -> Tab {
+        let mut tab = Tab::open(memory);
+        tab.edit(Edit::Record(protocol, 3));
+        tab.write(Field::Title, "Mine");
+        tab.act(Action::Command(Command::Delay { from: ServerId(1), to: ServerId(2), millis: 5 }));
+        tab.passage(150);
+        tab.act(Action::Ask { client: ClientId(0), via: Some(ServerId(1)), line: "create /x 1".into() });
+        tab.passage(60);
+        tab.act(Action::Command(Command::Kill { server: ServerId(3) }));
+        tab.passage(40);
+        tab
+    }
+
+    fn edit(&mut self, edit: Edit) {
+        self.editor.apply(edit, &mut self.state);
+    }
+
+    fn change(&mut self, change: Change) {
+        self.edit(Edit::Change(change));
+    }
+
+    fn write(&mut self, field: Field, text: &str) {
+        self.change(Change::Type(field, None, text.into()));
+    }
+
+    fn act(&mut self, action: Action) {
+        self.editor.act(action, &mut self.state);
+    }
+
+    fn passage(&mut self, moves: u64) {
+        self.act(Action::Time(TimeAction::Until(Goal::Moves(moves))));
+        self.change(Change::AddPassage(View::Logs));
+        self.write(Field::Caption, "看 <b>");
+    }
+
+    fn draft(&self) -> Draft {
+        self.editor.draft.clone().unwrap()
+    }
+}
+
+fn last_digest(lesson: &Lesson) -> u64 {
+    let mut player = lesson.player();
+    player.run_to_end().unwrap();
+    assert!(player.world().violated().is_none() || player.scenario().breaks_a_rule());
+    player.world().view().digest()
+}
+
+#[test]
+fn students_see_each_caption_with_the_picture_that_the_teacher_saw() {
+    for (name, protocol) in PROTOCOLS {
+        let mut tab = Tab::with_lesson(&Rc::default(), protocol);
+        tab.edit(Edit::Share);
+        let Screen::Sharing { link: Some(link), .. } = &tab.editor.screen else { panic!("{name} has no link") };
+
+        let mut student = State::new(Lang::Zh);
+        student.reduce(Action::Route(link.clone()));
+        assert_eq!(student.notice, None, "{name}");
+        assert!(student.passage().is_some_and(|passage| passage.number == 1 && passage.next.is_some()), "{name}");
+        for index in 0..3 {
+            student.finish_passage();
+            tab.edit(Edit::Select(Some(index)));
+            assert_eq!(student.view.digest(), tab.state.view.digest(), "{name}, {index}");
+            assert_eq!(student.passage().unwrap().note().unwrap().zh, "看 <b>");
+            assert_eq!(student.view_options.view, View::Logs);
+        }
+    }
+}
+
+#[test]
+fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
+    for lesson in scenarios::names().filter_map(scenarios::lesson).filter(|lesson| lesson.scenario.challenge.is_none())
+    {
+        let name = lesson.scenario.name.clone();
+        let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
+        for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
+            let added = Change::AddPassage(View::Servers).apply(&mut draft, None, moment);
+            assert!(matches!(added, Ok(_) | Err("editor.refused.taken")));
+        }
+
+        let copy = scenario_file::read(&export(&draft).unwrap()).unwrap();
+        assert_eq!(last_digest(&copy), last_digest(&lesson), "{name}");
+    }
+}
+
+#[test]
+fn a_command_in_the_past_asks_first_and_can_be_undone() {
+    let mut tab = Tab::open(&Rc::default());
+    tab.edit(Edit::CopyLesson("leader-crash".into()));
+    let before = tab.draft();
+
+    for (answer, passages) in [(Edit::Close, before.passages.len()), (Edit::Replace, 1)] {
+        tab.act(Action::Seek(before.passages[0].end));
+        tab.act(Action::Command(Command::Kill { server: ServerId(1) }));
+        assert!(matches!(tab.editor.screen, Screen::Replacing(_)));
+        tab.edit(answer);
+        assert_eq!(tab.draft().passages.len(), passages);
+    }
+    tab.edit(Edit::Undo);
+    assert_eq!(tab.draft(), before);
+}
+
+#[test]
+fn a_question_that_lost_its_answer_gets_no_link_but_survives_in_a_file() {
+    let mut tab = Tab::with_lesson(&Rc::default(), Protocol::ZooKeeper);
+    for change in
+        [Change::AddQuestion, Change::AddChoice, Change::AddChoice, Change::Answer(2), Change::DeleteChoice(0)]
+    {
+        tab.change(change);
+    }
+    assert_eq!(tab.draft().passages[2].question.as_ref().unwrap().answer, 1);
+    tab.change(Change::DeleteChoice(1));
+    for field in [Field::Question, Field::Choice(0), Field::Choice(1)] {
+        tab.write(field, "words");
+    }
+
+    tab.edit(Edit::Share);
+    let Screen::Sharing { file, link: None } = &tab.editor.screen else { panic!("it has a link") };
+    tab.edit(Edit::OpenFile(file.clone()));
+    assert_eq!(tab.draft().first_gap(), Some(("editor.gap.answer", Some(2))));
+}
+
+#[test]
+fn no_draft_is_overwritten_by_another_tab_or_a_new_draft() {
+    let memory = Rc::<Memory>::default();
+    memory.set("zebu-draft-1", "of a later version");
+    let mut first = Tab::with_lesson(&memory, Protocol::ZooKeeper);
+    let mut second = Tab::open(&memory);
+    assert_eq!(second.draft(), first.draft());
+
+    first.write(Field::Title, "First");
+    second.write(Field::Title, "Sec");
+    second.write(Field::Title, "Second");
+    assert_eq!(second.editor.saved, Saved::AsCopy);
+
+    second.edit(Edit::Record(Protocol::RAFT, 3));
+    second.edit(Edit::ShowDrafts);
+    let Screen::Drafts(drafts) = &second.editor.screen else { panic!("no list") };
+    let titles: Vec<_> = drafts.iter().map(|(_, draft)| Some(draft.as_ref()?.title.en.as_str())).collect();
+    assert_eq!(titles, [Some(""), Some("Second"), Some("First"), None]);
+
+    memory.is_full.set(true);
+    first.write(Field::Title, "Longer");
+    assert_eq!(first.editor.saved, Saved::No);
+}
+
+#[test]
+fn skipping_ahead_stops_after_the_last_important_event() {
+    let mut tab = Tab::open(&Rc::default());
+    tab.edit(Edit::Record(Protocol::ZooKeeper, 3));
+    for _ in 0..15 {
+        tab.act(Action::NextMilestone);
+    }
+    assert!(tab.editor.has_message() && tab.state.timeline().world().leader().is_some());
+    assert!(tab.state.timeline().frontier() < 300);
+}
+
+#[test]
+fn a_draft_keeps_its_deployment_and_timed_faults() {
+    let file = r#"{"name": "a", "title": "A", "deployment": "one-site", "steps": [
+        {"do": {"run": {"ms": 500}}},
+        {"note": "Paused", "do": {"inject": {"what": {"pause": {"server": 1}}}}}]}"#;
+    let memory = Rc::default();
+    let mut tab = Tab::open(&memory);
+    tab.edit(Edit::OpenFile(file.into()));
+    tab.edit(Edit::Select(Some(0)));
+    tab.act(Action::Fault(FaultCommand::EndFault(0)));
+    tab.passage(30);
+    assert_eq!(Tab::open(&memory).draft(), tab.draft());
+
+    let seen = tab.state.view.digest();
+    tab.edit(Edit::Preview);
+    for is_paused in [true, false] {
+        assert!(tab.state.finish_passage());
+        assert_eq!(tab.state.view.servers[0].paused, is_paused);
+    }
+    assert_eq!(tab.state.view.digest(), seen);
+}

@@ -1,0 +1,241 @@
+//! The values of a deployment, as the texts of fields.
+
+use super::refusal::Refusal;
+use crate::lessons::search::narrow;
+use crate::texts::deployments::milliseconds;
+use std::str::FromStr;
+use zebu_core::id::ServerId;
+use zebu_core::sim::deployment::{DeployedServer, Deployment, Location, RoundTrip};
+
+/// The choices of [`Field::Groups`].
+pub const NO_GROUPS: &str = "none";
+pub const GROUPS_BY_SITE: &str = "by-site";
+pub const OWN_GROUPS: &str = "own";
+
+/// The choices of [`ServerField::Role`].
+pub const VOTER: &str = "voter";
+pub const OBSERVER: &str = "observer";
+
+/// A value of a deployment. Sites and servers are given by their positions, which survive a new name or id.
+#[derive(Clone, Copy)]
+pub enum Field {
+    Name,
+    Leader,
+    Groups,
+    LocalRoundTrip,
+    Sync,
+    TickTime,
+    InitLimit,
+    SyncLimit,
+    MinSession,
+    MaxSession,
+    Session,
+    Writes,
+    Reads,
+    SiteName(usize),
+    Clients(usize),
+    RoundTrip(usize, usize),
+    Server(usize, ServerField),
+}
+
+#[derive(Clone, Copy)]
+pub enum ServerField {
+    Id,
+    Host,
+    Site,
+    Role,
+    Weight,
+    Group,
+    Sync,
+}
+
+impl Field {
+    /// Whether the deployment has its site or server.
+    pub fn exists(self, deployment: &Deployment) -> bool {
+        match self {
+            Field::SiteName(site) | Field::Clients(site) => site < deployment.sites.len(),
+            Field::RoundTrip(a, b) => a.max(b) < deployment.sites.len(),
+            Field::Server(index, _) => index < deployment.servers.len(),
+            _ => true,
+        }
+    }
+
+    pub fn get(self, deployment: &Deployment) -> String {
+        let Deployment { timeouts, load, sites, .. } = deployment;
+        match self {
+            Field::Name => deployment.name.clone(),
+            Field::Leader => deployment.leader.map(|id| id.to_string()).unwrap_or_default(),
+            Field::Groups => grouping(deployment).into(),
+            Field::LocalRoundTrip => milliseconds(deployment.local_round_trip_us),
+            Field::Sync => milliseconds(deployment.sync_us),
+            Field::TickTime => timeouts.tick_ms.to_string(),
+            Field::InitLimit => timeouts.init_limit.to_string(),
+            Field::SyncLimit => timeouts.sync_limit.to_string(),
+            Field::MinSession => timeouts.session_limits_ms().0.to_string(),
+            Field::MaxSession => timeouts.session_limits_ms().1.to_string(),
+            Field::Session => load.session_ms.to_string(),
+            Field::Writes => load.writes_per_second.to_string(),
+            Field::Reads => load.reads_per_second.to_string(),
+            Field::SiteName(site) => sites[site].name.clone(),
+            Field::Clients(site) => sites[site].clients.to_string(),
+            Field::RoundTrip(a, b) => {
+                milliseconds(deployment.round_trip_us(&location(deployment, a), &location(deployment, b)))
+            }
+            Field::Server(index, field) => field.get(deployment, &deployment.servers[index]),
+        }
+    }
+
+    /// An empty text gives an optional value its default. The result may be an invalid deployment.
+    pub fn set(self, deployment: &mut Deployment, text: &str) -> Result<(), Refusal> {
+        let Deployment { timeouts, load, .. } = deployment;
+        match self {
+            Field::Name => deployment.name = text.into(),
+            Field::Leader => deployment.leader = optional(text, whole)?.map(ServerId),
+            Field::Groups => set_groups(deployment, text),
+            Field::LocalRoundTrip => {
+                deployment.local_round_trip_us = time_us(text)?;
+                forget_round_trips(deployment, &|[a, b]| a == b);
+            }
+            Field::Sync => {
+                deployment.sync_us = time_us(text)?;
+                deployment.servers.iter_mut().for_each(|server| server.sync_us = None);
+            }
+            Field::TickTime => timeouts.tick_ms = time_ms(text)?,
+            Field::InitLimit => timeouts.init_limit = whole(text)?,
+            Field::SyncLimit => timeouts.sync_limit = whole(text)?,
+            Field::MinSession => timeouts.min_session_ms = optional(text, time_ms)?,
+            Field::MaxSession => timeouts.max_session_ms = optional(text, time_ms)?,
+            Field::Session => load.session_ms = time_ms(text)?,
+            Field::Writes => load.writes_per_second = whole(text)?,
+            Field::Reads => load.reads_per_second = optional(text, whole)?.unwrap_or(0),
+            Field::SiteName(site) => rename_site(deployment, site, text),
+            Field::Clients(site) => deployment.sites[site].clients = optional(text, whole)?.unwrap_or(0),
+            Field::RoundTrip(a, b) => {
+                forget_round_trips(deployment, &|ends| ends.contains(&Some(a)) && ends.contains(&Some(b)));
+                let between = [location(deployment, a), location(deployment, b)];
+                deployment.round_trips.push(RoundTrip { between, us: time_us(text)? });
+            }
+            Field::Server(index, field) => field.set(deployment, index, text)?,
+        }
+        Ok(())
+    }
+}
+
+impl ServerField {
+    fn get(self, deployment: &Deployment, server: &DeployedServer) -> String {
+        match self {
+            ServerField::Id => server.id.to_string(),
+            ServerField::Host => server.host.clone(),
+            ServerField::Site => server.site.clone(),
+            ServerField::Role => if server.observer { OBSERVER } else { VOTER }.into(),
+            ServerField::Weight => server.weight.unwrap_or(1).to_string(),
+            ServerField::Group => server.group.map(|group| group.to_string()).unwrap_or_default(),
+            ServerField::Sync => milliseconds(server.sync_us.unwrap_or(deployment.sync_us)),
+        }
+    }
+
+    fn set(self, deployment: &mut Deployment, index: usize, text: &str) -> Result<(), Refusal> {
+        let server = &mut deployment.servers[index];
+        match self {
+            ServerField::Id => renumber(deployment, index, ServerId(whole(text)?)),
+            ServerField::Host => server.host = text.into(),
+            ServerField::Site => move_server(deployment, index, text),
+            ServerField::Role => (server.observer, server.group, server.weight) = (text == OBSERVER, None, None),
+            ServerField::Weight => server.weight = optional(text, whole)?.filter(|weight| *weight != 1),
+            ServerField::Group => server.group = Some(whole(text)?),
+            ServerField::Sync => server.sync_us = optional(text, time_us)?,
+        }
+        Ok(())
+    }
+}
+
+pub fn grouping(deployment: &Deployment) -> &'static str {
+    let grouped = || deployment.servers.iter().filter(|server| server.group.is_some());
+    if grouped().next().is_none() {
+        NO_GROUPS
+    } else if grouped().all(|a| grouped().all(|b| (a.site == b.site) == (a.group == b.group))) {
+        GROUPS_BY_SITE
+    } else {
+        OWN_GROUPS
+    }
+}
+
+fn set_groups(deployment: &mut Deployment, choice: &str) {
+    for server in &mut deployment.servers {
+        let site = (1..).zip(&deployment.sites).find(|(_, site)| site.name == server.site);
+        server.group = site.map(|(number, _)| number).filter(|_| choice == GROUPS_BY_SITE && !server.observer);
+    }
+}
+
+/// The server's own round trips hold only for its old site.
+pub fn move_server(deployment: &mut Deployment, index: usize, site: &str) {
+    let server = &mut deployment.servers[index];
+    if server.site != site {
+        server.site = site.into();
+        deployment.round_trips.retain(|trip| !trip.between.contains(&Location::Server(server.id)));
+    }
+}
+
+fn renumber(deployment: &mut Deployment, index: usize, new: ServerId) {
+    let old = std::mem::replace(&mut deployment.servers[index].id, new);
+    deployment.leader = deployment.leader.map(|leader| if leader == old { new } else { leader });
+    replace_ends(deployment, &Location::Server(old), &Location::Server(new));
+}
+
+fn rename_site(deployment: &mut Deployment, index: usize, new: &str) {
+    let old = std::mem::replace(&mut deployment.sites[index].name, new.into());
+    for server in deployment.servers.iter_mut().filter(|server| server.site == old) {
+        server.site = new.into();
+    }
+    replace_ends(deployment, &Location::Site(old), &Location::Site(new.into()));
+}
+
+fn replace_ends(deployment: &mut Deployment, old: &Location, new: &Location) {
+    for end in deployment.round_trips.iter_mut().flat_map(|trip| &mut trip.between).filter(|end| *end == old) {
+        *end = new.clone();
+    }
+}
+
+/// Removes listed round trips by the sites of their ends. They would override the value that was typed.
+pub fn forget_round_trips(deployment: &mut Deployment, is_outdated: &dyn Fn([Option<usize>; 2]) -> bool) {
+    let mut trips = std::mem::take(&mut deployment.round_trips);
+    let site = |end: &Location| match end {
+        Location::Server(id) => deployment.site_index(&deployment.server(*id)?.site),
+        Location::Site(name) => deployment.site_index(name),
+    };
+    trips.retain(|trip| !is_outdated(trip.between.each_ref().map(site)));
+    deployment.round_trips = trips;
+}
+
+fn location(deployment: &Deployment, site: usize) -> Location {
+    Location::Site(deployment.sites[site].name.clone())
+}
+
+fn optional<T>(text: &str, read: fn(&str) -> Result<T, Refusal>) -> Result<Option<T>, Refusal> {
+    (!text.is_empty()).then(|| read(text)).transpose()
+}
+
+fn whole<T: FromStr>(text: &str) -> Result<T, Refusal> {
+    plain(text).parse().ok().filter(|_| !text.starts_with('-')).ok_or(Refusal::NotAWholeNumber)
+}
+
+fn time_ms(text: &str) -> Result<u32, Refusal> {
+    Ok(time(text)?.round() as u32)
+}
+
+fn time_us(text: &str) -> Result<u32, Refusal> {
+    Ok((time(text)? * 1000.0).round() as u32)
+}
+
+/// The milliseconds of `80`, `0.5 ms` or `3.9 s`. A comma is refused, because `2,000` has two meanings.
+fn time(text: &str) -> Result<f64, Refusal> {
+    const UNITS: [(&str, f64); 5] = [("ms", 1.0), ("毫秒", 1.0), ("s", 1000.0), ("秒", 1000.0), ("", 1.0)];
+
+    let text = plain(text);
+    let in_unit = |(unit, factor): (&str, f64)| Some(text.strip_suffix(unit)?.parse::<f64>().ok()? * factor);
+    UNITS.into_iter().find_map(in_unit).filter(|ms| *ms >= 0.0).ok_or(Refusal::NotATime)
+}
+
+fn plain(text: &str) -> String {
+    text.chars().filter(|letter| !letter.is_whitespace()).map(|letter| narrow(letter).to_ascii_lowercase()).collect()
+}

@@ -1,0 +1,75 @@
+//! Reads a deployment from a `zoo.cfg`, a saved deployment or a scenario file.
+
+use super::refusal::Refusal;
+use crate::texts::Texts;
+use serde_json::Value;
+use zebu_config_file::{ImportError, LARGEST, Remark};
+use zebu_core::sim::deployment::{Deployment, Preset};
+
+/// Reads files, and remembers a `zoo.cfg` whose dynamic file is still to come.
+#[derive(Default)]
+pub struct Importer {
+    waiting: Vec<File>,
+}
+
+impl Importer {
+    pub fn read(&mut self, files: Vec<File>) -> Result<(Deployment, Vec<Remark>), Refusal> {
+        if files.iter().any(|file| file.bytes.len() > LARGEST) {
+            return Err(Refusal::Configuration(ImportError::TooLarge));
+        }
+        if let [file] = &files[..]
+            && let text = zebu_scenario_file::decode(&file.bytes)
+            && text.trim_start().starts_with('{')
+        {
+            return Ok((from_json(&text)?, Vec::new()));
+        }
+
+        let mut result = from_configuration(&self.waiting, &files);
+        // Another `zoo.cfg` replaces the one that waits.
+        if matches!(result, Err(ImportError::SeveralConfigurations)) {
+            self.waiting.clear();
+            result = from_configuration(&[], &files);
+        }
+        if matches!(result, Err(ImportError::NeedsDynamicFile)) && self.waiting.is_empty() {
+            self.waiting = files;
+        }
+        result.map_err(Refusal::Configuration)
+    }
+}
+
+fn from_configuration(earlier: &[File], new: &[File]) -> Result<(Deployment, Vec<Remark>), ImportError> {
+    let files: Vec<_> = earlier.iter().chain(new).map(|file| (file.name.as_str(), &file.bytes[..])).collect();
+    zebu_config_file::deployment(&files).map(|import| (import.deployment, import.remarks))
+}
+
+fn from_json(text: &str) -> Result<Deployment, Refusal> {
+    let refusal = |error: serde_json::Error| Refusal::Json(error.to_string().chars().take(300).collect());
+    let json: Value = serde_json::from_str(text).map_err(refusal)?;
+
+    let deployment = match json.get("deployment") {
+        Some(Value::String(name)) => Preset::named(name).ok_or(Refusal::NoDeployment)?.deployment(),
+        Some(inner) => serde_json::from_str(&inner.to_string()).map_err(refusal)?,
+        None if json.get("servers").is_some() => serde_json::from_str(text).map_err(refusal)?,
+        None => return Err(Refusal::NoDeployment),
+    };
+    deployment.validate()?;
+    Ok(deployment)
+}
+
+pub fn describe(texts: &Texts, remark: &Remark) -> String {
+    match remark {
+        Remark::Standalone => texts.t("designer.remark.standalone"),
+        Remark::DefaultTimeouts => texts.t("designer.remark.default-timeouts"),
+        Remark::OneSite => texts.t("designer.remark.one-site"),
+        Remark::GroupsAsSites => texts.t("designer.remark.groups-as-sites"),
+        Remark::NotSimulated(key) => texts.fill("designer.remark.not-simulated", &[("key", key)]),
+        Remark::Misspelled { line, key } => texts.fill("designer.remark.misspelled", &[("line", line), ("key", key)]),
+    }
+}
+
+/// A file of the user. One that is too large ends one byte after the limit.
+#[derive(Clone)]
+pub struct File {
+    pub name: String,
+    pub bytes: Vec<u8>,
+}

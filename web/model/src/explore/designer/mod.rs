@@ -1,0 +1,10 @@
+//! The page on which deployments are described.
+//!
+//! It holds only valid deployments. A change that would make one invalid is refused with the reason.
+
+pub mod edit;
+pub mod field;
+pub mod import;
+pub mod refusal;
+#[cfg(test)]
+mod tests;

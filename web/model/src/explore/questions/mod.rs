@@ -1,0 +1,159 @@
+//! Questions that engineers ask, each with the deployments, runs or lessons that answer it.
+//!
+//! Only the starting points are stored. The simulator computes the answers.
+
+use crate::course::page::lesson_address;
+use crate::lessons::search::Index;
+use crate::route::deployments;
+use crate::sharing::experiment;
+use crate::texts::{Lang, Texts};
+use zebu_core::explore::Experiment;
+use zebu_core::id::ServerId;
+use zebu_core::sim::deployment::{DeployedServer, Deployment, Location, Preset};
+use zebu_core::sim::timed_fault::{Failure, TimedFault};
+
+#[cfg(test)]
+mod tests;
+
+/// A question. Its text is `questions.NAME`, and the search also reads `questions.NAME.words`.
+pub struct Question {
+    pub name: &'static str,
+    /// The question opens the first. The others are variants, with the texts `questions.NAME.2` and so on.
+    pub setups: fn() -> Vec<Setup>,
+}
+
+/// What a link opens.
+pub enum Setup {
+    Comparison(Vec<Deployment>),
+    Run(Box<Experiment>),
+    Lesson(&'static str),
+}
+
+pub static QUESTIONS: [Question; 10] = [
+    Question { name: "placement", setups: placement },
+    Question { name: "one-way", setups: one_way },
+    Question { name: "slow-sync", setups: slow_sync },
+    Question { name: "paused-holder", setups: || vec![Setup::Lesson("paused-lock-holder")] },
+    Question { name: "timeouts", setups: timeouts },
+    Question { name: "restart", setups: || vec![rolling_restart([1, 2, 3]), rolling_restart([3, 2, 1])] },
+    Question { name: "weights", setups: || vec![weights(), four_of_nine(true), four_of_nine(false)] },
+    Question { name: "lost-write", setups: || vec![Setup::Lesson("zookeeper-4643"), Setup::Lesson("zookeeper-4646")] },
+    Question { name: "damaged-data", setups: || vec![Setup::Lesson("stop-with-damaged-logs")] },
+    Question { name: "reconnects", setups: reconnects },
+];
+
+/// The charts first show this much of a healthy ensemble.
+const HEALTHY_MS: u32 = 5000;
+
+/// It wins the first election of [`Preset::OneSite`].
+const LEADER: Location = Location::Server(ServerId(3));
+
+impl Setup {
+    pub fn address(&self) -> String {
+        match self {
+            Setup::Comparison(both) => deployments::link(both),
+            Setup::Run(run) => experiment::link(run),
+            Setup::Lesson(name) => lesson_address(name, None),
+        }
+    }
+}
+
+/// The questions that have all words of the query, the best first.
+pub fn find(query: &str) -> Vec<&'static Question> {
+    thread_local! {
+        static INDEX: Index = index();
+    }
+    let names = INDEX.with(|index| index.find(query));
+    names.into_iter().filter_map(|name| QUESTIONS.iter().find(|question| question.name == name)).collect()
+}
+
+fn index() -> Index {
+    let (english, chinese) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
+    let both = |key: String| format!("{} {} ", english.t(&key), chinese.t(&key));
+    let text = |name| both(format!("questions.{name}")) + &both(format!("questions.{name}.words"));
+    Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question.name))))
+}
+
+fn placement() -> Vec<Setup> {
+    vec![Setup::Comparison(vec![Preset::TwoSites.deployment(), Preset::TieBreaker.deployment()])]
+}
+
+fn one_way() -> Vec<Setup> {
+    let deaf = |server| run(Preset::OneSite.deployment(), vec![Failure::CutIncoming(server)]);
+    vec![deaf(LEADER), deaf(server(1))]
+}
+
+fn slow_sync() -> Vec<Setup> {
+    let slow = |deployment, of| run(deployment, vec![Failure::SlowDisk { of, delay_ms: 3900 }]);
+    let usual = Preset::OneSite.deployment();
+    let mut patient = named(Preset::OneSite, "syncLimit=10");
+    patient.timeouts.sync_limit = 10;
+
+    let all = || Location::Site("A".into());
+    vec![slow(usual.clone(), all()), slow(patient, all()), slow(usual, LEADER)]
+}
+
+fn timeouts() -> Vec<Setup> {
+    let distant = |tick_ms, session_ms| {
+        let mut deployment = named(Preset::TieBreaker, &format!("tickTime={tick_ms}"));
+        (deployment.round_trips, deployment.remote_round_trip_us) = (Vec::new(), 80_000);
+        (deployment.timeouts.tick_ms, deployment.load.session_ms) = (tick_ms, session_ms);
+        deployment
+    };
+    vec![Setup::Comparison(vec![distant(2000, 18_000), distant(500, 10_000)])]
+}
+
+fn rolling_restart(order: [i64; 3]) -> Setup {
+    let restart = |(id, turn): (i64, u32)| TimedFault {
+        what: Failure::Crash(server(id)),
+        after_ms: HEALTHY_MS + turn * 8000,
+        for_ms: Some(3000),
+    };
+    let faults = order.into_iter().zip(0..).map(restart).collect();
+    Setup::Run(Box::new(Experiment { deployment: Preset::OneSite.deployment(), seed: 1, faults }))
+}
+
+fn weights() -> Setup {
+    let mut equal = named(Preset::TwoSites, "2 + 2");
+    equal.servers.pop();
+    equal.servers[2].site = "B".into();
+
+    let mut weighted = equal.clone();
+    (weighted.name, weighted.servers[0].weight) = ("2 + 2, weight.1=2".into(), Some(2));
+    Setup::Comparison(vec![equal, weighted])
+}
+
+/// Three sites of three servers lose one site, and a server in each of the others.
+fn four_of_nine(has_groups: bool) -> Setup {
+    let mut deployment = named(Preset::TieBreaker, "3 + 3 + 3");
+    deployment.servers.clear();
+    for (id, site) in (1..).zip("AAABBBCCC".chars()) {
+        let mut member = DeployedServer::new(ServerId(id), format!("zk{id}"), site.into());
+        member.group = has_groups.then_some((id + 2) / 3);
+        deployment.servers.push(member);
+    }
+    run(deployment, [Location::Site("C".into()), server(1), server(4)].map(Failure::Crash).into())
+}
+
+fn reconnects() -> Vec<Setup> {
+    let mut deployment = named(Preset::OneSite, "");
+    (deployment.sites[0].clients, deployment.load.reads_per_second) = (500, 500);
+    vec![run(deployment, vec![Failure::Reconnect { clients: 500 }])]
+}
+
+/// A run in which these failures begin together, and last for half a minute.
+fn run(deployment: Deployment, failures: Vec<Failure>) -> Setup {
+    let timed =
+        |what: Failure| TimedFault { after_ms: HEALTHY_MS, for_ms: (!what.is_momentary()).then_some(30_000), what };
+    Setup::Run(Box::new(Experiment { deployment, seed: 1, faults: failures.into_iter().map(timed).collect() }))
+}
+
+fn named(preset: Preset, name: &str) -> Deployment {
+    let mut deployment = preset.deployment();
+    deployment.name = name.into();
+    deployment
+}
+
+fn server(id: i64) -> Location {
+    Location::Server(ServerId(id))
+}

@@ -1,0 +1,50 @@
+//! Makes the lines of requests from what was typed into a form.
+
+use zebu_core::id::ServerId;
+use zebu_core::sim::view::{DisplayState, WorldView, ZnodeView};
+
+/// The values that are offered, in turn.
+pub const VALUES: [&str; 4] = ["apple", "pear", "plum", "fig"];
+
+pub fn is_running(view: &WorldView, id: ServerId) -> bool {
+    view.servers.iter().any(|server| server.id == id && server.state != DisplayState::Down)
+}
+
+/// A znode on the running server that has committed most.
+pub fn newest<'a>(view: &'a WorldView, path: &str) -> Option<&'a ZnodeView> {
+    let server = view.servers.iter().filter(|server| !server.tree.is_empty()).max_by_key(|server| server.committed)?;
+    server.tree.iter().find(|znode| znode.path == path)
+}
+
+pub fn next_value(view: &WorldView, path: &str) -> &'static str {
+    let current = newest(view, path).and_then(|znode| VALUES.iter().position(|value| *value == znode.data));
+    VALUES[current.map_or(0, |index| (index + 1) % VALUES.len())]
+}
+
+pub fn write(view: &WorldView, path: &str, value: &str) -> String {
+    let path = absolute(path);
+    let operation = if newest(view, &path).is_some() { "set" } else { "create" };
+    format!("{operation} {} {}", word(&path), word(value))
+}
+
+pub fn absolute(path: &str) -> String {
+    format!("/{}", path.trim().trim_start_matches('/'))
+}
+
+/// A text as one word of a command line.
+pub fn word(text: &str) -> String {
+    let needs_quotes = text.is_empty() || text.starts_with(['-', ';']) || text.contains(char::is_whitespace);
+    if needs_quotes { format!("\"{text}\"") } else { text.into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pictures::sample::five;
+
+    #[test]
+    fn a_write_creates_a_missing_znode_and_keeps_the_value_whole() {
+        assert_eq!(write(&five(), " /x ", "two words"), "set /x \"two words\"");
+        assert_eq!(write(&five(), "new", "-1"), "create /new \"-1\"");
+    }
+}

@@ -1,0 +1,34 @@
+//! Makes the lines of requests about a znode.
+
+pub fn child(parent: &str, name: &str) -> Result<String, &'static str> {
+    if name.is_empty() || name.contains('/') {
+        return Err("znodes.problem.name");
+    }
+    Ok(format!("{}/{name}", parent.trim_end_matches('/')))
+}
+
+/// A text as one word of a request. Requests have no way to escape a quotation mark inside quotation marks.
+pub fn word(text: &str) -> Result<String, &'static str> {
+    let needs_quotes = text.is_empty() || text.contains(char::is_whitespace) || text.starts_with(['-', '"']);
+    match (needs_quotes, text.contains('"')) {
+        (false, _) => Ok(text.into()),
+        (true, false) => Ok(format!("\"{text}\"")),
+        (true, true) => Err("znodes.problem.quotes"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::client::command_line;
+    use zebu_core::wire::client::Request::SetData;
+
+    #[test]
+    fn a_typed_value_is_sent_unchanged_or_refused() {
+        for value in ["", "two words", "-v", "{\"a\":1}", "<b>值</b>", " ; delete /a"] {
+            let request = command_line::parse(&format!("set /a {}", word(value).unwrap()));
+            assert_eq!(request, Ok(SetData { path: "/a".into(), data: Some(value.into()), version: -1 }));
+        }
+        assert!(word("x\" -v \"3").is_err() && child("/", "").is_err() && child("/", "a/b").is_err());
+    }
+}

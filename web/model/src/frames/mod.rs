@@ -1,0 +1,4 @@
+//! Keeps each frame of the page short.
+
+pub mod budget;
+pub mod schedule;

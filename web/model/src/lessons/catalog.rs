@@ -1,0 +1,96 @@
+//! What the course says about each lesson without playing it.
+
+use crate::course::outline::{CHAPTERS, Chapter};
+use crate::history::playback::pace::seconds_of_lesson;
+use crate::lessons::scenarios;
+use zebu_core::scenario::Text;
+
+/// Seconds that are allowed for choosing an answer, and for solving a puzzle.
+const THINKING: f64 = 15.0;
+const SOLVING: f64 = 240.0;
+
+/// A lesson or a puzzle.
+#[derive(Debug, PartialEq)]
+pub struct Entry {
+    pub name: &'static str,
+    pub title: Text,
+    pub about: Text,
+    pub is_puzzle: bool,
+    pub questions: usize,
+    /// Whole minutes, so that the durations in a list add up to its total.
+    pub minutes: u32,
+}
+
+impl Entry {
+    fn read(name: &'static str) -> Option<Entry> {
+        let scenario = scenarios::find(name)?;
+        let questions = scenario.steps.iter().filter(|step| step.predict.is_some()).count();
+        let is_puzzle = scenario.challenge.is_some();
+
+        let own_work = questions as f64 * THINKING + if is_puzzle { SOLVING } else { 0.0 };
+        let seconds = seconds_of_lesson(&scenario) + own_work;
+        let minutes = (seconds / 60.0).round().max(1.0) as u32;
+        Some(Entry { name, title: scenario.title, about: scenario.about, is_puzzle, questions, minutes })
+    }
+}
+
+/// All lessons that are loaded.
+pub struct Catalog(Vec<Entry>);
+
+impl Catalog {
+    pub fn read() -> Catalog {
+        Catalog(CHAPTERS.iter().flat_map(Chapter::lessons).filter_map(Entry::read).collect())
+    }
+
+    pub fn entries(&self, names: impl Iterator<Item = &'static str>) -> Vec<&Entry> {
+        names.filter_map(|name| self.0.iter().find(|entry| entry.name == name)).collect()
+    }
+}
+
+/// How long these lessons take together.
+pub fn minutes(entries: &[&Entry]) -> u32 {
+    entries.iter().map(|entry| entry.minutes).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::action::Action;
+    use crate::course::outline::Path;
+    use crate::history::playback::pace::reading_of_lesson;
+    use crate::state::State;
+    use crate::texts::Lang;
+    use zebu_core::scenario::Scenario;
+
+    #[test]
+    fn the_paths_take_about_as_long_as_their_names_say() {
+        let catalog = Catalog::read();
+        for (name, range) in [("10-minutes", 8..=12), ("90-minutes", 75..=95)] {
+            let minutes = minutes(&catalog.entries(Path::named(name).unwrap().lessons()));
+            assert!(range.contains(&minutes), "{name} takes {minutes} minutes");
+        }
+    }
+
+    fn measured(lesson: &Scenario) -> f64 {
+        let mut state = State::at_start_of(&lesson.name, Lang::En);
+        let mut seconds = reading_of_lesson(lesson);
+        while state.timeline().driver().outcome().is_none() {
+            state.reduce(Action::NextScenarioStep);
+            while state.player().is_playing() {
+                state.reduce(Action::Frame(0.1, 120));
+                seconds += 0.1;
+            }
+        }
+        seconds
+    }
+
+    #[test]
+    fn the_estimates_agree_with_the_player_within_half_a_minute_per_lesson() {
+        for Chapter { main, .. } in &CHAPTERS {
+            let lessons = main.lessons().filter_map(scenarios::find).filter(|lesson| lesson.challenge.is_none());
+            let errors: Vec<f64> =
+                lessons.take(3).map(|lesson| measured(&lesson) - seconds_of_lesson(&lesson)).collect();
+            assert!(errors.iter().sum::<f64>().abs() <= 30.0 * errors.len() as f64, "{}: {errors:.0?}", main.name);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The lab without a browser: runs, their history, pictures, texts, files and state. `zebu-web` shows it.
+//!
+//! `ARCHITECTURE.md` has the order of the modules.
+
+pub mod action;
+pub mod charts;
+pub mod compare;
+pub mod course;
+pub mod drawing;
+pub mod editor;
+pub mod explore;
+pub mod film;
+pub mod forms;
+pub mod frames;
+pub mod geometry;
+pub mod handout;
+pub mod history;
+pub mod lessons;
+pub mod live;
+pub mod pictures;
+pub mod proof;
+pub mod puzzle;
+pub mod route;
+pub mod settings;
+pub mod sharing;
+pub mod state;
+pub mod texts;
+pub mod thumbnail;
+pub mod world;

@@ -1,0 +1,191 @@
+//! The chart of a real ensemble's past: its load, and a row for each kind of incident.
+
+use crate::charts::{Chart, Series, TimeAxis, Tone};
+use crate::texts::Texts;
+use std::ops::Range;
+use zebu_live::incidents::{Chronicle, Incident, Kind, Load, Writes};
+
+/// The most columns of a series.
+const MOST_COLUMNS: i64 = 240;
+
+/// A part of the past, with a marked moment. Times are milliseconds since 1970.
+pub struct Past<'a> {
+    pub t: &'a Texts,
+    pub chronicle: &'a Chronicle,
+    pub span: Range<i64>,
+    pub cursor: i64,
+    /// The end of what is known.
+    pub now_ms: i64,
+}
+
+type Period = (Option<u32>, Option<u32>);
+
+impl Past<'_> {
+    /// `clock` words a time of day.
+    pub fn chart(&self, clock: &dyn Fn(u64) -> String) -> Chart {
+        let (watched, journaled) = (|| self.unwitnessed(false), || self.unwitnessed(true));
+        let led = self.outside(self.chronicle.terms.iter().map(|(from, to)| unsigned(*from..*to)).collect());
+        let is_change = |one: &Incident| matches!(one.kind, Kind::Reconfiguration { .. } | Kind::Started(_));
+        let series = vec![
+            self.writes(),
+            self.syncs(),
+            self.incidents("elections", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Election { .. }).into()),
+            self.incidents("lost", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Lost(_)).into()),
+            self.incidents("expired", Tone::Bad, led, &|one| one.expired),
+            self.incidents("slow", Tone::Bad, journaled(), &|one| matches!(one.kind, Kind::SlowSyncs { .. }).into()),
+            self.incidents("changes", Tone::Neutral, journaled(), &|one| is_change(one).into()),
+        ];
+        let axis = TimeAxis::new(unsigned(self.span.clone()), self.cursor.max(0).unsigned_abs(), clock);
+        Chart { name: self.t.t("past.chart"), axis, series }
+    }
+
+    /// The time of an incident, as far as it is known.
+    pub fn time_of(&self, incident: &Incident) -> Range<i64> {
+        incident.from_ms..incident.to_ms.unwrap_or(self.now_ms)
+    }
+
+    /// The incidents in the span, the newest first.
+    pub fn shown(&self) -> impl Iterator<Item = &Incident> {
+        let overlaps = |time: Range<i64>| time.start <= self.span.end && time.end >= self.span.start;
+        self.chronicle.incidents.iter().filter(move |incident| overlaps(self.time_of(incident)))
+    }
+
+    fn writes(&self) -> Series {
+        let rate = |time: Range<i64>, (writes, _): Period| {
+            Some(f64::from(writes?) * 1000.0 / (time.end - time.start).max(1000) as f64)
+        };
+        let outages = self.shown().filter(|incident| matches!(incident.writes, Writes::Failed | Writes::FailedAtMost));
+        let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();
+        Series { alarms, ..self.load("writes", Tone::Good, &rate, &|rate| format!("{rate:.0}")) }
+    }
+
+    fn syncs(&self) -> Series {
+        let mut series = self
+            .load("syncs", Tone::Neutral, &|_, (_, sync_us)| sync_us.map(f64::from), &|us| self.t.duration(us as u64));
+        // Without writes there is no sync to measure.
+        series.unknown = self.unwitnessed(true);
+        series
+    }
+
+    /// A column has the highest figure of its periods.
+    fn load(
+        &self,
+        key: &'static str,
+        tone: Tone,
+        figure: &dyn Fn(Range<i64>, Period) -> Option<f64>,
+        words: &dyn Fn(f64) -> String,
+    ) -> Series {
+        let width = ((self.span.end - self.span.start) / Load::PERIOD_MS / MOST_COLUMNS + 1) * Load::PERIOD_MS;
+        let began = self.chronicle.witnesses.iter().map(|witness| witness.from_ms).min().unwrap_or(0);
+
+        let mut columns: Vec<(Range<u64>, f64)> = Vec::new();
+        for (start, period) in self
+            .chronicle
+            .load
+            .iter()
+            .filter(|(start, _)| (self.span.start - Load::PERIOD_MS..self.span.end).contains(start))
+        {
+            let Some(value) = figure(start.max(began)..(start + Load::PERIOD_MS).min(self.now_ms), period) else {
+                continue;
+            };
+            let from = start - start.rem_euclid(width);
+            match (columns.last_mut(), unsigned(from.max(began)..from + width)) {
+                (Some((last, highest)), time) if *last == time => *highest = highest.max(value),
+                (_, time) => columns.push((time, value)),
+            }
+        }
+
+        let current =
+            columns.iter().find(|(time, _)| (time.start..=time.end).contains(&self.cursor.max(0).unsigned_abs()));
+        let highest = columns.iter().map(|(_, value)| *value).reduce(f64::max);
+        let total = highest
+            .map_or_else(|| self.t.t("past.unknown"), |highest| self.t.fill("past.highest", &[("n", &words(highest))]));
+        Series {
+            current: current.map_or_else(|| "?".into(), |(_, value)| words(*value)),
+            unknown: self.outside(columns.iter().map(|(time, _)| time.clone()).collect()),
+            columns,
+            ..self.series(key, tone, total)
+        }
+    }
+
+    fn incidents(
+        &self,
+        key: &'static str,
+        tone: Tone,
+        unknown: Vec<Range<u64>>,
+        count: &dyn Fn(&Incident) -> usize,
+    ) -> Series {
+        let found: Vec<&Incident> = self.shown().filter(|incident| count(incident) > 0).collect();
+        let least = (self.span.end - self.span.start) / MOST_COLUMNS + 1;
+        let column = |incident: &&Incident| {
+            let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.is_outage());
+            let time = expiry.map_or_else(|| self.time_of(incident), |at_ms| at_ms..at_ms);
+            let start = time.start.min(self.span.end - least);
+            (unsigned(start..time.end.max(start + least)), 1.0)
+        };
+
+        let is_all_unknown = found.is_empty() && unknown.first() == Some(&unsigned(self.span.clone()));
+        let total = if is_all_unknown {
+            self.t.t("past.unknown")
+        } else {
+            self.t.fill("past.seen", &[("n", &found.iter().map(|one| count(one)).sum::<usize>())])
+        };
+        Series { columns: found.iter().map(column).collect(), unknown, ..self.series(key, tone, total) }
+    }
+
+    fn series(&self, key: &'static str, tone: Tone, total: String) -> Series {
+        let (name, totals) = (self.t.t(&format!("past.{key}")), [total, String::new()]);
+        Series {
+            key,
+            name,
+            tone,
+            columns: Vec::new(),
+            alarms: Vec::new(),
+            unknown: Vec::new(),
+            current: String::new(),
+            totals,
+        }
+    }
+
+    fn unwitnessed(&self, needs_journal: bool) -> Vec<Range<u64>> {
+        let witnesses = self.chronicle.witnesses.iter().filter(|witness| !(needs_journal && witness.is_sampled));
+        self.outside(witnesses.map(|witness| unsigned(witness.from_ms..witness.to_ms)).collect())
+    }
+
+    /// The parts of the span that none of these times covers.
+    fn outside(&self, mut covered: Vec<Range<u64>>) -> Vec<Range<u64>> {
+        zebu_core::collections::order::sort_by_key(&mut covered, |time| time.start);
+        let (Range { start: mut from, end }, mut rest) = (unsigned(self.span.clone()), Vec::new());
+        for time in covered.into_iter().chain(std::iter::once(end..end)) {
+            rest.extend(Some(from..time.start.min(end)).filter(|gap| !gap.is_empty()));
+            from = from.max(time.end);
+        }
+        rest
+    }
+}
+
+fn unsigned(time: Range<i64>) -> Range<u64> {
+    time.start.max(0).unsigned_abs()..time.end.max(0).unsigned_abs()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::texts::Lang;
+    use zebu_core::id::ServerId;
+    use zebu_live::incidents::Journal;
+
+    #[test]
+    fn what_samples_cannot_show_is_unknown_and_not_zero() {
+        let mut journal = Journal::new(ServerId(1), 60_000, true);
+        journal.witness.to_ms = 85_000;
+        [(60_000, 500), (70_000, 0), (80_000, 500)].into_iter().for_each(|(at, n)| journal.load.add_writes(at, n));
+
+        let (t, chronicle) = (Texts::load(Lang::En), Chronicle::of([journal].iter()));
+        let chart = Past { t: &t, chronicle: &chronicle, span: 0..85_000, cursor: 65_000, now_ms: 85_000 }
+            .chart(&|_| String::new());
+        let totals: Vec<&str> = chart.series.iter().map(|series| series.totals[0].as_str()).collect();
+        assert_eq!(totals, ["up to 100", "unknown", "0 seen", "0 seen", "unknown", "unknown", "unknown"]);
+        assert_eq!((chart.series[0].current.as_str(), chart.series[0].unknown.first()), ("50", Some(&(0..60_000))));
+    }
+}

@@ -1,0 +1,237 @@
+//! Two-phase and three-phase commit: how far each server has come in the newest transactions, with its data and locks.
+
+use super::events;
+use super::roster::{self, Rows};
+use super::sheet::{self, Sheet, Tally};
+use crate::action::View;
+use crate::drawing::parts::{self, EntryState};
+use crate::drawing::{Anchor, Group, point};
+use crate::geometry::{Area, Point};
+use crate::pictures::Scene;
+use zebu_core::id::ServerId;
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::view::ServerView;
+use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage, StepKind};
+
+/// The state of a server in one phase of a transaction.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mark {
+    Asked,
+    WaitsForLock,
+    Yes,
+    No,
+    PreCommit,
+    Undecided,
+    Blocked,
+    Commit,
+    Abort,
+}
+
+impl Mark {
+    fn draw(self, sheet: &Sheet<'_>, area: Area, detail: &str) -> Group {
+        let (key, state, class) = match self {
+            Mark::Asked => ("commit.asked", EntryState::InSnapshot, "e0"),
+            Mark::WaitsForLock => ("commit.waits", EntryState::Proposed, "diagram-alarm"),
+            Mark::Yes => ("commit.yes", EntryState::InSnapshot, "diagram-good"),
+            Mark::No => ("commit.no", EntryState::InSnapshot, "diagram-alarm"),
+            Mark::PreCommit => ("commit.pre-commit", EntryState::InSnapshot, "diagram-good"),
+            Mark::Undecided => ("commit.undecided", EntryState::Proposed, "e0"),
+            Mark::Blocked => ("cmp.stage.blocked", EntryState::Proposed, "diagram-alarm"),
+            Mark::Commit => ("commit.commit", EntryState::Committed, "diagram-good"),
+            Mark::Abort => ("commit.abort", EntryState::Committed, "diagram-alarm"),
+        };
+        sheet.card(key, area, state, &sheet.scene.texts.t(key), detail).class(class)
+    }
+}
+
+/// How far one server has come in a transaction.
+#[derive(Default)]
+struct Progress {
+    vote: Option<Mark>,
+    pre_commit: Option<Mark>,
+    decision: Option<Mark>,
+    /// Who told it the decision in the coordinator's place. That is the server itself if it took over.
+    source: Option<ServerId>,
+}
+
+struct Transaction<'a> {
+    id: &'a str,
+    write: &'a str,
+    participants: usize,
+    /// Oldest first.
+    steps: Vec<(ServerId, &'a ProtocolStep)>,
+}
+
+pub fn draw(scene: &Scene<'_>) -> Group {
+    let (texts, transactions) = (scene.texts, transactions(scene));
+    let Some(newest) = transactions.last() else {
+        return roster::empty(scene, View::Participants, &texts.t("commit.none"));
+    };
+
+    let phases = if scene.world.spec().protocol == Protocol::ThreePhaseCommit { 3 } else { 2 };
+    let (count, servers) = (transactions.len(), scene.view.servers.len());
+    let mut sheet = Sheet::new(scene, (17.0 + 7.0 * (phases * count) as f64).max(40.0), 4.4 + 3.0 * servers as f64);
+    let mut root = sheet::root(View::Participants);
+    let (header, footer) = (sheet.take_top(1.7), sheet.take_bottom(2.7));
+    let rows = Rows::new(&sheet, servers);
+    let data = Area { left: rows.body.right - sheet.size * if sheet.is_narrow { 4.8 } else { 6.0 }, ..rows.body };
+    let block = |index| {
+        sheet::column(Area { right: data.left - sheet.size * 0.6, ..rows.body }, index, count, sheet.size * 1.2)
+    };
+    let above = |area: Area| sheet::span(header, area.left, area.width());
+
+    sheet.write_detail(&mut root, above(data), ("soft-text", &texts.t("commit.data")));
+    for (index, Transaction { id, write, .. }) in transactions.iter().enumerate() {
+        let long = texts.fill("commit.transaction", &[("id", id), ("write", write)]);
+        let title = if sheet.fits(&long, block(index).width()) { long } else { format!("{id} · {write}") };
+        sheet.write(&mut root, above(block(index)), sheet.size, Anchor::Middle, ("bold-text", &title));
+        let x = block(index).right + sheet.size * 0.5;
+        root.line("soft-line", &[point(x, header.top), point(x, sheet.free.bottom)]);
+    }
+    rows.draw(&sheet, &mut root, &|row, server| {
+        for (index, transaction) in transactions.iter().enumerate() {
+            row.add(transaction.track(&sheet, server, block(index), phases));
+        }
+        row.add(stored(&sheet, server, newest.write, data));
+    });
+
+    let troubled = transactions.iter().find(|transaction| transaction.trouble(scene).is_some());
+    root.add(troubled.unwrap_or(newest).verdict(&sheet, footer));
+    root
+}
+
+/// The newest transaction, and before it one that still binds a server, or else the previous one.
+fn transactions<'a>(scene: &Scene<'a>) -> Vec<Transaction<'a>> {
+    let begun = || events::steps(scene.events).map(|(_, step)| step).filter(|step| step.kind == StepKind::Begins);
+    let states = || scene.view.servers.iter().filter_map(|server| server.protocol.as_ref());
+    let binding = begun().skip(1).find(|step| states().any(|state| state.stage.binds() && state.about == step.id));
+
+    let shown = [binding.or_else(|| begun().nth(1)), begun().next()].into_iter().flatten();
+    let transaction = |begin: &'a ProtocolStep| {
+        let mut steps: Vec<_> = events::steps(scene.events).filter(|(_, step)| step.id == begin.id).collect();
+        steps.reverse();
+        Transaction { id: &begin.id, write: &begin.value, participants: begin.by.len(), steps }
+    };
+    shown.map(transaction).collect()
+}
+
+impl Transaction<'_> {
+    fn progress(&self, server: &ServerView) -> Progress {
+        let mut progress = Progress::default();
+        let waiting = roster::fact(server, Fact::Waiting).unwrap_or_default();
+        for (_, step) in self.steps.iter().filter(|(at, _)| *at == server.id) {
+            match step.kind {
+                StepKind::Begins => progress.vote = Some(Mark::Asked),
+                StepKind::WaitsForLock if waiting.split(' ').any(|id| id == self.id) => {
+                    progress.vote = Some(Mark::WaitsForLock)
+                }
+                StepKind::VotesYes => progress.vote = Some(Mark::Yes),
+                StepKind::VotesNo => (progress.vote, progress.decision) = (Some(Mark::No), Some(Mark::Abort)),
+                StepKind::PreCommits | StepKind::HasPreCommitted => progress.pre_commit = Some(Mark::PreCommit),
+                StepKind::DecidesCommit | StepKind::Commits => progress.decision = Some(Mark::Commit),
+                StepKind::DecidesAbort | StepKind::Aborts => progress.decision = Some(Mark::Abort),
+                StepKind::TakesOver => progress.source = Some(server.id),
+                StepKind::Finishes => {
+                    progress.decision = Some(if step.value == "COMMIT" { Mark::Commit } else { Mark::Abort });
+                    progress.source = step.by.first().copied();
+                }
+                _ => {}
+            }
+        }
+
+        let stage = server.protocol.as_ref().filter(|state| state.about == self.id).map(|state| state.stage);
+        progress.decision = progress.decision.or(match (stage, progress.vote) {
+            (Some(Stage::Blocked), _) => Some(Mark::Blocked),
+            (Some(Stage::Aborted), _) => Some(Mark::Abort),
+            (_, Some(Mark::Asked | Mark::Yes)) => Some(Mark::Undecided),
+            _ => None,
+        });
+        progress
+    }
+
+    /// The phases of a server from left to right. Without room, only the last one that it has reached.
+    fn track(&self, sheet: &Sheet<'_>, server: &ServerView, area: Area, phases: usize) -> Group {
+        let Progress { vote, pre_commit, decision, source } = self.progress(server);
+        let (texts, gap) = (sheet.scene.texts, sheet.size * 0.7);
+        let marks = if !sheet.fits(&texts.t("commit.pre-commit"), area.width() / phases as f64 - gap * 1.3) {
+            vec![decision.filter(|mark| *mark != Mark::Undecided).or(pre_commit).or(vote)]
+        } else if phases == 3 {
+            vec![vote, pre_commit, decision]
+        } else {
+            vec![vote, decision]
+        };
+        let detail = match source {
+            Some(id) if id == server.id => texts.t("commit.took-over"),
+            Some(id) => texts.fill("commit.told", &[("id", &id)]),
+            None => String::new(),
+        };
+
+        let is_faded = events::parse_zxid(self.id).is_some_and(|id| sheet.scene.highlight.fades_zxid(id));
+        let mut track = Group::new(self.id, "").class_if(is_faded, "is-faded");
+        let mut previous = None;
+        for (index, mark) in marks.iter().enumerate() {
+            let Some(mark) = mark else { continue };
+            let place = sheet::column(sheet::flattened(area, sheet.size * 2.8), index, marks.len(), gap);
+            if let Some(from) = previous.replace(point(place.right, 0.0)) {
+                let tip = point(place.left - 3.0, 0.0);
+                track.line("ink-line", &[from, tip]);
+                parts::arrowhead(&mut track, "ink-line", from, tip, gap * 0.35);
+            }
+            track.add(mark.draw(sheet, place, if index + 1 == marks.len() { &detail } else { "" }));
+        }
+        track
+    }
+
+    fn has(&self, scene: &Scene<'_>, decision: Mark) -> bool {
+        scene.view.servers.iter().any(|server| self.progress(server).decision == Some(decision))
+    }
+
+    /// The key of the sentence about what is wrong with it.
+    fn trouble(&self, scene: &Scene<'_>) -> Option<&'static str> {
+        if self.has(scene, Mark::Commit) && self.has(scene, Mark::Abort) {
+            return Some("commit.split");
+        }
+        self.has(scene, Mark::Blocked).then_some("commit.blocked")
+    }
+
+    fn verdict(&self, sheet: &Sheet<'_>, area: Area) -> Group {
+        let texts = sheet.scene.texts;
+        if let Some(key) = self.trouble(sheet.scene) {
+            return sheet.verdict("trouble", area, None, ("alarm-text", &texts.fill(key, &[("id", &self.id)])));
+        }
+
+        let yes: Vec<_> =
+            self.steps.iter().filter(|(_, step)| step.kind == StepKind::VotesYes).map(|(id, _)| *id).collect();
+        let sentence =
+            texts.fill("commit.votes", &[("id", &self.id), ("have", &yes.len()), ("need", &self.participants)]);
+        let tally = Tally { answered: &yes, need: self.participants, voters: self.participants };
+        sheet.verdict("verdict", area, Some(tally), ("bold-text", &sentence))
+    }
+}
+
+/// The row that a server has locked, or else the one that `write` is about.
+fn stored(sheet: &Sheet<'_>, server: &ServerView, write: &str, area: Area) -> Group {
+    let locks = roster::fact(server, Fact::Locks);
+    let path = locks.unwrap_or(write).split(['=', ' ']).next().unwrap_or_default();
+    let value = match server.tree.iter().find(|row| row.path == path) {
+        Some(row) => format!("{path}={}", row.data),
+        None => locks.map_or("–", |_| path).into(),
+    };
+
+    let mut group = Group::new("data", "");
+    let locked = locks.map(|_| sheet.scene.texts.t("commit.locked")).unwrap_or_default();
+    let words = Area { left: area.left + sheet.size * 1.6, ..area };
+    sheet.write_pair(&mut group, words, Anchor::Start, ("bold-text", &value), ("alarm-text", &locked));
+    if locks.is_some() {
+        group.add(padlock(sheet.size).at(point(area.left + sheet.size * 0.8, 0.0)).label(locked));
+    }
+    group
+}
+
+fn padlock(size: f64) -> Group {
+    let mut padlock = Group::new("lock", "");
+    let shackle = [(-0.28, 0.0), (-0.38, -0.75), (0.38, -0.75), (0.28, 0.0)];
+    padlock.curve("alarm-line", shackle.map(|(x, y)| point(x * size, y * size)));
+    padlock.rect("commit-padlock", Area::around(Point { x: 0.0, y: size * 0.22 }, size, size * 0.7), size * 0.12);
+    padlock
+}

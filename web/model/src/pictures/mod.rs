@@ -1,0 +1,127 @@
+//! The pictures: each one turns a moment of a run into a [`Drawing`] of one subject. They only read the core's state and
+//! events, and are tested without a browser.
+
+pub mod bands;
+mod diagrams;
+pub mod epoch;
+pub mod ledger;
+pub mod legend;
+pub mod packets;
+pub mod quorum_rule;
+#[cfg(test)]
+pub(crate) mod sample;
+pub mod servers;
+pub mod spacetime;
+pub mod tree;
+pub mod vote_board;
+
+use crate::action::view_options::ViewOptions;
+use crate::action::{Highlight, View};
+use crate::drawing::{Anchor, Drawing, Group, point, text};
+use crate::history::event_index::Entry;
+use crate::live::branches::Branches;
+use crate::live::knowledge;
+use crate::pictures::quorum_rule::QuorumRule;
+use crate::texts::Texts;
+use crate::world::World;
+use std::rc::Rc;
+use zebu_core::id::ServerId;
+use zebu_core::sim::view::WorldView;
+use zebu_core::stream::Mirror;
+
+/// The smallest type in front of a class, and elsewhere, in pixels.
+pub const CLASS_TYPE: f64 = 18.0;
+pub const SMALL_TYPE: f64 = 12.0;
+
+/// Everything that a picture is made from.
+#[derive(Clone, Copy)]
+pub struct Scene<'a> {
+    pub world: &'a dyn World,
+    pub view: &'a WorldView,
+    /// What the servers have reported, if they are real.
+    pub mirror: Option<&'a Mirror>,
+    /// The znodes that were read from them on demand.
+    pub branches: Option<&'a Branches>,
+    /// The listed events up to this moment, oldest first. There can be very many.
+    pub events: &'a [Entry],
+    /// The last of them, which the picture should still show: those of this passage, or of the last seconds.
+    pub recent: &'a [Entry],
+    /// The world before the recent events, so that a picture can show what is gone.
+    pub before: Option<&'a WorldView>,
+    pub highlight: &'a Highlight,
+    pub options: &'a ViewOptions,
+    /// A question is open, so the stage doesn't say who has a majority or how many ACKs are enough.
+    pub is_asking: bool,
+    pub selected: ServerId,
+    pub texts: &'a Texts,
+    /// Width and height of the picture.
+    pub size: (f64, f64),
+    /// No text is smaller. Without room, a picture says less.
+    pub smallest_type: f64,
+}
+
+impl Scene<'_> {
+    /// The type size for a picture that needs so many type sizes of width and height.
+    pub fn type_size(&self, width: f64, height: f64) -> f64 {
+        (self.size.0 / width).min(self.size.1 / height).floor().clamp(self.smallest_type, 34.0)
+    }
+
+    pub fn quorum_rule(&self) -> QuorumRule {
+        QuorumRule(self.world.weighted_members())
+    }
+
+    /// Draws this moment.
+    pub fn draw(&self, view: View) -> Drawing {
+        let left_out = knowledge::without_details(self.mirror.filter(|_| view.needs_stream()));
+        if left_out.is_empty() {
+            return self.draw_all(view);
+        }
+
+        // These two say who has a quorum.
+        let needs_all = matches!(view, View::Majorities | View::Votes);
+        let detailed = knowledge::detailed(self.mirror, self.view);
+        if needs_all || detailed.servers.is_empty() {
+            let words = self.texts.fill("live.needs-stream", &[("servers", &self.texts.servers(&left_out))]);
+            return Drawing { size: self.size, root: Rc::new(self.sentence(view, &words).label(words)) };
+        }
+        Scene { view: &detailed, ..*self }.draw_all(view)
+    }
+
+    /// A sentence in place of a picture that cannot be drawn.
+    fn sentence(&self, view: View, words: &str) -> Group {
+        let (mut root, size) = (Group::new(view.name(), ""), self.type_size(44.0, 20.0));
+        for (row, line) in text::wrap(words, size, self.size.0 - size * 2.0, 6).iter().enumerate() {
+            root.text(
+                "soft-text",
+                point(self.size.0 / 2.0, self.size.1 * 0.42 + row as f64 * size * 1.4),
+                size,
+                Anchor::Middle,
+                line,
+            );
+        }
+        root
+    }
+
+    fn draw_all(&self, view: View) -> Drawing {
+        let root = match view {
+            View::Tree => tree::draw(self),
+
+            // The last three scroll, and have their own components.
+            View::Servers | View::SpaceTime | View::Applications | View::Incidents => {
+                return servers::Stage::still(self).drawing;
+            }
+            View::Seat => return servers::seat::stage(self).drawing,
+
+            View::Logs => diagrams::logs::draw(self),
+            View::Votes => diagrams::votes::draw(self),
+            View::Timers => diagrams::timers::draw(self),
+            View::Disk => diagrams::disk::draw(self),
+            View::Zxid => diagrams::zxid::draw(self),
+            View::Majorities => diagrams::majorities::draw(self),
+            View::Participants => diagrams::participants::draw(self),
+            View::Promises => diagrams::promises::draw(self),
+        };
+        let root = if root.label.is_some() { root } else { root.label(view.title(self.texts)) };
+        Drawing { size: self.size, root: Rc::new(root) }
+    }
+}

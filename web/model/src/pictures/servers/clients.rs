@@ -1,0 +1,263 @@
+//! The clients, each beside its server, with its last request and what became of it.
+
+use super::layout::{ClientPlace, Seat};
+use super::{Canvas, LOOK_BACK};
+use crate::action::{Action, Target};
+use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::geometry::{Area, Point};
+use crate::pictures::{Scene, tree};
+use crate::texts::{Texts, recipes, responses};
+use zebu_core::collections::order;
+use zebu_core::error::ZkError;
+use zebu_core::id::ServerId;
+use zebu_core::recipe::State;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::{ClientView, Place, TranscriptEntry};
+
+/// The most clients that are drawn. The others are counted.
+const MOST: usize = 12;
+
+/// The clients to draw, the most important first. If nobody could write, there is a seat for a new client.
+pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
+    let mut clients: Vec<&ClientView> = scene.view.clients.iter().collect();
+    if clients.len() > 4 {
+        order::sort_by_key(&mut clients, |client| (scene.highlight.fades_client(client.id), client.ended, client.id));
+    }
+    let mut seats: Vec<Seat> = clients.iter().take(MOST).map(|client| (client.id, home(scene, client))).collect();
+
+    if offers_client && clients.iter().all(|client| client.ended) {
+        let free = (0..).map(ClientId).find(|id| clients.iter().all(|client| client.id != *id));
+        seats.extend(free.map(|id| (id, None)));
+    }
+    seats
+}
+
+/// A client without a connection tries one server after the other. It stays where it was until one accepts it.
+pub fn home(scene: &Scene<'_>, client: &ClientView) -> Option<ServerId> {
+    if client.connected {
+        return client.server;
+    }
+    let last = scene.events.iter().rev().take(LOOK_BACK).find_map(|entry| match &*entry.what {
+        TraceEvent::Session { client: who, what: SessionChange::Resumed { server }, .. }
+        | TraceEvent::Asked { client: who, server: Some(server), .. }
+        | TraceEvent::Command { command: Command::Connect { client: who, server } } => {
+            (*who == client.id).then_some(*server)
+        }
+        _ => None,
+    });
+    last.or(scene.view.servers.first().map(|server| server.id))
+}
+
+impl Canvas<'_> {
+    /// The lines to their servers, and the clients.
+    pub(super) fn clients(&mut self) -> (Group, Group) {
+        let (mut tethers, mut layer) = (Group::new("tethers", ""), Group::new("clients", ""));
+        let mut hidden = self.scene.view.clients.len();
+        for place in &self.layout.clients {
+            self.taken.area(Area::around(place.at, self.size * 2.1, self.size * 2.1));
+            let Some(client) = self.scene.view.clients.iter().find(|client| client.id == place.id) else {
+                layer.add(self.new_client(place));
+                continue;
+            };
+            hidden -= 1;
+            layer.add(self.client(client, place));
+            if let Some(tether) = self.tether(client, place) {
+                tethers.add(tether);
+            }
+        }
+
+        if hidden > 0 {
+            self.count_hidden(&mut layer, hidden);
+        }
+        (tethers, layer)
+    }
+
+    fn client(&mut self, client: &ClientView, place: &ClientPlace) -> Group {
+        let t = self.scene.texts;
+        let belief = tree::recipes::belief(self.scene, client).filter(|_| client.paused || client.cut);
+        let (request, (result, class)) = match (belief, self.connection_news(client)) {
+            (Some((key, is_wrong)), _) => {
+                (result(t, client).0, (t.t(key), if is_wrong { "alarm-text" } else { "good-text" }))
+            }
+            (None, Some((key, class))) => (String::new(), (t.t(key), class)),
+            (None, None) => {
+                let moved =
+                    self.reconnected_to_write(client).map(|id| (t.fill("request.moved", &[("id", &id)]), "good-text"));
+                (request(t, client), moved.unwrap_or_else(|| result(t, client)))
+            }
+        };
+        let state = if request.is_empty() { result.clone() } else { format!("{request}: {result}") };
+        let holds = !client.ended && client.recipe.as_ref().is_some_and(|recipe| recipe.state == State::Holding);
+        let mut group = Group::new(client.id, "client")
+            .at(place.at)
+            .class_if(holds, "holds")
+            .class_if(belief.is_some_and(|(_, is_wrong)| is_wrong), "is-mistaken")
+            .class_if(self.scene.highlight.fades_client(client.id), "is-faded")
+            .button(
+                t.fill("stage.client.label", &[("id", &client.id), ("state", &state)]),
+                Action::Menu(Some(Target::Client(client.id))),
+            );
+
+        group.add(parts::client(client, self.size));
+        let request = if request.is_empty() { t.t("client.who") } else { request };
+        self.words(&mut group, place, &request, &result, class);
+        group
+    }
+
+    /// What has happened to its connection since its last request succeeded. That success would now mislead.
+    fn connection_news(&self, client: &ClientView) -> Option<(&'static str, &'static str)> {
+        let is_idle =
+            client.waiting.is_none() && client.recipe.is_none() && !client.ended && !client.paused && !client.cut;
+        if !is_idle || client.session.is_none() || client.transcript.last().is_some_and(|entry| entry.failed) {
+            return None;
+        }
+        if !client.connected {
+            return Some(("request.no-connection", "alarm-text"));
+        }
+
+        let has_reconnected = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+            TraceEvent::Session { client: who, what: SessionChange::Resumed { .. }, .. } => {
+                (*who == client.id).then_some(true)
+            }
+            TraceEvent::Answered { client: who, .. } | TraceEvent::WatchFired { client: who, .. } => {
+                (*who == client.id).then_some(false)
+            }
+            _ => None,
+        })?;
+        has_reconnected.then_some(("request.reconnected", "bold-text"))
+    }
+
+    /// The server that it had to connect to before its last write succeeded. A partition doesn't stop clients.
+    fn reconnected_to_write(&self, client: &ClientView) -> Option<ServerId> {
+        let (t, mut events) = (self.scene.texts, self.scene.recent.iter().rev());
+        let asked = events
+            .clone()
+            .find(|entry| matches!(&*entry.what, TraceEvent::Asked { client: who, .. } if *who == client.id))?;
+
+        // A request that has waited is sent as soon as the session is resumed.
+        let server = events.find_map(|entry| match &*entry.what {
+            TraceEvent::Session { client: who, what: SessionChange::Resumed { server }, .. } => {
+                (*who == client.id && entry.event == asked.event).then_some(*server)
+            }
+            _ => None,
+        });
+        server.filter(|_| result(t, client).0 == t.t("request.done"))
+    }
+
+    fn new_client(&mut self, place: &ClientPlace) -> Group {
+        let (label, arm) = (self.scene.texts.t("request.new-client"), self.size * 0.4);
+        let mut group = Group::new("new", "new-client")
+            .at(place.at)
+            .button(label.clone(), Action::Menu(Some(Target::Client(place.id))));
+        group.circle("new-client-face", Point::default(), self.size);
+        group.line("ink-line", &[point(-arm, 0.0), point(arm, 0.0)]);
+        group.line("ink-line", &[point(0.0, -arm), point(0.0, arm)]);
+        self.words(&mut group, place, "", &label, "soft-text");
+        group
+    }
+
+    /// Up to three lines below or above the disc. A tap on them is a tap on the client.
+    fn words(&mut self, group: &mut Group, place: &ClientPlace, request: &str, result: &str, class: &'static str) {
+        group.circle("touch-area", Point::default(), self.size * if place.has_words { 1.7 } else { 1.15 });
+        if !place.has_words {
+            return;
+        }
+
+        let (size, room) = (self.small_type(), place.area.width());
+        let result = text::wrap(result, size, room, 2);
+        let request = text::wrap(request, size, room, 3 - result.len());
+        let lines = request.iter().map(|line| (line, "")).chain(result.iter().map(|line| (line, class)));
+        let (near, pitch) = (self.size * 1.75, size * 1.17);
+        let is_above = place.at.y > place.area.middle().y;
+        let first = if is_above { pitch - near - pitch * (request.len() + result.len()) as f64 } else { near };
+        for (index, (line, class)) in lines.enumerate() {
+            let (at, width) = (point(0.0, first + pitch * index as f64), text::width(line, size));
+            group.rect("touch-area", Area::around(at, width, size * 1.2), 0.0);
+            group.text(class, at, size, Anchor::Middle, line);
+            self.taken.area(Area::around(place.at.moved(0.0, at.y), width, size * 1.2));
+        }
+    }
+
+    fn tether(&self, client: &ClientView, place: &ClientPlace) -> Option<Group> {
+        let server = client.server.filter(|_| client.connected && !client.ended)?;
+        let (_, to) = self.layout.ends(Place::Client(client.id), Place::Server(server))?;
+        let mut tether = Group::new(client.id, "").class_if(self.scene.highlight.fades_client(client.id), "is-faded");
+        let from = place.at.towards(to, self.size / place.at.distance(to).max(1.0));
+        tether.line(if client.cut { "alarm-line dashed-line" } else { "client-tether" }, &[from, to]);
+        Some(tether)
+    }
+
+    fn count_hidden(&mut self, layer: &mut Group, hidden: usize) {
+        let (size, (width, height)) = (self.small_type(), self.layout.size);
+        let words = self.scene.texts.fill("request.more-clients", &[("n", &hidden)]);
+        let length = text::width(&words, size);
+        let rows = (3..(height / size * 2.0) as u32).map(|row| height - f64::from(row) * size / 2.0);
+        let columns = [width - length / 2.0 - size, width / 2.0, length / 2.0 + size];
+        if let Some(area) = self.taken.take(rows.flat_map(|y| columns.map(|x| Area::around(point(x, y), length, size))))
+        {
+            layer.text("soft-text outlined-text", area.middle(), size, Anchor::Middle, &words);
+        }
+    }
+}
+
+fn request(t: &Texts, client: &ClientView) -> String {
+    let line = match &client.recipe {
+        Some(recipe) if recipe.state != State::Over => return recipes::kind(t, recipe.kind),
+        _ => client.waiting.as_ref().or(client.transcript.last().map(|entry| &entry.line)),
+    };
+    match line {
+        // The addresses of the members would fill the picture.
+        Some(line) if line.starts_with("reconfig") => "reconfig".into(),
+        line => line.map(|line| responses::label(t, line)).unwrap_or_default(),
+    }
+}
+
+/// What became of the request, and the style class for it.
+fn result(t: &Texts, client: &ClientView) -> (String, &'static str) {
+    let alarm = |key| (t.t(key), "alarm-text");
+    match (&client.recipe, client.transcript.last()) {
+        _ if client.ended => alarm("client.ended"),
+        _ if client.paused => alarm("rc.ui.frozen"),
+        _ if client.cut => alarm("rc.ui.off"),
+        (Some(recipe), _) if recipe.state == State::Holding => (recipes::state(t, recipe.state), "good-text"),
+        (Some(recipe), _) if recipe.state != State::Over => (recipes::state(t, recipe.state), "bold-text"),
+        _ if client.waiting.is_some() && !client.connected => (t.t("request.waiting-for-server"), "bold-text"),
+        _ if client.waiting.is_some() => (t.t("request.waiting"), "bold-text"),
+        (_, Some(entry)) if entry.failed => (error(t, entry.answer.as_deref().unwrap_or_default()), "alarm-text"),
+        (_, Some(entry)) => (answer(t, entry), "good-text"),
+        (_, None) => (t.t(if client.connected { "client.connected" } else { "client.connecting" }), "soft-text"),
+    }
+}
+
+fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
+    let is_write =
+        matches!(entry.line.split(' ').next(), Some("set" | "create" | "delete" | "reconfig" | "multi" | "sync"));
+    match &entry.answer {
+        None => t.t(if entry.event { "request.notified" } else { "request.waiting" }),
+        // Paxos may have chosen the value of another client.
+        Some(answer) if answer.starts_with("chosen") => responses::response(t, answer),
+        Some(_) if is_write => t.t("request.done"),
+        Some(answer) => {
+            answer.rsplit_once(" (version ").map_or_else(|| responses::response(t, answer), |(value, _)| value.into())
+        }
+    }
+}
+
+fn error(t: &Texts, answer: &str) -> String {
+    let known = [
+        (ZkError::ConnectionLoss.text(), "request.connection-lost"),
+        (ZkError::NoNode.text(), "request.no-znode"),
+        (ZkError::NodeExists.text(), "request.exists"),
+        (ZkError::NoAuth.text(), "request.not-permitted"),
+        (ZkError::BadVersion.text(), "request.wrong-version"),
+        (ZkError::SessionExpired.text(), "client.ended"),
+        ("the leader was lost", "request.leader-lost"),
+        ("no majority", "request.no-majority"),
+        ("aborted", "cmp.stage.aborted"),
+    ];
+    known
+        .iter()
+        .find(|(error, _)| answer.starts_with(error))
+        .map_or_else(|| responses::response(t, answer), |(_, key)| t.t(key))
+}

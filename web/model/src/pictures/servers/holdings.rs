@@ -1,0 +1,226 @@
+//! What a server holds: the value that the story is about, and the end of its log.
+
+use super::Canvas;
+use crate::drawing::parts::{self, EntryState};
+use crate::drawing::{Anchor, Group, point, text};
+use crate::geometry::Area;
+use crate::live::knowledge;
+use crate::pictures::Scene;
+use crate::pictures::epoch::epoch_class;
+use crate::texts::protocols;
+use zebu_core::id::Zxid;
+use zebu_core::sim::load::LOAD_ZNODE;
+use zebu_core::sim::view::protocol::{Fact, Role, Stage};
+use zebu_core::sim::view::{DisplayState, LogCell, ProtocolView, ServerView};
+
+/// The most entries on a card.
+const ENTRIES: usize = 3;
+
+/// The znode that the story is about: the one that the lesson names, or else the one that was written last.
+pub fn subject(scene: &Scene<'_>) -> Option<String> {
+    let servers = scene.view.servers.iter();
+    let logged = servers
+        .clone()
+        .filter_map(|server| server.log.iter().rev().find_map(|cell| Some((cell.zxid, path_of(&cell.label)?))));
+    let znodes =
+        servers.flat_map(|server| &server.tree).filter(|znode| znode.mzxid > Zxid::ZERO && is_data(&znode.path));
+    let newest = logged.chain(znodes.map(|znode| (znode.mzxid, znode.path.as_str()))).max_by_key(|(zxid, _)| *zxid);
+    scene.highlight.znodes.first().cloned().or(newest.map(|(_, path)| path.into()))
+}
+
+fn is_data(path: &str) -> bool {
+    path.starts_with('/') && !path.starts_with("/zookeeper/") && path != LOAD_ZNODE
+}
+
+fn path_of(label: &str) -> Option<&str> {
+    label.trim_start_matches('−').split(['=', ' ']).next().filter(|path| is_data(path))
+}
+
+/// Whether a transaction only opens or closes a session.
+pub(super) fn is_session(label: &str) -> bool {
+    matches!(label, "+session" | "−session")
+}
+
+pub(super) fn find(server: &ServerView, zxid: Zxid) -> Option<&LogCell> {
+    server.log.iter().rfind(|cell| cell.zxid == zxid)
+}
+
+/// Once a participant has decided, its data shows whether it agrees with the others.
+pub(super) fn has_decided(protocol: &ProtocolView) -> bool {
+    protocol.role == Role::Participant && matches!(protocol.stage, Stage::Committed | Stage::Aborted)
+}
+
+/// The last name of a path, without the zeros at the start of a sequence number.
+fn last_name(path: &str) -> String {
+    path.rsplit('/').next().unwrap_or(path).replacen("00000000", "…", 1)
+}
+
+impl Canvas<'_> {
+    /// The value on a card, and its style class.
+    pub(super) fn value(&self, server: &ServerView, size: f64, room: f64) -> (String, &'static str) {
+        let t = self.scene.texts;
+        if let Some(protocol) =
+            server.protocol.as_ref().filter(|protocol| self.epoch_word().is_none() && !has_decided(protocol))
+        {
+            return self.stage_of(protocol);
+        }
+        let Some(path) = self.subject else { return (self.without_subject(server), "soft-text") };
+
+        let name = last_name(path);
+        let Some(znode) = server.tree.iter().find(|znode| znode.path == path) else {
+            let key = if self.lists_all_znodes() { "server.no-znode" } else { "server.not-listed" };
+            let [long, short] = [path, &name].map(|path| t.fill(key, &[("path", &path)]));
+            return (text::first_fitting(&[&long, &short], size, room), "soft-text");
+        };
+        let data = if znode.data.is_empty() { String::new() } else { format!(" = {}", znode.data) };
+        let name = text::fit(&name, size, (room - text::width(&data, size)).max(room * 0.4));
+        (text::first_fitting(&[&format!("{path}{data}"), &(name + &data)], size, room), "server-value")
+    }
+
+    /// A real server may have data of which its stream shows nothing.
+    fn without_subject(&self, server: &ServerView) -> String {
+        let count = self
+            .scene
+            .mirror
+            .filter(|_| !self.lists_all_znodes())
+            .and_then(|mirror| knowledge::znode_count(mirror, server.id));
+        count.map_or_else(
+            || self.scene.texts.t("server.no-data"),
+            |count| self.scene.texts.fill("live.figure.znodes", &[("n", &count)]),
+        )
+    }
+
+    /// A view has only a part of a large tree, so a znode that it lacks may still exist.
+    fn lists_all_znodes(&self) -> bool {
+        let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
+        let is_whole =
+            |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
+        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::LISTED_MAX)
+    }
+
+    /// In Paxos and the commit protocols, the story is about how far a server has come.
+    pub(super) fn stage_of(&self, protocol: &ProtocolView) -> (String, &'static str) {
+        let t = self.scene.texts;
+        let fact =
+            |wanted: Fact| protocol.facts.iter().find(|(fact, _)| *fact == wanted).map(|fact| protocols::fact(t, fact));
+        // Servers may be at different transactions. Without its number, that would look like a disagreement.
+        let decided = || protocol.badge.as_ref().map(|(_, id)| format!("{id} {}", protocols::stage(t, protocol)));
+        let (fact, class) = match protocol.stage {
+            Stage::Promised => (fact(Fact::Promised), "server-value"),
+            Stage::Chosen => (fact(Fact::Chosen), "good-text"),
+            Stage::Committed => (decided(), "good-text"),
+            Stage::Aborted => (decided(), "alarm-text"),
+            Stage::Blocked => (None, "alarm-text"),
+            Stage::Idle => (None, "soft-text"),
+            _ => (None, "server-value"),
+        };
+        (fact.unwrap_or_else(|| protocols::stage(t, protocol)), class)
+    }
+
+    /// The newest entries that have room in a row.
+    pub(super) fn log(&self, server: &ServerView, row: Area) -> Group {
+        let (size, gap) = (self.small_type(), self.size * 0.25);
+        let mut shown = Vec::new();
+        let mut room = row.width();
+        for (zxid, state, content) in self.newest_entries(server) {
+            let width = (text::width(&content, size) + size * 0.7).max(self.size * 2.0).min(row.width());
+            if width > room {
+                break;
+            }
+            room -= width + gap;
+            shown.push((zxid, state, content, width));
+        }
+
+        let name = self.scene.texts.t("server.log");
+        let name_width = text::width(&name, size) + gap;
+        let mut log = Group::new("log", "server-log");
+        let mut left = row.left;
+        if !shown.is_empty() && room + gap >= name_width {
+            log.text("soft-text", point(left, row.middle().y), size, Anchor::Start, &name);
+            left += name_width;
+        }
+        for (zxid, state, content, width) in shown.into_iter().rev() {
+            let key = if state == EntryState::InSnapshot { "snapshot".into() } else { zxid.to_string() };
+            let entry = parts::entry(&key, Area { left, right: left + width, ..row }, size, state, &content);
+            log.add(entry.class(epoch_class(zxid.epoch())).class_if(self.scene.highlight.fades_zxid(zxid), "is-faded"));
+            left += width + gap;
+        }
+        log
+    }
+
+    /// Newest first. Committed sessions would push the writes off the card, so they are only shown on request.
+    fn newest_entries(&self, server: &ServerView) -> Vec<(Zxid, EntryState, String)> {
+        let details = self.scene.options.details;
+        let entry = |cell: &LogCell| {
+            let state = match cell.committed {
+                _ if find(server, cell.zxid).is_none() || self.is_void(server, cell) => EntryState::Discarded,
+                true => EntryState::Committed,
+                false => EntryState::Proposed,
+            };
+            (cell.zxid, state, if details { cell.zxid.to_string() } else { self.content(&cell.label) })
+        };
+        let cells = server.log.iter().rev().filter(|cell| details || !cell.committed || !is_session(&cell.label));
+        let mut entries: Vec<_> = cells.take(ENTRIES).map(entry).collect();
+
+        // A snapshot from the leader replaces the log before it is on the disk.
+        let snapshot = if server.log.is_empty() { server.logged } else { server.snapshot };
+        // Of a real server, `snapshot` is only where its reports begin.
+        if self.scene.mirror.is_none()
+            && snapshot > Zxid::ZERO
+            && server.log.first().is_none_or(|first| first.zxid > snapshot)
+        {
+            let content = if details { snapshot.to_string() } else { self.scene.texts.t("server.snapshot") };
+            entries.push((snapshot, EntryState::InSnapshot, content));
+        }
+        if let Some(dropped) = self.dropped(server) {
+            entries.insert(entries.partition_point(|(zxid, ..)| *zxid > dropped.zxid), entry(dropped));
+        }
+        entries.truncate(ENTRIES);
+        entries
+    }
+
+    /// A write that this server has just removed from its log.
+    pub(super) fn dropped(&self, server: &ServerView) -> Option<&LogCell> {
+        let before = self.earlier(server)?;
+        let mut open = before.log.iter().rev().take_while(|cell| !cell.committed);
+        open.find(|cell| !is_session(&cell.label) && find(server, cell.zxid).is_none() && self.is_lost(cell))
+    }
+
+    /// An aborted transaction, or a value that Paxos has replaced. It stays in the log.
+    fn is_void(&self, server: &ServerView, cell: &LogCell) -> bool {
+        self.epoch_word().is_none()
+            && server.protocol.as_ref().is_some_and(|protocol| protocol.void.contains(&cell.zxid))
+    }
+
+    /// An entry that has left a log may be in a snapshot. It is only lost if a later leader doesn't have it.
+    fn is_lost(&self, cell: &LogCell) -> bool {
+        let lacks_it = |leader: &ServerView| {
+            let would_list_it =
+                leader.protocol.is_some() || leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
+            leader.epoch > cell.zxid.epoch() && would_list_it && find(leader, cell.zxid).is_none()
+        };
+        let mut leaders = self.scene.view.servers.iter().filter(|leader| super::islands::is_established(leader));
+        // The logs of busy real servers are reported with gaps.
+        self.scene.mirror.is_none() && leaders.any(lacks_it)
+    }
+
+    /// What an entry says. The card already names the subject, so its value is enough.
+    fn content(&self, label: &str) -> String {
+        match label.split_once('=') {
+            Some((path, value)) if Some(path) == self.subject => value.into(),
+            _ => self.transaction(label),
+        }
+    }
+
+    /// A transaction in a few characters.
+    pub(super) fn transaction(&self, label: &str) -> String {
+        match path_of(label) {
+            Some(path) if path.len() > 8 => label.replacen(path, &last_name(path), 1),
+            None if label.starts_with(LOAD_ZNODE) => self.scene.texts.t("site.write"),
+            None if label == "error" => self.scene.texts.t("logs.refusal"),
+            None if is_session(label) => self.scene.texts.t("server.session"),
+            None if label.starts_with("/zookeeper/config") => self.scene.texts.t("server.members"),
+            Some(_) | None => label.into(),
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Draws the islands, their titles and the borders between them.
+
+use super::Canvas;
+use super::islands::{self, Island};
+use super::layout::{CHANNEL, IslandPlace, TITLE};
+use crate::action::{Action, View};
+use crate::drawing::parts::{self, EntryState};
+use crate::drawing::{Anchor, Group, point, text};
+use crate::geometry::{Area, Point};
+use crate::live::knowledge;
+use crate::pictures::epoch::epoch_class;
+use zebu_core::id::{Epoch, ServerId};
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::command::Command;
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::StepKind;
+
+impl Canvas<'_> {
+    pub(super) fn islands(&mut self, islands: &[Island<'_>]) -> Group {
+        let mut layer = Group::new("islands", "");
+        for (index, (island, place)) in islands.iter().zip(&self.layout.islands).enumerate() {
+            let epoch = self.epoch_of(island).filter(|_| self.epoch_word().is_some());
+            let mut group = Group::new(index, "island").class(epoch.map_or("e0", epoch_class));
+            group.rect("island-ground", place.area, self.size * 1.1);
+
+            if let Some(epoch) = epoch.filter(|epoch| self.is_new(*epoch)) {
+                let mut outline = Group::new(format!("new-{epoch}"), "new-epoch");
+                outline.rect("", place.area, self.size * 1.1);
+                group.add(outline);
+            }
+            self.title(&mut group, island, place);
+            if place.has_meter {
+                group
+                    .add(self.quorum(island, Area { top: place.body.bottom, bottom: place.area.bottom, ..place.body }));
+            }
+            layer.add(group);
+        }
+
+        if islands.len() > 1 {
+            layer.add(self.borders());
+        }
+        layer
+    }
+
+    /// The key of the text for an epoch. Paxos and the commit protocols have none.
+    pub(super) fn epoch_word(&self) -> Option<&'static str> {
+        match self.scene.world.spec().protocol {
+            Protocol::ZooKeeper | Protocol::PaperZab => Some("island.epoch"),
+            Protocol::Raft { .. } => Some("island.term"),
+            Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit | Protocol::Paxos { .. } => None,
+        }
+    }
+
+    /// The followers of an unknown leader tell its epoch.
+    fn epoch_of(&self, island: &Island<'_>) -> Option<Epoch> {
+        let told = self.scene.mirror.and_then(|mirror| mirror.known_leader());
+        island
+            .epoch()
+            .or(told.filter(|(id, _)| island.servers.iter().any(|server| server.id == *id)).map(|(_, epoch)| epoch))
+    }
+
+    fn unknown_voters(&self, island: &Island<'_>) -> Vec<ServerId> {
+        let ids = island.servers.iter().map(|server| server.id);
+        ids.filter(|id| island.voters.contains(id) && knowledge::is_unknown(self.scene.mirror, *id)).collect()
+    }
+
+    fn is_new(&self, epoch: Epoch) -> bool {
+        let establishes = |event: &TraceEvent| match event {
+            TraceEvent::Note { what: ProtocolEvent::Established { epoch: new, .. }, .. } => *new == epoch,
+            TraceEvent::ProtocolStep { what, .. } => what.kind == StepKind::Established && what.number() == Some(epoch),
+            _ => false,
+        };
+        epoch > Epoch(1) && self.scene.recent.iter().any(|entry| establishes(&entry.what))
+    }
+
+    /// The number of running voters on the left, the epoch on the right.
+    pub(super) fn title(&mut self, group: &mut Group, island: &Island<'_>, place: &IslandPlace) {
+        let (t, size) = (self.scene.texts, self.size);
+        let start = point(place.area.left + size * 0.8, place.area.top + size * (TITLE / 2.0 + 0.15));
+        let (running, all) = (island.running_voters().len(), island.voters.len());
+        let count = |key| t.fill(key, &[("n", &running), ("all", &all)]);
+        let short = count("island.count");
+
+        let mut room = place.area.width() - size * 1.4;
+        if let Some((name, state)) = self.epoch_name(island, room - text::width(&short, size) - size * 1.4) {
+            let width = text::width(&name, size) + size;
+            let area = Area::around(start.moved(room - width / 2.0, 0.0), width, size * 1.6);
+            group.add(parts::entry(&name, area, size, state, &name).class("epoch-name"));
+            self.taken.area(area);
+            room -= width + size * 0.3;
+        }
+
+        let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
+        let unknown = self.unknown_voters(island);
+        let may_have_quorum = self.rule.is_met(&[island.running_voters(), unknown.clone()].concat(), all / 2 + 1);
+        let is_minority = names_majority && !may_have_quorum;
+        let has_healed = island.servers.len() == self.scene.view.servers.len()
+            && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
+        let verdict = match is_minority {
+            true => t.t("island.minority"),
+            false if !unknown.is_empty() => t.fill("island.unknown", &[("n", &unknown.len())]),
+            false if has_healed => t.t("island.healed"),
+            false if names_majority && running < all => t.t("island.majority"),
+            false => String::new(),
+        };
+        let long = count(if all < self.scene.view.servers.len() { "island.voters" } else { "island.servers" });
+        let title = text::first_fitting(&[&(long + &verdict), &(short.clone() + &verdict), &short], size, room);
+        group.text(
+            if is_minority { "island-count alarm-text" } else { "island-count bold-text" },
+            start,
+            size,
+            Anchor::Start,
+            &title,
+        );
+        self.taken.area(Area::new(start.x, start.y - size * 0.6, text::width(&title, size), size * 1.2));
+    }
+
+    fn epoch_name(&self, island: &Island<'_>, room: f64) -> Option<(String, EntryState)> {
+        let (t, key) = (self.scene.texts, self.epoch_word()?);
+        let known = self.epoch_of(island);
+        if known.is_none() && island.leader.is_none() && !self.unknown_voters(island).is_empty() {
+            return None;
+        }
+
+        let epoch = known.or(island.servers.iter().map(|server| server.epoch).max())?;
+        let name = t.fill(key, &[("n", &epoch)]);
+        let with = |key| t.fill(key, &[("epoch", &name)]);
+
+        let (names, state) = match known {
+            Some(epoch) if self.is_new(epoch) => ([with("island.new-epoch"), name], EntryState::Committed),
+            Some(_) => ([name.clone(), name], EntryState::Committed),
+            None if island.leader.is_some() => ([t.t("island.starting"), name], EntryState::Proposed),
+            None if self.deployment.is_some() => ([t.t("chart.leaderless"), name], EntryState::Proposed),
+            None if epoch == Epoch(0) => ([t.t("island.no-leader"), name], EntryState::Proposed),
+            None if room < self.size * 18.5 => ([name.clone(), name], EntryState::Proposed),
+            None => ([with("island.last-epoch"), name], EntryState::Proposed),
+        };
+        Some((names.into_iter().find(|name| text::width(name, self.size) <= room)?, state))
+    }
+
+    /// Jagged lines between the islands. A click on one ends the partition.
+    fn borders(&self) -> Group {
+        let mut borders = Group::new("borders", "partition");
+        let half = CHANNEL * self.size / 2.0;
+        for IslandPlace { area, .. } in self.layout.islands.iter().skip(1) {
+            let (from, to) = match area.left > half {
+                true => (point(area.left - half, area.top + half), point(area.left - half, area.bottom - half)),
+                false => (point(half, area.top - half), point(self.layout.size.0 - half, area.top - half)),
+            };
+            borders.rect("touch-area", Area { left: from.x, top: from.y, right: to.x, bottom: to.y }.grown(half), 0.0);
+            borders.line("partition-line", &jagged(from, to, half * 0.45));
+        }
+
+        match self.marks.has_controls {
+            true => borders.button(self.scene.texts.t("island.heal"), Action::Command(Command::HealAll)),
+            false => borders,
+        }
+    }
+}
+
+fn jagged(from: Point, to: Point, swing: f64) -> Vec<Point> {
+    let corners = (0..=12).map(|index| {
+        let (at, aside) = (from.towards(to, f64::from(index) / 12.0), if index % 2 == 0 { swing } else { -swing });
+        if from.x == to.x { at.moved(aside, 0.0) } else { at.moved(0.0, aside) }
+    });
+    corners.collect()
+}

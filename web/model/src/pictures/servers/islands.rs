@@ -1,0 +1,102 @@
+//! Partitions as places: servers that can reach each other share an island.
+
+use crate::pictures::quorum_rule::QuorumRule;
+use zebu_core::collections::order;
+use zebu_core::config::MemberKind;
+use zebu_core::id::{Epoch, ServerId};
+use zebu_core::protocol_event::PhaseName;
+use zebu_core::sim::view::protocol::Role;
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
+
+/// The servers of each island, in order of id. A stopped server doesn't connect two islands.
+pub fn of(view: &WorldView) -> Vec<Vec<ServerId>> {
+    let ids = |stopped: bool| {
+        view.servers
+            .iter()
+            .filter(move |server| (server.state == DisplayState::Down) == stopped)
+            .map(|server| server.id)
+    };
+    let mut islands = connected(&ids(false).collect::<Vec<_>>(), &|a, b| are_linked(view, a, b));
+    for stopped in ids(true) {
+        match islands.iter_mut().find(|island| island.iter().any(|other| are_linked(view, stopped, *other))) {
+            Some(island) => island.insert(island.partition_point(|other| *other < stopped), stopped),
+            None => islands.push(vec![stopped]),
+        }
+    }
+
+    // The ring runs clockwise, so the highest ids are on its left, and stay there.
+    order::sort_by(&mut islands, |a, b| b.last().cmp(&a.last()));
+    islands
+}
+
+/// The groups of servers that are linked, directly or through others.
+pub(super) fn connected(servers: &[ServerId], are_linked: &dyn Fn(ServerId, ServerId) -> bool) -> Vec<Vec<ServerId>> {
+    let mut groups: Vec<Vec<ServerId>> = Vec::new();
+    for server in servers {
+        let reached = groups.extract_if(.., |group| group.iter().any(|other| are_linked(*other, *server)));
+        let mut group: Vec<ServerId> = reached.flatten().chain([*server]).collect();
+        order::sort_by_key(&mut group, |id| *id);
+        groups.push(group);
+    }
+    groups
+}
+
+pub fn is_cut(view: &WorldView, from: ServerId, to: ServerId) -> bool {
+    view.links.iter().any(|link| link.cut && link.from == from && link.to == to)
+}
+
+/// Whether messages pass in at least one direction.
+pub(super) fn are_linked(view: &WorldView, a: ServerId, b: ServerId) -> bool {
+    !is_cut(view, a, b) || !is_cut(view, b, a)
+}
+
+/// Whether a server leads, and has had a quorum for it.
+pub(super) fn is_established(server: &ServerView) -> bool {
+    server.state == DisplayState::Leading && server.phase.is_none_or(|phase| phase == PhaseName::Broadcast)
+}
+
+/// In Paxos, only the acceptors make a majority.
+pub fn is_voter(server: &ServerView) -> bool {
+    server.kind == MemberKind::Participant
+        && server.protocol.as_ref().is_none_or(|protocol| protocol.role != Role::Proposer)
+}
+
+/// The servers of one island.
+pub(super) struct Island<'a> {
+    pub servers: Vec<&'a ServerView>,
+    /// The one that leads the latest epoch, or tries to.
+    pub leader: Option<&'a ServerView>,
+    /// The voters of the whole ensemble, as far as this island knows.
+    pub voters: Vec<ServerId>,
+}
+
+impl<'a> Island<'a> {
+    pub fn new(view: &'a WorldView, members: &[ServerId]) -> Island<'a> {
+        let servers: Vec<_> = view.servers.iter().filter(|server| members.contains(&server.id)).collect();
+        let leader = servers
+            .iter()
+            .copied()
+            .filter(|server| server.state == DisplayState::Leading)
+            .max_by_key(|server| server.epoch);
+        let configs = servers.iter().filter_map(|server| Some(&server.details.members.as_ref()?.committed));
+        let voters = match configs.max_by_key(|config| config.version) {
+            Some(config) => config.voters.clone(),
+            None => view.servers.iter().filter(|server| is_voter(server)).map(|server| server.id).collect(),
+        };
+        Island { servers, leader, voters }
+    }
+
+    /// The epoch of its established leader.
+    pub fn epoch(&self) -> Option<Epoch> {
+        self.leader.filter(|leader| is_established(leader)).map(|leader| leader.epoch)
+    }
+
+    pub fn has_quorum(&self, rule: &QuorumRule) -> bool {
+        rule.is_met(&self.running_voters(), self.voters.len() / 2 + 1)
+    }
+
+    pub fn running_voters(&self) -> Vec<ServerId> {
+        let running = self.servers.iter().filter(|server| server.state != DisplayState::Down && !server.paused);
+        running.map(|server| server.id).filter(|id| self.voters.contains(id)).collect()
+    }
+}

@@ -1,0 +1,139 @@
+//! The line beside a server's card: what is about to happen to it, or what just has.
+
+use super::Canvas;
+use super::holdings::{has_decided, is_session};
+use super::islands::{Island, is_established};
+use crate::drawing::{Anchor, Group, point, text};
+use crate::geometry::Area;
+use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, ServerView};
+use zebu_core::status::TimerKind;
+
+/// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
+const URGENT: f64 = 0.62;
+
+impl Canvas<'_> {
+    /// One line below or above the card, if there is something to say and room for it.
+    pub(super) fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
+        let (class, words) = match self.outside(server) {
+            Some(outside) => ("soft-text outlined-text", outside.note?),
+            None => self.note_words(server, island)?,
+        };
+
+        let size = self.small_type();
+        let offset = card.height() / 2.0 + size * 0.8;
+        let places =
+            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
+        let area = self.taken.take(places)?;
+        let mut note = Group::new("note", "server-note");
+        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
+        Some(note)
+    }
+
+    fn note_words(&self, server: &ServerView, island: &Island<'_>) -> Option<(&'static str, String)> {
+        let t = self.scene.texts;
+        let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
+        let given_up = || self.is_given_up(server).then(|| t.t("server.given-up"));
+        let alarm = self
+            .timeout(server)
+            .or_else(given_up)
+            .or_else(dropped)
+            .or_else(|| self.slow_disk(server))
+            .or_else(|| self.old_epoch(server, island));
+        let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
+        let words =
+            alarm.or_else(|| self.promise(server)).or_else(|| self.work(server)).or_else(|| self.news(server))?;
+        Some((class, words))
+    }
+
+    fn timeout(&self, server: &ServerView) -> Option<String> {
+        let timer = server.details.timers.first().filter(|_| !server.paused)?;
+        let left = timer.at.0.saturating_sub(self.scene.view.at.0);
+        let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
+        let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
+        let key = if left < 1000 { "server.timeout.now" } else { "server.timeout" };
+        is_urgent.then(|| self.scene.texts.fill(key, &[("time", &self.scene.texts.duration(left))]))
+    }
+
+    fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
+        let t = self.scene.texts;
+        let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
+        Some(t.fill("server.old-epoch", &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
+    }
+
+    /// Whether its leader has closed the connection to a paused server, which can't notice that.
+    pub(super) fn is_given_up(&self, server: &ServerView) -> bool {
+        let has_closed = |leader: &ServerView| {
+            Some(leader.id) == server.leader
+                && leader.id != server.id
+                && is_established(leader)
+                && !leader.details.learners.contains(&server.id)
+        };
+        server.paused && server.serving && server.protocol.is_none() && self.scene.view.servers.iter().any(has_closed)
+    }
+
+    fn slow_disk(&self, server: &ServerView) -> Option<String> {
+        let millis = self.faults.servers.iter().find(|faulty| faulty.server == server.id)?.disk_ms;
+        (millis > 0).then(|| self.scene.texts.fill("server.slow-disk", &[("n", &millis)]))
+    }
+
+    /// An epoch that a server has promised, but not entered.
+    fn promise(&self, server: &ServerView) -> Option<String> {
+        let is_open = server.protocol.is_none() && server.accepted > server.current;
+        is_open.then(|| self.scene.texts.fill("server.promised", &[("n", &server.accepted)]))
+    }
+
+    /// After many reads: how the work was shared.
+    fn work(&self, server: &ServerView) -> Option<String> {
+        let readers = self.scene.recent.iter().filter_map(|entry| match &*entry.what {
+            TraceEvent::Asked { server, line, .. } if line.starts_with("get ") => *server,
+            _ => None,
+        });
+        if readers.clone().count() < self.scene.view.servers.len() {
+            return None;
+        }
+
+        let before = self.scene.before?.servers.iter().map(|server| server.logged).max()?;
+        let logged = server.log.iter().rev().take_while(|cell| cell.zxid > before);
+        let writes = logged.filter(|cell| !is_session(&cell.label)).count();
+        let reads = readers.filter(|reader| *reader == server.id).count();
+        let is_whole =
+            server.serving && server.log.first().is_some_and(|first| first.zxid <= before || server.snapshot <= before);
+        is_whole.then(|| self.scene.texts.fill("server.work", &[("reads", &reads), ("writes", &writes)]))
+    }
+
+    /// The server before the recent events.
+    pub(super) fn earlier(&self, server: &ServerView) -> Option<&ServerView> {
+        self.scene.before?.servers.iter().find(|before| before.id == server.id)
+    }
+
+    /// What has just happened to a server and can't be seen from its state.
+    fn news(&self, server: &ServerView) -> Option<String> {
+        if let Some(protocol) = server.protocol.as_ref().filter(|protocol| has_decided(protocol)) {
+            return Some(self.stage_of(protocol).0);
+        }
+
+        let has_led = self.earlier(server).is_some_and(|before| is_established(before) && self.epoch_word().is_some());
+        if has_led && server.state != DisplayState::Leading {
+            return Some(self.scene.texts.t("server.has-led"));
+        }
+
+        let key = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
+            TraceEvent::Note { what: ProtocolEvent::SyncPlanned { learner, kind, sent, .. }, .. }
+                if *learner == server.id && server.serving =>
+            {
+                match kind {
+                    SyncKind::Diff => (*sent > 0).then_some("server.caught-up"),
+                    SyncKind::Trunc => Some("server.truncated"),
+                    SyncKind::Snap => Some("server.got-snapshot"),
+                }
+            }
+            TraceEvent::Started { server: started } if *started == server.id && entry.at.0 > 0 => {
+                Some("server.started")
+            }
+            _ => None,
+        })?;
+        (server.state != DisplayState::Down).then(|| self.scene.texts.t(key))
+    }
+}

@@ -1,0 +1,194 @@
+//! The meter of an island: the votes or acknowledgements that have arrived, and how many are needed.
+
+use super::holdings::{find, is_session};
+use super::islands::{Island, is_established};
+use super::{Canvas, LOOK_BACK};
+use crate::action::View;
+use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::geometry::Area;
+use crate::pictures::quorum_rule::QuorumRule;
+use zebu_core::id::{ServerId, Zxid};
+use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::{Fact, StepKind};
+use zebu_core::sim::view::{ConfigView, DisplayState, MembersView, ServerView};
+
+/// One count.
+struct Tally {
+    /// Its text is `quorum.KIND`, or `quorum.KIND.short`.
+    kind: &'static str,
+    /// The candidate or the write.
+    about: String,
+    names: Vec<String>,
+    need: usize,
+    slots: usize,
+}
+
+impl Tally {
+    fn new(kind: &'static str, about: String, by: &[ServerId], counter: &ServerView, island: &Island<'_>) -> Tally {
+        let names = by.iter().filter(|id| island.voters.contains(id)).map(ToString::to_string).collect();
+        Tally { kind, about, names, need: counter.quorum, slots: island.voters.len().max(counter.quorum) }
+    }
+
+    fn among(kind: &'static str, by: &[ServerId], config: &ConfigView) -> Tally {
+        let names = by.iter().filter(|id| config.voters.contains(id)).map(ToString::to_string).collect();
+        Tally { kind, about: String::new(), names, need: config.quorum, slots: config.voters.len() }
+    }
+}
+
+impl Canvas<'_> {
+    pub(super) fn quorum(&mut self, island: &Island<'_>, row: Area) -> Group {
+        let tallies = match island.leader {
+            Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
+            Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
+            Some(leader) => self.last_decision(leader, island).into_iter().collect(),
+            None => votes(island, &self.rule).or_else(|| raft_votes(island)).into_iter().collect(),
+        };
+
+        let mut group = Group::new("quorum", "quorum");
+        let width = row.width() / tallies.len() as f64;
+        for (index, tally) in tallies.iter().enumerate() {
+            let area = Area::new(row.left + width * index as f64, row.top, width, row.height());
+            group.add(self.tally(index, tally, area));
+        }
+        group
+    }
+
+    /// The meter with its words. A narrow island has room for only one of them.
+    fn tally(&mut self, index: usize, tally: &Tally, area: Area) -> Group {
+        let (size, about) = (self.small_type(), text::fit(&tally.about, 1.0, 8.0));
+        let [long, short] = ["", ".short"].map(|form| {
+            let values: [(&str, &dyn std::fmt::Display); 3] =
+                [("have", &tally.names.len()), ("need", &tally.need), ("about", &about)];
+            self.scene.texts.fill(&format!("quorum.{}{form}", tally.kind), &values)
+        });
+        let needs = self.scene.texts.fill("quorum.needs", &[("need", &tally.need)]);
+        let meter = parts::meter_width(tally.slots, size) + size * 0.5;
+        let choices = [
+            (meter, &long, self.size),
+            (meter, &long, size),
+            (meter, &short, size),
+            (meter, if tally.names.len() < tally.need { &needs } else { &short }, size),
+            (0.0, &long, size),
+            (0.0, &short, size),
+        ];
+        let whole = |(meter, words, size): &(f64, &String, f64)| meter + text::width(words, *size);
+        let mut truthful = choices.iter().filter(|(meter, ..)| *meter == 0.0 || self.rule.0.is_none());
+        let Some(choice) = truthful.find(|choice| whole(choice) <= area.width()) else {
+            return Group::new(index, "");
+        };
+
+        let (meter, words, words_size) = *choice;
+        let start = point(area.left + (area.width() - whole(choice)).min(size), area.middle().y);
+        let mut group = Group::new(index, "").at(start).label(long.clone());
+        if meter > 0.0 {
+            group.add(parts::meter("meter", &tally.names, tally.need, tally.slots, size));
+        }
+        let class =
+            if matches!(tally.kind, "committed" | "elected" | "established") { "good-text" } else { "bold-text" };
+        group.text(class, point(meter, 0.0), words_size, Anchor::Start, words);
+        self.taken.area(Area::new(start.x, start.y - size * 0.7, whole(choice), size * 1.4));
+        group
+    }
+
+    /// Of the oldest open write. During a reconfiguration the old and the new voters are counted separately.
+    fn acknowledgements(&self, leader: &ServerView, island: &Island<'_>) -> Vec<Tally> {
+        let write = leader.outstanding.iter().find(|(zxid, _)| self.write(leader, *zxid).is_some());
+        let Some((zxid, by)) = write.or(leader.outstanding.first()) else { return Vec::new() };
+        if let Some(MembersView { committed, proposed: Some(proposed) }) = &leader.details.members {
+            return vec![Tally::among("old-voters", by, committed), Tally::among("new-voters", by, proposed)];
+        }
+
+        let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.label));
+        let (kind, about) = match self.epoch_word() {
+            None if by.len() >= leader.quorum => ("enough-replies", leader.id.to_string()),
+            None => ("replies", leader.id.to_string()),
+            Some(_) if self.rule.is_met(by, leader.quorum) || zxid.epoch() < leader.epoch => ("held-back", about),
+            Some(_) => ("acks", about),
+        };
+        let tally = Tally::new(kind, about, by, leader, island);
+        let needs_all = View::Participants.suits(self.scene.world.spec().protocol);
+        vec![Tally { slots: if needs_all { tally.need } else { tally.slots }, ..tally }]
+    }
+
+    fn write(&self, leader: &ServerView, zxid: Zxid) -> Option<String> {
+        find(leader, zxid).filter(|cell| !is_session(&cell.label)).map(|cell| self.transaction(&cell.label))
+    }
+
+    /// The last write that this leader has committed, or else its election. After a fault that would look like an
+    /// answer from servers that can't answer, so it is only shown while all who made the quorum are there.
+    fn last_decision(&self, leader: &ServerView, island: &Island<'_>) -> Option<Tally> {
+        let mut events = self.scene.events.iter().rev().take(LOOK_BACK).map(|entry| &*entry.what);
+        let (kind, about, by) = events.find_map(|event| match event {
+            TraceEvent::Note { server, what } if *server == leader.id => match what {
+                ProtocolEvent::Elected { voters, .. } => Some(("elected", leader.id.to_string(), voters.clone())),
+                ProtocolEvent::Committed { zxid } if is_established(leader) && zxid.epoch() == leader.epoch => {
+                    Some(("committed", self.write(leader, *zxid)?, self.acknowledged_by(leader.id, *zxid)))
+                }
+                _ => None,
+            },
+            TraceEvent::ProtocolStep { server, what } if *server == leader.id && self.epoch_word().is_some() => {
+                match what.kind {
+                    StepKind::Established if what.raft().is_none() => {
+                        Some(("established", leader.id.to_string(), what.by.clone()))
+                    }
+                    StepKind::Established => Some(("elected", leader.id.to_string(), what.by.clone())),
+                    StepKind::IsChosen => Some(("committed", what.value.clone(), what.by.clone())),
+                    _ => None,
+                }
+            }
+            _ => None,
+        })?;
+
+        let is_there = |id: &ServerId| {
+            island.voters.contains(id)
+                && island.servers.iter().any(|server| server.id == *id && server.state != DisplayState::Down)
+        };
+        (!by.is_empty() && by.iter().all(is_there)).then(|| Tally::new(kind, about, &by, leader, island))
+    }
+
+    fn acknowledged_by(&self, leader: ServerId, wanted: Zxid) -> Vec<ServerId> {
+        let mut servers = Vec::new();
+        for entry in self.scene.events.iter().rev().take(LOOK_BACK) {
+            let TraceEvent::Note { server, what } = &*entry.what else { continue };
+            match what {
+                _ if *server != leader => {}
+                ProtocolEvent::Proposed { zxid } if *zxid == wanted => return servers,
+                ProtocolEvent::Acked { zxid, by, .. } if *zxid == wanted && !servers.contains(by) => {
+                    servers.insert(servers.partition_point(|other| other < by), *by);
+                }
+                _ => {}
+            }
+        }
+        // Without the proposal, some acknowledgements may be missing too.
+        Vec::new()
+    }
+}
+
+/// The votes for the best candidate, as they have arrived at that candidate if it takes part.
+fn votes(island: &Island<'_>, rule: &QuorumRule) -> Option<Tally> {
+    let looking =
+        island.servers.iter().filter(|server| server.state == DisplayState::Looking && !server.ballots.is_empty());
+    let voting =
+        looking.filter_map(|server| Some((*server, server.vote.filter(|vote| vote.leader != ServerId::NONE)?)));
+    let (counter, vote) = voting.max_by_key(|(server, vote)| (server.round, *vote, server.id == vote.leader))?;
+
+    let by: Vec<ServerId> =
+        counter.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();
+    let kind = if rule.is_met(&by, counter.quorum) { "enough-votes" } else { "votes" };
+    Some(Tally::new(kind, vote.leader.to_string(), &by, counter, island))
+}
+
+/// A candidate of Raft reports only how many votes it has.
+fn raft_votes(island: &Island<'_>) -> Option<Tally> {
+    let candidates =
+        island.servers.iter().filter(|server| server.state == DisplayState::Looking).filter_map(|server| {
+            let (_, share) = server.protocol.as_ref()?.facts.iter().find(|(fact, _)| *fact == Fact::Votes)?;
+            Some((*server, share.split('/').next()?.parse::<usize>().ok()?))
+        });
+    let (candidate, votes) = candidates.max_by_key(|(server, votes)| (server.epoch, *votes))?;
+    Some(Tally {
+        names: vec![String::new(); votes],
+        ..Tally::new("votes", candidate.id.to_string(), &[], candidate, island)
+    })
+}

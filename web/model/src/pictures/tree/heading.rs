@@ -1,0 +1,96 @@
+//! The heading of a panel: whose tree it is, and what the picture leaves out.
+
+use super::activity::Tie;
+use super::panel::{Drawn, Panel};
+use super::replicas::Replica;
+use super::znode::Detail;
+use super::{Facts, LINE, Line};
+use crate::drawing::{Anchor, Group, point, text};
+use crate::geometry::Area;
+use crate::pictures::epoch::epoch_class;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::tree::NodeKind;
+
+/// The title, and as many notes as have room after it. The area has one row or more.
+pub(super) fn draw(facts: &Facts<'_>, replica: &Replica<'_>, notes: Vec<Line>, area: Area) -> Group {
+    let (texts, size, server) = (facts.scene.texts, facts.size, replica.server);
+    let key = if area.width() > size * 30.0 { "znodes.title" } else { "znodes.title.short" };
+    let title = Line::new("bold-text", texts.fill(key, &[("id", &server.id)]));
+
+    let mut heading = Group::new("heading", "tree-heading").class(epoch_class(server.epoch));
+    let mut at = point(area.left, area.top + size * LINE / 2.0);
+    for line in [title].into_iter().chain(notes) {
+        if at.x + text::width(&line.text, size) > area.right && at.y + size * LINE * 1.4 <= area.bottom {
+            at = point(area.left, at.y + size * LINE);
+        }
+        let words = line.fit(size, area.right - at.x);
+        if !words.ends_with('…') {
+            heading.text(line.class, at, size, Anchor::Start, &words);
+            at.x += text::width(&words, size) + size * 0.8;
+        }
+    }
+    heading
+}
+
+/// The notes of the only large panel, the most important first.
+pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, drawn: &Drawn) -> Vec<Line> {
+    let (scene, texts, replica) = (&facts.scene, facts.scene.texts, &panel.replica);
+    let part = |key, shown: usize, all: usize| Line::new("", texts.fill(key, &[("n", &shown), ("all", &all)]));
+    let znodes = || {
+        drawn.layout.placed.iter().map(|placed| &panel.selection.znodes[placed.index]).filter(|znode| znode.exists())
+    };
+    let mut notes = Vec::new();
+    if let Some(down) = facts.named_servers().iter().find(|id| Replica::of(scene, **id).is_none()) {
+        notes.push(Line::new("alarm-text", texts.fill("znodes.instead", &[("id", down)])));
+    }
+    if !replica.is_whole && replica.branches.is_none() {
+        notes.push(Line::new("tree-news-text", texts.t("znodes.partial")));
+    }
+
+    let is_summary = drawn.layout.placed.iter().any(|placed| placed.hidden > 0 || placed.prefix.starts_with('…'));
+    let search = replica.branches.and_then(|branches| branches.excerpt.found.as_ref());
+    if let Some(search) = search.filter(|search| !search.is_complete) {
+        notes.push(part("znodes.searched", search.searched, replica.znode_count(scene)));
+    }
+    match panel.selection.found {
+        Some(0) if !replica.is_whole && search.is_none_or(|search| !search.is_complete) => {
+            notes.push(Line::new("alarm-text", texts.t("znodes.found.none-known")));
+        }
+        Some(0) => notes.push(Line::new("alarm-text", texts.t("znodes.found.none"))),
+        Some(found) => notes.push(part("znodes.found", znodes().filter(|znode| znode.is_found).count(), found)),
+        None if is_summary || !replica.is_whole => {
+            notes.push(part("znodes.shown", znodes().count(), replica.znode_count(scene)))
+        }
+        None => {}
+    }
+    if drawn.clients < panel.members.len() {
+        notes.push(part("znodes.shown.clients", drawn.clients, panel.members.len()));
+    }
+
+    notes.extend((replica.server.id != facts.newest.server.id).then(|| replica.status(scene, &facts.newest)));
+    notes.extend(notifications(facts));
+    for shape in znodes().filter(|_| drawn.layout.detail != Detail::Full).filter_map(|znode| shape_text(znode.kind)) {
+        let note = Line::new("soft-text", texts.t(shape));
+        notes.extend((!notes.contains(&note)).then_some(note));
+    }
+    notes
+}
+
+/// The number of notifications in this run, while several are drawn.
+fn notifications(facts: &Facts<'_>) -> Option<Line> {
+    let ties = facts.activities.iter().flat_map(|activity| &activity.ties);
+    ties.filter(|(_, tie)| matches!(tie, Tie::Notified(..))).nth(1)?;
+
+    let count = facts.scene.events.iter().filter(|entry| matches!(*entry.what, TraceEvent::WatchFired { .. })).count();
+    Some(Line::new("tree-news-text", facts.scene.texts.fill("znodes.notifications", &[("n", &count)])))
+}
+
+/// Explains a shape if the znodes have no room for the names of their kinds.
+fn shape_text(kind: NodeKind) -> Option<&'static str> {
+    match kind {
+        NodeKind::Persistent => None,
+        NodeKind::Ephemeral(_) => Some("znodes.shape.ephemeral"),
+        NodeKind::Container => Some("znodes.shape.container"),
+        NodeKind::Ttl(_) => Some("znodes.shape.ttl"),
+    }
+}

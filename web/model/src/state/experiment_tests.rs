@@ -1,0 +1,161 @@
+//! Deployments and timed faults in runs, links and files.
+
+use crate::action::{Action, TimeAction};
+use crate::lessons::scenario_file;
+use crate::sharing::{experiment, export};
+use crate::state::State;
+use crate::texts::{Lang, Texts, failures};
+use zebu_core::explore::Experiment;
+use zebu_core::id::ServerId;
+use zebu_core::sim::deployment::{Location, Preset};
+use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFault};
+
+const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000&v=4";
+const SITE: &str = "北京 & <b>";
+
+fn open(hash: &str) -> State {
+    let mut state = State::new(Lang::En);
+    act(&mut state, Action::Route(hash.into()));
+    state
+}
+
+fn act(state: &mut State, action: Action) {
+    state.reduce(action);
+    state.arrive();
+}
+
+fn skip(state: &mut State, seconds: u32) {
+    act(state, Action::Time(TimeAction::Skip(seconds)));
+}
+
+fn pause(server: i64, after_ms: u32, for_ms: u32) -> Action {
+    let what = Failure::Pause(Location::Server(ServerId(server)));
+    Action::Fault(FaultCommand::Inject(TimedFault { what, after_ms, for_ms: Some(for_ms) }))
+}
+
+/// No preset, ids that are no positions, and a setting beyond the limits of free mode.
+fn own_experiment() -> Experiment {
+    let mut deployment = Preset::OneSite.deployment();
+    (deployment.sites[0].name, deployment.timeouts.init_limit) = (SITE.into(), 30_000);
+    for (server, id) in deployment.servers.iter_mut().zip([0, 11, 22]) {
+        (server.id, server.site) = (ServerId(id), SITE.into());
+    }
+    Experiment { deployment, seed: 7, faults: Vec::new() }
+}
+
+#[test]
+fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
+    let mut state = open(OUTAGE);
+    assert_eq!((state.view.at.millis(), &state.notice), (2000, &None));
+    assert!(state.address().starts_with(OUTAGE));
+    assert_eq!(state.words().text, "In 1.0 s: Site A is cut off.");
+
+    let experiment = experiment::parse(OUTAGE).unwrap();
+    let mut world = experiment.world().unwrap();
+    world.run_until(experiment.end());
+    act(&mut state, Action::Seek(u64::MAX));
+    let shown = state.timeline.world().simulation().unwrap();
+    assert_eq!(shown.measurements().unwrap().samples(), world.measurements().unwrap().samples());
+
+    let history = state.timeline.history();
+    let sizes = (history.entries().len(), history.highlights().count(), state.run_bytes());
+    assert!(sizes.0 < 300 && sizes.1 < 30 && sizes.2 < 30_000_000, "{sizes:?}");
+
+    act(&mut state, Action::Reset);
+    let mut captions = Vec::new();
+    for _ in 0..400 {
+        state.reduce(Action::Frame(0.1, 600));
+        captions.push(state.words());
+    }
+    assert!(state.timeline.world().now().millis() > 33_000, "40 s of playback show the whole outage");
+    assert!(
+        captions.iter().any(|caption| caption.text.starts_with("No writes") && caption.why == "Site A is cut off.")
+    );
+}
+
+#[test]
+fn links_saved_runs_and_recordings_keep_deployments_and_faults() {
+    for (hash, server) in [(experiment::link(&own_experiment()), 11), ("#/?servers=3".into(), 2)] {
+        let mut state = open(&hash);
+        for action in [Action::Record, pause(server, 0, 500), pause(server, 1500, 9000)] {
+            act(&mut state, action);
+        }
+        skip(&mut state, 2);
+        assert!(state.view.servers[1].paused);
+
+        act(&mut state, Action::StepBack);
+        act(&mut state, Action::Fault(FaultCommand::EndFault(0)));
+        skip(&mut state, 1);
+        assert!(!state.view.servers[1].paused && state.timeline.branches().len() == 2);
+
+        act(&mut state, Action::Record);
+        let saved = TimeAction::Import(export::json(&state.run(), &state.records()));
+        for action in
+            [Action::Route(state.address()), Action::Time(saved), Action::OpenFile(state.file.take().unwrap().1)]
+        {
+            let mut other = State::new(Lang::Zh);
+            act(&mut other, action);
+            act(&mut other, Action::RunToEnd);
+            assert_eq!((other.digest, &other.notice), (state.digest, &None), "{hash}");
+            assert_eq!(open(&other.address()).digest, state.digest, "{hash}");
+        }
+
+        act(&mut state, Action::Time(TimeAction::Undo));
+        assert_eq!((state.timed_faults().len(), state.timeline.diverged()), (1, None));
+    }
+}
+
+#[test]
+fn every_failure_has_an_address_and_words() {
+    let faults = "crash=server:0&power-off=site-number:1&pause=server:11,for:8000&cut-off=server:0&\
+        cut-incoming=server:0&slow-disk=server:22,3900&slow-network=server:0,5&reset-link=server:0,server:11&\
+        cut-link=server:0,server:11&slow-link=server:0,server:11,200&flapping-link=server:0,server:11,10,20&\
+        pause-client=1&reconnect=300,after:5";
+    let all = experiment::parse(&format!("{}&{faults}", experiment::link(&own_experiment()))).unwrap();
+    assert_eq!(experiment::parse(&experiment::link(&all)).as_ref(), Ok(&all));
+
+    let texts = Texts::load(Lang::En);
+    let words: Vec<String> = all.faults.iter().map(|fault| failures::describe(&texts, &fault.what)).collect();
+    assert_eq!(words[1], format!("Site {SITE} loses power"));
+    assert_eq!(words[5], "Disk syncs of server 22 take 3.9 s longer");
+    assert!(words.iter().all(|text| text.contains(' ') && !text.contains('{')), "{words:?}");
+}
+
+#[test]
+fn a_wrong_address_names_its_mistake() {
+    for (end, named) in [
+        ("ten-sites", "ten-sites"),
+        ("e30", "can't run"),
+        ("one-site?crash=site:B", "no site B"),
+        ("one-site?slow-disk=server:1", "slow-disk=server:1"),
+        ("one-site?pause=server:1,for:0", "from 1 to"),
+        ("one-site?step=never", "never"),
+    ] {
+        let state = open(&format!("#/run/{end}"));
+        let told = state.notice.as_ref().unwrap().text(&state.texts);
+        assert!(told.contains(named), "{told}");
+    }
+}
+
+#[test]
+fn a_wrong_file_names_its_mistake() {
+    let file = r#"{"name": "a", "title": "A",
+        "deployment": "one-site",
+        "steps": [{"do": {"inject": {"what": {"crash": {"site": "A"}}, "for_ms": 5}}}]}"#;
+    let texts = Texts::load(Lang::En);
+
+    for (right, wrong, named) in [
+        ("one-site", "one-sit", "Did you mean “one-site”?"),
+        ("deployment", "deploymnt", "Did you mean “deployment”?"),
+        ("inject", "injekt", "Did you mean “inject”?"),
+        ("for_ms", "for_s", "Line 3, step 1, do.inject.for_s"),
+        ("\"one-site\"", "{}", "Line 2, deployment"),
+        ("\"name\"", "\"world\": {\"tick_ms\": 50}, \"name\"", "world.tick_ms: With a deployment"),
+    ] {
+        let told = match scenario_file::open(&file.replace(right, wrong)) {
+            Ok((_, file)) => scenario_file::warnings(&file, &texts).unwrap(),
+            Err(error) => error.describe(&texts),
+        };
+        assert!(told.contains(named), "{told}");
+    }
+}

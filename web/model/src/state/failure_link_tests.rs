@@ -1,0 +1,99 @@
+//! The links of `zebu sim` and `zebu scenario` open one step before the failure.
+
+use crate::action::{Action, TimeAction};
+use crate::history::driver::Outcome;
+use crate::history::run_until::FARTHEST;
+use crate::state::State;
+use crate::texts::Lang;
+use serde_json::{Value, json};
+use zebu_core::config::BrokenRule;
+use zebu_core::scenario::failed_run::{FailedRun, LAST_MOMENT, fragment};
+use zebu_core::sim::command::Command;
+use zebu_core::sim::fault::{FailureMode, FailureModes};
+use zebu_core::sim::sweep::{Sweep, SweepOptions};
+
+fn open(action: Action) -> State {
+    let mut state = State::new(Lang::En);
+    state.reduce(action);
+    while state.goal().is_some() {
+        state.reduce(Action::Frame(0.016, 60));
+    }
+    assert_eq!(state.notice.as_ref().map(|notice| notice.text(&state.texts)), None);
+    assert!(!state.player().is_playing());
+    assert_eq!(violations(&state), []);
+    state
+}
+
+fn link(run: &Value) -> Action {
+    Action::Route(fragment(&run.to_string()))
+}
+
+fn violations(state: &State) -> Vec<(&str, &str)> {
+    state.view.checks.iter().filter_map(|check| Some((check.name.as_str(), check.broken.as_deref()?))).collect()
+}
+
+#[test]
+fn a_planted_bug_opens_one_step_before_its_violation_in_every_mode() {
+    let plain = SweepOptions { broken: Some(BrokenRule::CommitWithoutQuorum), ..SweepOptions::default() };
+    let modes = [
+        plain,
+        SweepOptions { model: true, ..plain },
+        SweepOptions { local_sessions: true, servers: Some(7), ..plain },
+        SweepOptions { reconfig: true, broken: Some(BrokenRule::OldQuorumOnly), ..plain },
+    ];
+    let sweeps = modes.map(|options| (Sweep { options, failures: FailureModes::NONE }, 7));
+    let failing = Sweep { options: plain, failures: FailureMode::ALL.iter().copied().collect() };
+    let operated = Sweep { options: plain, failures: FailureModes::OPERATOR };
+    for (sweep, from) in sweeps.into_iter().chain([(operated, 1)]).chain((1..=8).map(|from| (failing, from))) {
+        let (seed, (rule, why)) = (from..99).find_map(|seed| Some((seed, sweep.run(seed).violation?))).unwrap();
+        let mut state = open(link(&json!(FailedRun::of_seed(&sweep, seed, &mut 0).unwrap())));
+        let shared = open(Action::Route(format!("#/r/{}", state.run().to_link())));
+        assert_eq!(shared.digest, state.digest);
+        state.reduce(Action::Step);
+        assert!(violations(&state).contains(&(rule.name(), &why)), "{sweep:?}, seed {seed}");
+        state.reduce(Action::StepBack);
+        assert_eq!((violations(&state), state.timeline().diverged()), (vec![], None));
+    }
+}
+
+#[test]
+fn a_finding_of_the_model_is_shown_unless_a_command_changes_the_run() {
+    let sweep = Sweep { options: SweepOptions { model: true, ..SweepOptions::default() }, ..Sweep::default() };
+    let mut run = json!(FailedRun::of_step(&sweep, 1, 300));
+    run["w"]["sweep"] = json!({ "model": true, "found_at": 300, "found_rule": "answers-are-right", "found_why": "x" });
+    let mut state = open(link(&run));
+    state.reduce(Action::Step);
+    assert_eq!(violations(&state), [("answers-are-right", "x")]);
+    for action in [Action::StepBack, Action::Command(Command::HealAll), Action::Step] {
+        state.reduce(action);
+    }
+    assert_eq!(violations(&state), []);
+}
+
+#[test]
+fn a_scenario_opens_one_step_before_it_fails_from_a_link_and_from_a_file() {
+    for broken in [None, Some("ack-before-sync")] {
+        let scenario = json!({
+            "name": "hope", "title": { "en": "t", "zh": "t" }, "world": { "servers": 3, "broken": broken },
+            "steps": [
+                { "do": { "press": { "connect": { "client": "A", "server": 1 } } } },
+                { "do": { "run": { "ms": 2000 } } },
+                { "do": { "expect": { "leader": { "epoch": 7 } } } },
+            ],
+        });
+        let run = json!(FailedRun::of_scenario(&serde_json::from_value(scenario).unwrap(), false).unwrap());
+        let file = json!({ "format": "zebu-run", "run": run }).to_string();
+        for action in [link(&run), Action::Time(TimeAction::Import(file))] {
+            let mut state = open(action);
+            assert_eq!(state.timeline().driver().outcome(), None);
+            state.reduce(Action::Step);
+            let has_failed = matches!(state.timeline().driver().outcome(), Some(Outcome::Failed { .. }));
+            assert_eq!((has_failed, violations(&state).is_empty()), (broken.is_none(), broken.is_none()));
+        }
+    }
+}
+
+#[test]
+fn links_go_as_far_as_the_lab_does() {
+    assert_eq!(LAST_MOMENT, FARTHEST);
+}

@@ -1,0 +1,202 @@
+//! A lesson's words hold only for the run that it planned. In any other run it is silent, and offers the way back.
+//!
+//! All of this is read from the timeline, so it also holds after a jump in time, on a branch, and in a link.
+
+use crate::history::driver::Outcome;
+use crate::state::State;
+
+impl State {
+    /// Whether the run has left the lesson's plan.
+    pub fn is_interrupted(&self) -> bool {
+        let Some(scenario) = &self.scenario else { return false };
+
+        // After the steps of a challenge, it is the user's turn.
+        let is_changed = scenario.challenge.is_none() && self.has_command_up_to_next_passage();
+        is_changed || self.timeline.driver().is_interrupted() || self.fails_in_another_world()
+    }
+
+    /// Whether the lesson's notes and questions are about what is on the screen.
+    pub(super) fn script_holds(&self) -> bool {
+        let has_moved_on = self.timeline.driver().is_past_end() || !self.timeline.commands().is_empty();
+        !has_moved_on && !self.has_failed() && !self.is_interrupted()
+    }
+
+    /// Goes to the start of the passage that was interrupted. What the user did stays on its own branch.
+    pub(super) fn back_to_lesson(&mut self) {
+        if !self.is_interrupted() {
+            return;
+        }
+        if let Some(lesson) = self.lesson().filter(|_| self.fails_in_another_world()) {
+            self.begin(lesson.scenario.world.clone(), Some(lesson));
+            return self.lead_in();
+        }
+
+        self.stop_run();
+        (self.menu, self.notice, self.lasso) = (None, None, false);
+        self.timeline.undo_from(0);
+        self.seek(self.timeline.moment());
+        if self.passage().is_some_and(|passage| passage.next.is_none() && passage.seen.is_none()) {
+            self.previous_scenario_step();
+        }
+    }
+
+    /// After a jump back, a command lies ahead. It will be repeated, and may change the answer to the question.
+    fn has_command_up_to_next_passage(&self) -> bool {
+        let timeline = &self.timeline;
+        let next_passage = timeline.scenario_steps().iter().find(|start| **start > timeline.moment());
+        let last = next_passage.map_or(timeline.frontier(), |start| start - 1);
+        timeline.first_command_at().is_some_and(|at| at <= last)
+    }
+
+    fn has_failed(&self) -> bool {
+        matches!(self.timeline.driver().outcome(), Some(Outcome::Failed { .. }))
+    }
+
+    /// An address can give a lesson another seed.
+    fn fails_in_another_world(&self) -> bool {
+        self.has_failed() && self.scenario.as_ref().is_some_and(|scenario| scenario.world.seed != self.spec.seed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::action::{Action, Highlight, TimeAction};
+    use crate::history::run_until::Goal;
+    use crate::lessons::scenarios;
+    use crate::state::lesson_text;
+    use crate::texts::Lang;
+    use zebu_core::id::ServerId;
+    use zebu_core::sim::command::Command;
+    use zebu_core::sim::trace::TraceEvent;
+    use zebu_core::sim::view::DisplayState;
+    use zebu_core::state_hash::StateHash;
+
+    const KILL: Action = Action::Command(Command::Kill { server: ServerId(4) });
+
+    fn act(state: &mut State, action: Action) {
+        state.reduce(action);
+        state.arrive();
+    }
+
+    fn assert_silent(state: &State) {
+        let page = lesson_text::scenario(state).unwrap();
+        assert!(page.interruption.is_some() && page.note.is_empty(), "{page:?}");
+        assert!(page.question.is_none() && page.answer.is_none() && page.textbook.is_none(), "{page:?}");
+        assert!(page.failure.is_none() && !page.is_finished, "{page:?}");
+        assert_eq!((state.next_note(), state.pause_to_read()), (None, None));
+        assert_eq!(state.view_options.highlight, Highlight::default());
+        assert!(state.scene().events.iter().all(|entry| !matches!(*entry.what, TraceEvent::Expected { .. })));
+    }
+
+    /// A kill, a cut and a write, each at a server that runs.
+    fn faults(state: &State, dice: usize) -> Vec<Action> {
+        let running: Vec<_> = state.view.servers.iter().filter(|server| server.state != DisplayState::Down).collect();
+        let Some(server) = running.get(dice % running.len().max(1)).map(|server| server.id) else { return Vec::new() };
+        let other = state.servers().into_iter().find(|id| *id != server);
+
+        let mut faults = vec![Action::Command(Command::Kill { server })];
+        faults.extend(other.map(|to| Action::Command(Command::Cut { from: server, to, both: true })));
+        faults.push(Action::Ask { client: state.free_client(), via: Some(server), line: "create /mine 1".into() });
+        faults
+    }
+
+    #[test]
+    fn every_lesson_is_silent_after_a_kill_a_cut_and_a_write_and_can_be_resumed() {
+        for lesson in scenarios::all() {
+            let name = &lesson.name;
+            let mut seed = StateHash::new();
+            seed.bytes(name.as_bytes());
+            let dice = seed.finish() as usize;
+
+            let mut state = State::at_start_of(name, [Lang::En, Lang::Zh][dice % 2]);
+            let start = state.timeline.moment();
+            act(&mut state, Action::RunToEnd);
+            let (end, planned) = (state.timeline.moment(), state.trace_digest().unwrap());
+
+            let mut moments = (start + seed.finish() % (end - start)..end).chain(start..end);
+            let moment = moments.find(|moment| {
+                state.seek(*moment);
+                !faults(&state, dice).is_empty()
+            });
+            for fault in faults(&state, dice) {
+                act(&mut state, Action::Time(TimeAction::Until(Goal::Moment(moment.unwrap()))));
+                act(&mut state, fault);
+                if state.timeline.commands().is_empty() {
+                    assert!(lesson.challenge.is_some(), "{name}: {:?}", state.notice);
+                    continue;
+                }
+                assert_silent(&state);
+                state.until(Goal::ScenarioStep);
+                state.stop_run();
+                assert_silent(&state);
+
+                act(&mut state, Action::BackToLesson);
+                assert!(state.passage().unwrap().next.is_some(), "{name}");
+            }
+
+            act(&mut state, Action::RunToEnd);
+            assert_eq!((state.trace_digest(), state.timeline.diverged()), (Some(planned), None), "{name}");
+        }
+    }
+
+    #[test]
+    fn links_and_branches_stay_interrupted_and_tell_who_really_leads() {
+        let mut sender = State::at_start_of("leader-crash", Lang::En);
+        let first_page = lesson_text::scenario(&sender).unwrap().note;
+        act(&mut sender, KILL);
+        act(&mut sender, Action::RunToEnd);
+
+        let mut state = State::new(Lang::En);
+        act(&mut state, Action::Route(format!("#/r/{}", sender.run().to_link())));
+        assert_silent(&state);
+        let told = lesson_text::scenario(&state).unwrap().interruption.unwrap();
+        assert_eq!(told, "Server 3 leads now. Stopped: servers 4 and 5.");
+
+        act(&mut state, Action::BackToLesson);
+        assert_eq!(lesson_text::scenario(&state).unwrap().note, first_page);
+        act(&mut state, Action::Time(TimeAction::Branch(1)));
+        assert_silent(&state);
+    }
+
+    #[test]
+    fn rewinding_brings_back_only_the_passages_before_the_command() {
+        let mut state = State::at_start_of("leader-crash", Lang::En);
+        let first = state.timeline.moment();
+        state.finish_passage();
+        let second = state.timeline.moment();
+        act(&mut state, Action::Step);
+        act(&mut state, KILL);
+
+        act(&mut state, Action::Seek(first));
+        assert!(state.passage().unwrap().next.is_some());
+        act(&mut state, Action::Seek(second));
+        assert_silent(&state);
+        act(&mut state, Action::PreviousScenarioStep);
+        assert_eq!((state.timeline.moment(), state.is_interrupted()), (second, false));
+    }
+
+    #[test]
+    fn only_a_run_that_reached_its_end_unchanged_is_finished() {
+        let mut state = State::at_start_of("leader-crash", Lang::En);
+        act(&mut state, Action::Command(Command::HealAll));
+        act(&mut state, Action::RunToEnd);
+        assert_eq!(state.timeline.driver().outcome(), Some(&Outcome::Interrupted));
+
+        for action in [Action::BackToLesson, Action::RunToEnd, KILL] {
+            act(&mut state, action);
+        }
+        assert_silent(&state);
+        assert!(state.trace_digest().is_some());
+        act(&mut state, Action::BackToLesson);
+        assert!(lesson_text::scenario(&state).unwrap().is_finished);
+    }
+
+    #[test]
+    fn moves_in_a_challenge_are_planned() {
+        let mut state = State::at_start_of("exercise-elect-server-1", Lang::En);
+        act(&mut state, Action::RunToEnd);
+        act(&mut state, KILL);
+        assert!(!state.is_interrupted() && state.passage().unwrap().note().is_none());
+    }
+}

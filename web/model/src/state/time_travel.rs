@@ -1,0 +1,598 @@
+//! Time travel: running to a goal, branches, bookmarks, and runs from links and files.
+
+use crate::action::{Dialog, TimeAction};
+use crate::history::driver::Driver;
+use crate::history::milestones::Milestone;
+use crate::history::playback::player::Player;
+use crate::history::run_until::{Goal, RunResult, RunUntil};
+use crate::history::timeline::Timeline;
+use crate::lessons::scenarios;
+use crate::route::{Route, SavedRun, Settings};
+use crate::settings::new_world;
+use crate::sharing::export;
+use crate::sharing::run_text::{Bookmark, Run, RunError};
+use crate::state::{PendingRun, Return, State, TimeState};
+use crate::texts::captions;
+use std::rc::Rc;
+use std::time::Duration;
+use zebu_core::scenario::{self, Extras, Scenario};
+use zebu_core::sim::WorldSpec;
+
+use zebu_core::sim::trace::TraceRecord;
+
+/// Moves that are made at once; longer runs continue frame by frame.
+const AT_ONCE: u64 = 600;
+
+/// Moves per frame of a run to a goal, for each move that playback may make.
+const PER_FRAME: u64 = 8;
+
+/// Events that the future strip shows.
+const FUTURE: usize = 8;
+
+impl State {
+    /// The goal of the current run to a goal, if there is one.
+    pub fn goal(&self) -> Option<&Goal> {
+        self.time.pending.as_ref().map(|u| &u.run_until.goal)
+    }
+
+    /// The milestones at which the last run stopped, while it is still there.
+    pub fn stopped_at(&self) -> &[Milestone] {
+        match &self.time.stopped {
+            Some((moment, milestones)) if *moment == self.timeline.moment() => milestones,
+            _ => &[],
+        }
+    }
+
+    pub(super) fn time(&mut self, action: TimeAction) {
+        match action {
+            TimeAction::Until(goal) => self.until(goal),
+            TimeAction::Skip(seconds) => self.skip(seconds),
+            TimeAction::Stop => self.stop_run(),
+            TimeAction::Branch(id) => {
+                self.pause();
+                let played = self.timeline.branches().iter().find(|l| l.id == id).map(|l| l.end);
+                if self.timeline.switch(id) {
+                    self.arrived();
+                    // A branch from a link has not been played here yet.
+                    if let Some(end) = played.filter(|end| *end > self.timeline.frontier()) {
+                        self.until(Goal::Moment(end));
+                    }
+                }
+            }
+            TimeAction::Undo => {
+                self.pause();
+                if self.timeline.undo().is_some() {
+                    self.arrived();
+                    self.notify("tt.undone", Vec::new());
+                } else {
+                    self.notify("tt.undo.nothing", Vec::new());
+                }
+            }
+            TimeAction::Mark => self.mark(),
+            TimeAction::Rename(index, name) => {
+                if let Some(mark) = self.time.bookmarks.get_mut(index) {
+                    mark.name = name.chars().take(80).collect();
+                }
+            }
+            TimeAction::Unmark(index) => {
+                if index < self.time.bookmarks.len() {
+                    self.time.bookmarks.remove(index);
+                }
+            }
+            TimeAction::GoMark(index) => {
+                let Some(mark) = self.time.bookmarks.get(index) else { return };
+                self.go_to(mark.line, mark.moment);
+            }
+            TimeAction::Go(line, moment) => {
+                self.dialog = None;
+                self.go_to(line, moment);
+            }
+            TimeAction::Compare(line) => {
+                self.pause();
+                self.time.comparison = self.timeline.compare(line).map(Rc::new);
+                self.dialog = self.time.comparison.as_ref().map(|_| Dialog::Branches);
+            }
+            TimeAction::Hover(place) => self.hover(place),
+            TimeAction::Import(text) => match export::from_json(&text) {
+                Ok(run) => {
+                    self.dialog = None;
+                    self.open_run(run);
+                }
+                Err(error) => self.refuse_run(error),
+            },
+            TimeAction::NoZxid(what) => {
+                let what = what.chars().take(24).collect();
+                self.notify("tt.until.badzxid", vec![("what", what)]);
+            }
+            TimeAction::PictureFailed(what) => self.notify("sh.picture.failed", vec![("what", what)]),
+        }
+    }
+
+    /// Only events move the clock, so it goes at least to the next one.
+    fn skip(&mut self, seconds: u32) {
+        let wanted = self.view.at + Duration::from_secs(seconds.into());
+        self.until(Goal::Passed(self.timeline.world().next_event_time().map_or(wanted, |next| next.max(wanted))));
+    }
+
+    fn go_to(&mut self, line: u32, moment: u64) {
+        self.pause();
+        if line != self.timeline.branch() && !self.timeline.switch(line) {
+            return;
+        }
+        if moment > self.timeline.frontier() {
+            self.until(Goal::Moment(moment));
+        } else {
+            self.seek(moment);
+        }
+    }
+
+    /// Starts to run to a goal; if it is near, it is reached at once.
+    pub(super) fn until(&mut self, goal: Goal) {
+        self.start(PendingRun { run_until: RunUntil::new(goal, &self.timeline), digest: None, returns_to: None });
+    }
+
+    pub(super) fn start(&mut self, pending: PendingRun) {
+        self.pause();
+        self.time.pending = Some(pending);
+        self.travel(AT_ONCE);
+    }
+
+    /// Continues the run to a goal, if there is one. `limit` is the number of moves that playback may make in a frame.
+    pub(super) fn continue_run(&mut self, limit: usize) -> bool {
+        if self.time.pending.is_none() {
+            return false;
+        }
+        self.travel(limit as u64 * PER_FRAME);
+        true
+    }
+
+    /// Completes the run to a goal without waiting for frames.
+    pub(super) fn arrive(&mut self) {
+        while self.goal().is_some() {
+            self.travel(AT_ONCE);
+        }
+    }
+
+    fn travel(&mut self, moves: u64) {
+        if self.stops_at_memory_limit() {
+            return;
+        }
+        let Some(mut pending) = self.time.pending.take() else { return };
+        match pending.run_until.advance(&mut self.timeline, moves) {
+            RunResult::Unfinished => {
+                self.time.pending = Some(pending);
+                self.player.jumped(&self.timeline);
+                self.jumped = true;
+                self.stale = true;
+                return;
+            }
+            RunResult::Reached(milestones) => self.time.stopped = Some((self.timeline.moment(), milestones)),
+            RunResult::NotFound if pending.returns_to.is_some() => {
+                self.notify("timed.partly-computed", vec![("time", self.texts.duration(self.timeline.world().now().0))])
+            }
+            RunResult::NotFound => self.notify("tt.toofar", Vec::new()),
+            RunResult::Idle => self.notify("tt.rests", Vec::new()),
+        }
+        match pending.returns_to {
+            Some(Return::Moment(moment)) if moment > self.timeline.frontier() => {
+                return self.until(Goal::Moment(moment));
+            }
+            Some(Return::Moment(moment)) => self.timeline.seek(moment),
+            Some(Return::Instant(at)) => self.timeline.seek(self.timeline.history().moment_at(at)),
+            None => {}
+        }
+        self.arrived();
+        if let Some(digest) = pending.digest
+            && digest != self.timeline.world().view().digest()
+        {
+            self.notify("sh.differs", Vec::new());
+        }
+    }
+
+    /// Stops the run to a goal, and playback.
+    pub(super) fn stop_run(&mut self) {
+        self.time.pending = None;
+        self.player.set_playing(false);
+        self.arrived();
+    }
+
+    fn arrived(&mut self) {
+        self.player.jumped(&self.timeline);
+        self.jumped = true;
+        self.refresh();
+    }
+
+    fn mark(&mut self) {
+        if self.time.bookmarks.len() >= 50 {
+            self.notify("tt.marks.full", Vec::new());
+            return;
+        }
+        let (moment, line) = (self.timeline.moment(), self.timeline.branch());
+        let need = self.view.servers.first().map_or(1, |s| s.quorum);
+        let entry = self.timeline.history().caption_at(moment);
+        let words = entry.and_then(|e| captions::caption(&self.texts, &e.what, need)).map(|c| c.text);
+        let name = words.unwrap_or_else(|| self.texts.t("tt.mark.start"));
+        let name = name.chars().take(60).collect();
+        self.time.bookmarks.push(Bookmark { name, line, moment });
+        self.notify("tt.marked", vec![("n", moment.to_string())]);
+    }
+
+    fn hover(&mut self, place: Option<f32>) {
+        let moment = place.map(|share| {
+            let history = self.timeline.history();
+            history.event_at(share.clamp(0.0, 1.0) * history.length())
+        });
+        if moment == self.time.preview.as_ref().map(|(m, _)| *m) {
+            return;
+        }
+        self.time.preview = moment.and_then(|moment| {
+            let driver = self.timeline.peek(moment)?;
+            let mut view = driver.world().view();
+            view.servers.retain(|server| !crate::live::knowledge::is_unknown(driver.mirror(), server.id));
+            Some((moment, Rc::new(view)))
+        });
+    }
+
+    /// Updates the faults and the next events.
+    pub(super) fn refresh_time(&mut self) {
+        let world = self.timeline.world();
+        let active_faults = world.active_faults();
+        if *self.time.active_faults != active_faults {
+            self.time.active_faults = Rc::new(active_faults);
+        }
+        let upcoming = if self.player.is_playing() { Vec::new() } else { world.upcoming(FUTURE) };
+        if *self.time.upcoming != upcoming {
+            self.time.upcoming = Rc::new(upcoming);
+        }
+    }
+
+    /// Everything that makes this run, and where it stands.
+    pub fn run(&self) -> Run {
+        let (branches, current) = self.timeline.logs();
+        let numbers: Vec<u32> = self.timeline.branches().iter().map(|l| l.id).collect();
+        let index = |line: u32| numbers.iter().position(|n| *n == line).and_then(|i| u32::try_from(i).ok());
+        let marks = self.time.bookmarks.iter();
+        let bookmarks = marks.filter_map(|b| Some(Bookmark { line: index(b.line)?, ..b.clone() })).collect();
+        let edition = self.extras.edition;
+        let built_in = |name| scenarios::lesson_in(name, edition);
+        let file = self.lesson();
+        let is_built_in = file.as_ref().is_some_and(|own| built_in(&own.scenario.name).as_ref() == Some(own));
+        Run {
+            scenario: self.scenario.as_ref().map(|l| l.name.clone()),
+            file: file.filter(|_| !is_built_in),
+            spec: self.spec.clone(),
+            extras: if self.scenario.is_some() { Extras::default().in_edition(edition) } else { self.extras.clone() },
+            branches,
+            current,
+            moment: self.timeline.moment(),
+            digest: Some(self.timeline.world().view().digest()),
+            bookmarks,
+            places: self.view_options.places(),
+        }
+    }
+
+    /// All records of this branch up to now.
+    pub fn records(&self) -> Vec<TraceRecord> {
+        let mut driver = self.driver();
+        let mut commands = self.timeline.commands().iter().peekable();
+        let mut now = 0;
+        loop {
+            while let Some((_, command)) = commands.next_if(|(at, _)| *at == now) {
+                if !driver.repeat(command) {
+                    return driver.trace();
+                }
+            }
+            if now >= self.timeline.moment() || driver.advance().is_none() {
+                return driver.trace();
+            }
+            now += 1;
+        }
+    }
+
+    pub(super) fn driver(&self) -> Driver {
+        let Some(scenario) = &self.scenario else { return Driver::free_with(self.spec.clone(), &self.extras) };
+        let scenario = Scenario { world: self.spec.clone(), ..scenario.clone() };
+        Driver::playing(scenario::Player::with_extras(scenario, self.extras.clone())).judged_by(self.new_referee())
+    }
+
+    /// Opens the run of an address.
+    pub(super) fn open_link(&mut self, saved: &SavedRun<'_>) {
+        match Run::from_link(saved.link) {
+            Ok(run) => match saved.step {
+                // The digest belongs to the saved moment.
+                Some(step) => self.open_run(Run { moment: step, digest: None, ..run }),
+                None => self.open_run(run),
+            },
+            Err(RunError::Version { theirs, scenario, seed }) => {
+                let scenario = scenario.or(saved.scenario.map(Into::into));
+                self.refuse_run(RunError::Version { theirs, scenario, seed });
+            }
+            Err(error) => {
+                let scenario = saved.scenario.filter(|name| scenarios::find(name).is_some()).map(Into::into);
+                self.go(Route { scenario, settings: Settings { paused: true, ..Settings::default() } });
+                self.refuse_run(error);
+            }
+        }
+    }
+
+    fn open_run(&mut self, run: Run) {
+        let scenario = match &run.scenario {
+            Some(_) if run.file.is_some() => run.file,
+            Some(name) => match scenarios::lesson_in(name, run.extras.edition) {
+                Some(scenario) => Some(scenario),
+                None => {
+                    self.begin(WorldSpec { ..run.spec }, None);
+                    self.notify("err.scenario", vec![("name", name.clone())]);
+                    return;
+                }
+            },
+            None => None,
+        };
+        let scenario = scenario.map(|lesson| lesson.in_edition(run.extras.edition));
+        self.begin_with(run.spec, run.extras, scenario);
+        self.view_options.take_places(&run.places);
+        self.pause();
+        self.timeline = Timeline::with_branches(self.driver(), run.branches, run.current);
+        self.attempt.received_until = self.timeline.end();
+        let speed = self.player.speed();
+        self.player = Player::new(false);
+        self.player.set_speed(speed);
+        let page = |b: Bookmark| Bookmark { line: b.line.saturating_add(1), ..b };
+        self.time.bookmarks = run.bookmarks.into_iter().map(page).collect();
+
+        let returns_to = self.deployment().map(|_| Return::Moment(run.moment));
+        let end = if returns_to.is_some() { self.timeline.end() } else { run.moment };
+        let run_until = RunUntil::new(Goal::Moment(end), &self.timeline);
+        self.start(PendingRun { run_until, digest: run.digest, returns_to });
+    }
+
+    /// Reports an error in a link or file. For a run of another version, it opens the closest match.
+    fn refuse_run(&mut self, error: RunError) {
+        match error {
+            RunError::Version { theirs, scenario, seed } => {
+                let scenario = scenario.and_then(|name| scenarios::lesson(&name));
+                let seed = seed.unwrap_or(new_world().seed);
+                let spec = scenario.as_ref().map_or_else(new_world, |lesson| lesson.scenario.world.clone());
+                self.begin(WorldSpec { seed, ..spec }, scenario);
+                self.pause();
+                self.notify("sh.version", vec![("theirs", theirs)]);
+            }
+            RunError::Show(error) => self.notify(error.key, error.values),
+            RunError::TooMuch(what) => self.notify(what.key(), Vec::new()),
+            RunError::Broken(what) => self.notify("sh.broken", vec![("what", what)]),
+        }
+    }
+
+    /// Resets time travel for a new run.
+    pub(super) fn forget_time(&mut self) {
+        self.time = TimeState::default();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::action::Action;
+    use crate::action::view_options::{Geometry, ViewAction};
+    use crate::texts::Lang;
+    use zebu_core::id::{ServerId, Zxid};
+    use zebu_core::sim::command::Command;
+    use zebu_core::sim::view::DisplayState;
+
+    fn state() -> State {
+        let mut s = State::new(Lang::En);
+        s.reduce(Action::Pause);
+        s
+    }
+
+    fn finish(s: &mut State) {
+        for _ in 0..10_000 {
+            if s.goal().is_none() {
+                return;
+            }
+            s.reduce(Action::Frame(0.016, 60));
+        }
+        panic!("the journey does not end");
+    }
+
+    fn go(s: &mut State, goal: Goal) {
+        s.reduce(Action::Time(TimeAction::Until(goal)));
+        finish(s);
+    }
+
+    fn told(s: &State) -> String {
+        s.notice.as_ref().map(|n| n.text(&s.texts)).unwrap_or_default()
+    }
+
+    #[test]
+    fn a_link_opens_at_the_same_digest_with_its_branches_and_bookmarks() {
+        let mut s = state();
+        go(&mut s, Goal::Moves(900));
+        s.reduce(Action::Time(TimeAction::Mark));
+        s.reduce(Action::Command(Command::Kill { server: ServerId(5) }));
+        go(&mut s, Goal::Moves(300));
+        let old = s.digest.unwrap();
+        s.reduce(Action::Seek(700));
+        s.reduce(Action::Command(Command::Kill { server: ServerId(1) }));
+        go(&mut s, Goal::Moves(1500));
+        let (digest, moment) = (s.digest.unwrap(), s.timeline().moment());
+        let link = s.run().to_link();
+
+        let mut other = State::new(Lang::Zh);
+        other.reduce(Action::Route(format!("#/r/{link}")));
+        assert!(other.goal().is_some(), "a long way is cut into pieces");
+        finish(&mut other);
+        assert_eq!((other.digest.unwrap(), other.timeline().moment(), told(&other)), (digest, moment, String::new()));
+        assert_eq!(other.time.bookmarks, s.time.bookmarks);
+        other.reduce(Action::Time(TimeAction::Branch(1)));
+        finish(&mut other);
+        assert_eq!(other.digest.unwrap(), old);
+        assert_eq!(other.timeline().diverged(), None);
+        assert_eq!(other.records().len(), {
+            s.reduce(Action::Time(TimeAction::Branch(1)));
+            s.records().len()
+        });
+    }
+
+    /// A link that the first released lab made.
+    #[test]
+    fn a_link_of_an_earlier_version_opens_at_its_moment_without_a_warning() {
+        const RELEASED: &str = concat!(
+            "#/r/eyJiIjowLCJkIjoiY2UyMTVjNWJmODkyNzhkMyIsImwiOlt7ImMiOltbMTI3LHsiY29ubmVjdCI6eyJjbGllbnQiOjAsInNl",
+            "cnZlciI6MX19XSxbMTI3LHsiYXNrIjp7ImNsaWVudCI6MCwibGluZSI6ImNyZWF0ZSAvYSAxIiwidmlhIjpudWxsfX1dXSwiZSI6",
+            "MTQ0fV0sIm0iOjE0NCwidiI6MX0",
+        );
+        let mut s = State::new(Lang::En);
+        s.reduce(Action::Route(RELEASED.to_string()));
+        finish(&mut s);
+        assert_eq!((s.timeline().moment(), told(&s)), (144, String::new()));
+        let servers = s.timeline().world().view().servers;
+        let seen: Vec<_> = servers.iter().map(|s| (s.id.0, s.state, s.epoch.0, s.logged, s.committed)).collect();
+        let follows = |id| (id, DisplayState::Following, 1, Zxid::ZERO, Zxid::ZERO);
+        let leads = (5, DisplayState::Leading, 1, Zxid::ZERO, Zxid::ZERO);
+        assert_eq!(seen, [follows(1), follows(2), follows(3), follows(4), leads]);
+    }
+
+    #[test]
+    fn a_link_holds_the_layout_of_the_servers_and_rejects_invalid_ones() {
+        let mut s = state();
+        s.reduce(Action::View(ViewAction::Geometry(Geometry::Row)));
+        s.reduce(Action::View(ViewAction::Move(ServerId(4), (0.25, 0.75))));
+        let run = s.run();
+        let mut other = State::new(Lang::En);
+        other.reduce(Action::View(ViewAction::Move(ServerId(1), (0.5, 0.5))));
+        other.reduce(Action::Route(format!("#/r/{}", run.to_link())));
+        assert_eq!(
+            (other.view_options.geometry, &other.view_options.moved, told(&other)),
+            (Geometry::Row, &s.view_options.moved, String::new())
+        );
+        for (key, value) in [("p", "[[4,4000000000,1]]"), ("p", "[[77,1,1]]"), ("g", "\"spiral\"")] {
+            let mut json = run.to_json();
+            json[key] = serde_json::from_str(value).unwrap();
+            let mut s = State::new(Lang::En);
+            s.reduce(Action::Time(TimeAction::Import(format!("{{\"format\":\"zebu-run\",\"run\":{json}}}"))));
+            assert!(told(&s).contains(key) && s.view_options.moved.is_empty(), "{}", told(&s));
+        }
+    }
+
+    #[test]
+    fn another_branch_is_compared_and_gone_to() {
+        let mut s = state();
+        go(&mut s, Goal::Moves(300));
+        s.reduce(Action::Seek(200));
+        s.reduce(Action::Command(Command::Kill { server: ServerId(1) }));
+        go(&mut s, Goal::Moves(50));
+        s.reduce(Action::Time(TimeAction::Compare(1)));
+        assert_eq!((s.dialog, s.timeline().moment()), (Some(Dialog::Branches), 250), "nothing moves");
+        let there = s.time.comparison.as_ref().unwrap().sides[1].moment;
+        s.reduce(Action::Time(TimeAction::Go(1, there)));
+        assert_eq!((s.dialog, s.timeline().branch(), s.timeline().moment()), (None, 1, 201));
+        s.reduce(Action::Time(TimeAction::Compare(1)));
+        assert_eq!(s.dialog, None, "a line is not compared with itself");
+    }
+
+    #[test]
+    fn an_invalid_link_shows_a_notice_and_a_working_page() {
+        let good = state().run();
+        let wrong_digest = Run { digest: Some(5), ..good.clone() }.to_link();
+        let mut foreign = good.to_json();
+        foreign["v"] = 99.into();
+        foreign["s"] = "leader-crash".into();
+        let foreign = format!("{{\"format\":\"zebu-run\",\"run\":{foreign}}}");
+        for (hash, words) in [
+            ("#/r/".into(), "link"),
+            ("#/r/AAAA".into(), "link"),
+            (format!("#/r/{}", "x".repeat(70_000)), "too long"),
+            (format!("#/r/{wrong_digest}"), "another"),
+        ] {
+            let mut s = State::new(Lang::En);
+            s.reduce(Action::Route(hash));
+            assert!(told(&s).contains(words), "{}", told(&s));
+            assert_eq!(s.view.servers.len(), 5, "there is something to go on with");
+        }
+        let mut s = state();
+        s.reduce(Action::Time(TimeAction::Import(foreign)));
+        assert!(told(&s).contains("99"), "{}", told(&s));
+        assert_eq!(s.scenario().map(|l| l.name.as_str()), Some("leader-crash"), "the nearest scenario");
+    }
+
+    #[test]
+    fn a_broken_run_is_explained_over_the_lesson_it_belongs_to() {
+        let mut s = State::new(Lang::En);
+        s.reduce(Action::Route("#/r/AAAA?scenario=leader-crash".into()));
+        assert!(told(&s).contains("damaged") && s.notice.as_ref().unwrap().offers_lessons(), "{}", told(&s));
+        assert_eq!(s.scenario().map(|l| l.name.as_str()), Some("leader-crash"));
+        assert!(!s.player().is_playing());
+        // The same run, sound, at another moment.
+        let link = s.run().to_link();
+        s.reduce(Action::Route(format!("#/r/{link}?scenario=leader-crash&step=200")));
+        finish(&mut s);
+        assert_eq!((s.timeline().moment(), told(&s)), (200, String::new()));
+    }
+
+    #[test]
+    fn the_link_of_a_scenario_file_holds_its_explanations() {
+        let mut own = scenarios::find("leader-crash").unwrap();
+        own.name = "my-lesson".into();
+        let mut s = State::new(Lang::En);
+        s.reduce(Action::OpenFile(serde_json::to_string(&own).unwrap()));
+        go(&mut s, Goal::Moment(250));
+        let mut other = State::new(Lang::Zh);
+        other.reduce(Action::Route(format!("#/r/{}", s.run().to_link())));
+        finish(&mut other);
+        assert_eq!((other.digest, told(&other)), (s.digest, String::new()));
+        assert_eq!(other.timeline().driver().current_step(), s.timeline().driver().current_step());
+    }
+
+    #[test]
+    fn bookmarks_are_named_and_found_again() {
+        let mut s = state();
+        go(&mut s, Goal::Moves(300));
+        s.reduce(Action::Time(TimeAction::Mark));
+        s.reduce(Action::Time(TimeAction::Rename(0, "here".into())));
+        let digest = s.digest;
+        go(&mut s, Goal::Moves(100));
+        s.reduce(Action::Time(TimeAction::GoMark(0)));
+        assert_eq!((s.timeline().moment(), s.digest), (300, digest));
+        assert_eq!(s.time.bookmarks[0].name, "here");
+        s.reduce(Action::Time(TimeAction::Unmark(0)));
+        assert!(s.time.bookmarks.is_empty());
+    }
+
+    #[test]
+    fn the_next_events_are_listed_while_paused() {
+        let mut s = state();
+        go(&mut s, Goal::Moves(200));
+        let coming = s.time.upcoming.clone();
+        assert!(!coming.is_empty() && coming.len() <= FUTURE);
+        for next in coming.iter().take(3) {
+            match next.message {
+                Some(id) => {
+                    go(&mut s, Goal::Message(id));
+                    assert_eq!(s.view.at, next.event.at, "it runs until the one that was pressed");
+                }
+                None => {
+                    go(&mut s, Goal::Passed(next.event.at));
+                    // An earlier event may have restarted the timer, so that it does not expire at this time.
+                    assert!(s.view.at <= next.event.at && s.view.next.as_ref().is_some_and(|n| n.at > next.event.at));
+                }
+            }
+        }
+        s.reduce(Action::Play);
+        s.look();
+        assert!(s.time.upcoming.is_empty());
+    }
+
+    #[test]
+    fn a_partition_is_one_command_and_one_undo() {
+        let mut s = state();
+        go(&mut s, Goal::Moves(300));
+        let digest = s.digest;
+        s.reduce(Action::Partition("1,2 | 3,4,5".into()));
+        assert_eq!(s.view.links.iter().filter(|l| l.cut).count(), 12);
+        go(&mut s, Goal::Moves(50));
+        s.reduce(Action::Time(TimeAction::Undo));
+        assert!(s.view.links.is_empty());
+        assert_eq!(s.digest, digest);
+    }
+}

@@ -1,0 +1,313 @@
+//! Texts in English and Chinese. The page never contains a sentence of its own: everything comes from
+//! `static/texts/`, so that the language can change at any moment.
+
+pub mod captions;
+pub mod deployments;
+pub mod failures;
+pub mod faults;
+pub mod glossary;
+pub mod members;
+pub mod next_event;
+pub mod obstacles;
+pub mod protocols;
+pub mod puzzles;
+pub mod recipes;
+pub mod responses;
+pub mod seat;
+pub mod states;
+
+use crate::texts::glossary::Field;
+use std::rc::Rc;
+use zebu_core::collections::BTreeMap;
+use zebu_core::id::ServerId;
+use zebu_core::scenario::Text;
+use zebu_core::sim::spec::Protocol;
+
+/// One sentence and one reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Caption {
+    /// What happened.
+    pub text: String,
+    /// Why, or what it means; may be empty.
+    pub why: String,
+}
+
+/// The languages of the lab.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lang {
+    /// English.
+    En,
+    /// Chinese, simplified characters.
+    Zh,
+}
+
+impl Lang {
+    /// From a language tag such as `zh-CN`; English for all that is not Chinese.
+    pub fn from_tag(tag: &str) -> Lang {
+        if tag.to_ascii_lowercase().starts_with("zh") { Lang::Zh } else { Lang::En }
+    }
+
+    /// The tag for the page's `lang`.
+    pub fn tag(self) -> &'static str {
+        match self {
+            Lang::En => "en",
+            Lang::Zh => "zh-CN",
+        }
+    }
+
+    /// The other language.
+    pub fn other(self) -> Lang {
+        match self {
+            Lang::En => Lang::Zh,
+            Lang::Zh => Lang::En,
+        }
+    }
+
+    /// Its texts, in the order of [`KEYS`].
+    fn source(self) -> &'static str {
+        match self {
+            Lang::En => include_str!(concat!(env!("OUT_DIR"), "/en.txt")),
+            Lang::Zh => include_str!(concat!(env!("OUT_DIR"), "/zh.txt")),
+        }
+    }
+}
+
+/// The keys of all texts, each a line.
+static KEYS: &str = include_str!(concat!(env!("OUT_DIR"), "/keys.txt"));
+
+/// All texts of one language.
+#[derive(Debug)]
+pub struct Texts {
+    /// Which language.
+    pub lang: Lang,
+    /// Whose terms are used.
+    pub field: Field,
+    /// Whether they are about real servers.
+    pub is_real: bool,
+    /// Whether they tell a run as the sale of a seat, without any term.
+    pub is_about_seat: bool,
+    /// Groups and weights decide what a quorum is, so no text or meter says how many servers it needs.
+    pub is_weighted: bool,
+    table: BTreeMap<&'static str, &'static str>,
+}
+
+impl PartialEq for Texts {
+    /// A language's texts never change, so there is no need to compare them.
+    fn eq(&self, other: &Texts) -> bool {
+        (self.lang, self.field, self.is_real, self.is_about_seat, self.is_weighted)
+            == (other.lang, other.field, other.is_real, other.is_about_seat, other.is_weighted)
+    }
+}
+
+impl Texts {
+    /// The texts of `lang`.
+    pub fn load(lang: Lang) -> Rc<Texts> {
+        Texts::about(lang, Protocol::ZooKeeper)
+    }
+
+    /// The texts of `lang`, with the terms of a protocol: in Raft, `in-raft.KEY` replaces `KEY`.
+    pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
+        let mut table: BTreeMap<_, _> = KEYS.split('\n').zip(lang.source().split('\n')).collect();
+        let field = Field::of(protocol);
+        if let Some(name) = field.name() {
+            prefer(&mut table, &format!("in-{name}."));
+        }
+        Rc::new(Texts { lang, field, is_real: false, is_about_seat: false, is_weighted: false, table })
+    }
+
+    /// The texts of `lang` for real servers: `real.KEY` replaces `KEY`, which only holds in a simulation.
+    pub fn about_real_servers(lang: Lang) -> Rc<Texts> {
+        let usual = Texts::load(lang);
+        let mut table = usual.table.clone();
+        prefer(&mut table, "real.");
+        Rc::new(Texts { is_real: true, table, ..*usual })
+    }
+
+    /// The texts of `lang` for a lesson in which servers sell a seat.
+    pub fn about_seat(lang: Lang) -> Rc<Texts> {
+        let usual = Texts::load(lang);
+        Rc::new(Texts { is_about_seat: true, table: usual.table.clone(), ..*usual })
+    }
+
+    /// The same texts for an ensemble with groups and weights: `weighted.KEY` replaces `KEY`.
+    pub fn weighted(&self) -> Rc<Texts> {
+        let mut table = self.table.clone();
+        prefer(&mut table, "weighted.");
+        Rc::new(Texts { is_weighted: true, table, ..*self })
+    }
+
+    /// Whether there is a text `key`.
+    pub fn has(&self, key: &str) -> bool {
+        self.table.contains_key(key)
+    }
+
+    /// The text `key`; the key itself if it is missing, so that the gap can be seen.
+    pub fn t(&self, key: &str) -> String {
+        self.table.get(key).map_or(key, |text| text).to_string()
+    }
+
+    /// The text `key` with `{name}` replaced by a value, and `{name|byte|bytes}` by the form that suits the value.
+    pub fn fill(&self, key: &str, values: &[(&str, &dyn std::fmt::Display)]) -> String {
+        let mut pieces = self.table.get(key).map_or(key, |text| text).split('{');
+        let mut text = pieces.next().unwrap_or_default().to_string();
+        for piece in pieces {
+            match piece.split_once('}').and_then(|(inside, rest)| Some((placeholder(inside, values)?, rest))) {
+                // A Chinese list ends with a space, which only belongs before a word.
+                Some((value, rest)) if rest.starts_with(['。', '，', '：', '；']) => {
+                    text.extend([value.trim_end(), rest])
+                }
+                Some((value, rest)) => text.extend([&value, rest]),
+                None => text.extend(["{", piece]),
+            }
+        }
+        text
+    }
+
+    /// A text of a scenario in this language.
+    pub fn own(&self, text: &Text) -> String {
+        match self.lang {
+            Lang::En => text.en.clone(),
+            Lang::Zh => text.zh.clone(),
+        }
+    }
+
+    /// `servers 1, 2 and 3`.
+    pub fn servers(&self, list: &[ServerId]) -> String {
+        let key = if list.len() == 1 { "list.server" } else { "list.servers" };
+        self.fill(key, &[("list", &self.ids(list))])
+    }
+
+    /// `1, 2 and 3`.
+    pub fn ids(&self, list: &[ServerId]) -> String {
+        let ids: Vec<String> = list.iter().map(ServerId::to_string).collect();
+        match ids.split_last() {
+            None => "–".to_string(),
+            Some((only, [])) => only.clone(),
+            Some((last, before)) => {
+                format!("{}{}{last}", before.join(&self.t("list.comma")), self.t("list.and"))
+            }
+        }
+    }
+
+    /// A length of time for people: `240 ms`, `2.1 s`.
+    pub fn duration(&self, micros: u64) -> String {
+        if micros < 999_500 {
+            let ms = micros as f64 / 1000.0;
+            let n = if (0.05..10.0).contains(&ms) { format!("{ms:.1}") } else { format!("{ms:.0}") };
+            self.fill("time.ms", &[("n", &n)])
+        } else {
+            self.fill("time.s", &[("n", &format!("{:.1}", micros as f64 / 1e6))])
+        }
+    }
+}
+
+/// Lets each text whose key begins with `prefix` replace the text whose key is the rest.
+fn prefer(table: &mut BTreeMap<&'static str, &'static str>, prefix: &str) {
+    let preferred: Vec<_> = table.iter().filter_map(|(key, text)| Some((key.strip_prefix(prefix)?, *text))).collect();
+    for (key, text) in preferred {
+        table.insert(key, text);
+    }
+}
+
+/// What stands for `name` or `name|one|many`.
+fn placeholder(inside: &str, values: &[(&str, &dyn std::fmt::Display)]) -> Option<String> {
+    let (name, forms) = inside.split_once('|').unwrap_or((inside, ""));
+    let value = values.iter().find(|(known, _)| *known == name)?.1.to_string();
+    Some(match forms.split_once('|') {
+        Some((one, _)) if value == "1" => one.into(),
+        Some((_, many)) => many.into(),
+        None => value,
+    })
+}
+
+/// The first letter as a capital, for a sentence that begins with a list.
+pub fn capital(text: &str) -> String {
+    let mut chars = text.chars();
+    match chars.next() {
+        // Texts that have capitals are English.
+        Some(first) => std::iter::once(first.to_ascii_uppercase()).chain(chars).collect(),
+        None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_core::collections::BTreeSet;
+
+    fn holes(text: &str) -> BTreeSet<&str> {
+        text.split('{').skip(1).filter_map(|rest| rest.split(['}', '|']).next()).collect()
+    }
+
+    #[test]
+    fn both_languages_have_the_same_keys_and_holes() {
+        let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
+        let keys = |t: &Texts| t.table.keys().copied().collect::<Vec<_>>();
+        assert_eq!(keys(&en), keys(&zh));
+        for (key, text) in &en.table {
+            assert!(!text.trim().is_empty(), "{key} is empty");
+            assert_eq!(holes(text), holes(zh.table[key]), "{key}");
+        }
+    }
+
+    #[test]
+    fn every_key_in_the_sources_exists() {
+        let en = Texts::load(Lang::En);
+        let mut seen = 0;
+        let mut stack = vec![std::path::PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
+        while let Some(path) = stack.pop() {
+            if path.is_dir() {
+                stack.extend(std::fs::read_dir(&path).unwrap().map(|e| e.unwrap().path()));
+                continue;
+            }
+            let source = std::fs::read_to_string(&path).unwrap();
+            let source = source.split("#[cfg(test)]").next().unwrap_or("");
+            for call in [".t(\"", ".fill(\"", "key(\""] {
+                for part in source.split(call).skip(1) {
+                    let key = part.split('"').next().unwrap();
+                    assert!(en.has(key), "{} uses {key}", path.display());
+                    seen += 1;
+                }
+            }
+        }
+        assert!(seen > 100, "the search found only {seen} keys");
+    }
+
+    #[test]
+    fn raft_replicates_where_zab_broadcasts() {
+        let [zab, raft] = [Protocol::PaperZab, Protocol::RAFT].map(|protocol| Texts::about(Lang::En, protocol));
+        assert_eq!([&zab, &raft].map(|texts| texts.t("cmp.stage.broadcast")), ["broadcast", "replication"]);
+        assert_ne!(zab, raft, "components are drawn again when the protocol changes");
+    }
+
+    #[test]
+    fn words_agree_with_numbers_and_values_stay_text() {
+        let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
+        assert_eq!([1, 2].map(|n| en.fill("request.more-clients", &[("n", &n)])), ["+1 client", "+2 clients"]);
+        assert_eq!(en.fill("ev.answered.why", &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
+        assert_eq!(zh.fill("mb.observe", &[("servers", &zh.servers(&[ServerId(1)]))]), "观察者：服务器 1。");
+        assert_eq!([0, 40_000, 999_900].map(|micros| en.duration(micros)), ["0 ms", "40 ms", "1.0 s"]);
+    }
+
+    #[test]
+    fn lists_and_durations() {
+        let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
+        let ids = |n: i64| (1..=n).map(ServerId).collect::<Vec<_>>();
+        assert_eq!(en.servers(&ids(3)), "servers 1, 2 and 3");
+        assert_eq!(en.servers(&ids(1)), "server 1");
+        assert_eq!(zh.ids(&ids(2)), "1、2");
+        assert_eq!(en.duration(2_140_000), "2.1 s");
+        assert_eq!(en.duration(8_300), "8.3 ms");
+        assert_eq!(zh.duration(240_000), "240 毫秒");
+        assert_eq!(en.t("no.such.key"), "no.such.key");
+    }
+
+    #[test]
+    fn the_language_follows_the_tag() {
+        for (tag, lang) in
+            [("zh-CN", Lang::Zh), ("ZH", Lang::Zh), ("en-GB", Lang::En), ("de", Lang::En), ("", Lang::En)]
+        {
+            assert_eq!(Lang::from_tag(tag), lang, "{tag}");
+        }
+    }
+}

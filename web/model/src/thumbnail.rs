@@ -1,0 +1,73 @@
+//! A small picture of a lesson: the moment of its first question, when nothing is given away yet.
+
+use crate::action::{Action, Highlight, TimeAction};
+use crate::drawing::{Drawing, Group};
+use crate::history::run_until::Goal;
+use crate::pictures::Scene;
+use crate::state::State;
+use crate::texts::Lang;
+use std::rc::Rc;
+
+/// The size of a picture in its own units. The course shows it about half as large.
+const SIZE: (f64, f64) = (640.0, 360.0);
+
+/// The limit of moves for one call of [`Rehearsal::advance`], as for a frame of playback.
+const MOVES: usize = 30;
+
+/// A lesson that is played without being shown.
+pub struct Rehearsal(State);
+
+impl Rehearsal {
+    pub fn new(lesson: &str, lang: Lang) -> Rehearsal {
+        let mut state = State::new(lang);
+        state.reduce(Action::Scenario(lesson.into()));
+        Rehearsal(state)
+    }
+
+    /// Plays a little further, so that the page stays responsive. Returns the picture when its moment is reached.
+    pub fn advance(&mut self) -> Option<Drawing> {
+        let action = match self.0.goal() {
+            Some(_) => Action::Frame(0.0, MOVES),
+            None if self.may_show_next_passage() => Action::Time(TimeAction::Until(Goal::ScenarioStep)),
+            None => return Some(self.draw()),
+        };
+        self.0.reduce(action);
+        None
+    }
+
+    fn may_show_next_passage(&self) -> bool {
+        self.0.passage().and_then(|passage| passage.next).is_some_and(|next| next.predict.is_none())
+    }
+
+    fn draw(&self) -> Drawing {
+        let scene = Scene { size: SIZE, highlight: &Highlight::default(), ..self.0.scene() };
+        let mut drawing = scene.draw(self.0.view_options.view);
+        remove_controls(&mut drawing.root);
+        drawing
+    }
+}
+
+/// The picture is a part of a button, so nothing in it may be one.
+fn remove_controls(group: &mut Rc<Group>) {
+    let group = Rc::make_mut(group);
+    (group.action, group.label) = (None, None);
+    group.groups.iter_mut().for_each(remove_controls);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lessons::scenarios;
+
+    #[test]
+    fn every_lesson_has_a_picture_from_before_its_first_answer() {
+        for name in scenarios::names() {
+            let mut rehearsal = Rehearsal::new(name, Lang::En);
+            let drawing = (0..500).find_map(|_| rehearsal.advance()).expect(name);
+            assert!(!drawing.root.groups.is_empty(), "{name}");
+
+            let first = rehearsal.0.scenario().unwrap().steps.iter().position(|step| step.predict.is_some());
+            assert_eq!(rehearsal.0.question().map(|(step, _)| step), first, "{name}");
+        }
+    }
+}

@@ -1,8 +1,0 @@
-//! The course: the order of the lessons, how long they take, how far a student is, and how to find one.
-
-pub mod catalog;
-pub mod outline;
-pub mod page;
-pub mod progress;
-pub mod search;
-pub mod thumbnail;

@@ -1,6 +1,0 @@
-//! The page that tells what happens to a deployment if something fails.
-
-pub mod designer;
-pub mod question_list;
-pub mod questions;
-pub mod report;

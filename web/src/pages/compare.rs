@@ -1,0 +1,465 @@
+//! The page that compares six protocols: six stages, one clock, one set of controls, and a table of results.
+
+use crate::browser::frame_loop::FrameLoop;
+use crate::browser::message_painter::Painter;
+use crate::browser::{self, SizeWatch, appearance};
+use crate::widgets::context::Lab;
+use crate::widgets::dialog::Help;
+use crate::widgets::header::{HeaderWithDialogs, Section};
+use crate::widgets::picture::with_messages;
+use crate::widgets::{Button, Dispatch, icons};
+use gloo_events::EventListener;
+use std::rc::Rc;
+use std::time::Duration;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_core::time::Instant;
+use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
+use zebu_lab_model::action::{Action, Dialog, Highlight};
+use zebu_lab_model::compare::{Comparison, Pane, RunStatus};
+use zebu_lab_model::pictures::packets::Motion;
+use zebu_lab_model::pictures::servers::layout::LayoutCache;
+use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
+use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
+use zebu_lab_model::texts::{Lang, Texts, captions, protocols, responses};
+
+/// The usual size of a pane's stage, and its smallest type, in the stage's own units.
+const SIZE: (f64, f64) = (590.0, 340.0);
+const TYPE: f64 = 16.0;
+
+/// The slider's places.
+const PLACES: f64 = 1000.0;
+
+/// A message to the page component.
+pub enum Msg {
+    /// A frame, at this time of the browser in milliseconds.
+    Frame(f64),
+    /// A button of the lab's that has a meaning here.
+    Do(Action),
+    /// The clock to a place, 0 to 1.
+    Place(f64),
+    /// To the end at once.
+    End,
+    /// A pane's scenario alone.
+    Alone(&'static str),
+    /// In classroom mode, this place shows another pane.
+    Choose(usize, usize),
+    /// The table of results in place of the panes, or the reverse.
+    Results,
+    /// The room of each stage, in pixels.
+    Resized((f64, f64)),
+}
+
+/// The page.
+pub struct ComparePage {
+    texts: Rc<Texts>,
+    /// The texts of each pane, with the terms of its protocol.
+    pane_texts: Vec<Rc<Texts>>,
+    side: Comparison,
+    stages: Vec<StageModel>,
+    layouts: Vec<LayoutCache>,
+    painters: Vec<Painter>,
+    standings: Vec<RunStatus>,
+    frames: FrameLoop,
+    stage_mode: bool,
+    /// The panes that the classroom mode shows beside each other.
+    chosen: [usize; 2],
+    shows_results: bool,
+    shows_help: bool,
+    options: ViewOptions,
+    room: (f64, f64),
+    stage_boxes: Vec<NodeRef>,
+    size_watches: Vec<SizeWatch>,
+    send: Dispatch,
+    _listeners: [Option<EventListener>; 2],
+}
+
+impl Component for ComparePage {
+    type Message = Msg;
+    type Properties = ();
+
+    fn create(ctx: &Context<ComparePage>) -> ComparePage {
+        let side = Comparison::new();
+        let layouts = side.panes().iter().map(|_| LayoutCache::default()).collect();
+        let painters = side.panes().iter().map(|_| Painter::new(NodeRef::default())).collect();
+        let lang = Lang::from_tag(&browser::stored("zebu-language").unwrap_or_else(browser::language));
+        let blocking = side.panes().iter().position(|pane| pane.name == "crash-2pc").unwrap_or(1);
+        let mut page = ComparePage {
+            texts: Texts::load(lang),
+            pane_texts: pane_texts(&side, lang),
+            standings: side.panes().iter().map(Pane::status).collect(),
+            stage_boxes: side.panes().iter().map(|_| NodeRef::default()).collect(),
+            side,
+            stages: Vec::new(),
+            layouts,
+            painters,
+            frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
+            stage_mode: false,
+            chosen: [0, blocking],
+            shows_results: false,
+            shows_help: false,
+            options: ViewOptions::default(),
+            room: SIZE,
+            size_watches: Vec::new(),
+            send: ctx.link().callback(Msg::Do),
+            _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
+        };
+        page.picture(true);
+        appearance::begin(lang, &page.texts.t("side.title"));
+        page
+    }
+
+    fn update(&mut self, _: &Context<ComparePage>, msg: Msg) -> bool {
+        match msg {
+            Msg::Frame(at) => {
+                let dt = self.frames.next(at);
+                let played = self.side.is_playing();
+                let changed = self.side.frame(dt);
+                if changed {
+                    self.picture(false);
+                }
+                let reduced = browser::media("(prefers-reduced-motion: reduce)");
+                let motion = if reduced { Motion::Reduced } else { Motion::Full };
+                for painter in &mut self.painters {
+                    painter.frame(self.side.now(), dt, motion);
+                }
+                return changed || played != self.side.is_playing();
+            }
+            Msg::Do(Action::Language(lang)) => {
+                self.texts = Texts::load(lang);
+                self.pane_texts = pane_texts(&self.side, lang);
+                self.picture(true);
+                appearance::choose_language(lang, &self.texts.t("side.title"));
+            }
+            Msg::Do(Action::StageMode) => {
+                self.stage_mode = !self.stage_mode;
+                self.picture(true);
+            }
+            Msg::Do(Action::ToggleTheme(_)) => appearance::toggle_theme(),
+            Msg::Do(Action::Faster(by)) => self.side.faster(by),
+            Msg::Do(Action::Toggle) => {
+                self.side.toggle();
+                self.shows_results = false;
+                self.picture(true);
+            }
+            Msg::Do(action) => return self.control(&action),
+            Msg::Results => self.shows_results = !self.shows_results,
+            Msg::Resized(room) if room == self.room => return false,
+            Msg::Resized(room) => {
+                self.room = room;
+                self.picture(true);
+            }
+            Msg::Place(place) => {
+                self.side.seek_place(place);
+                self.picture(true);
+            }
+            Msg::End => {
+                self.side.run_to_end();
+                self.picture(true);
+            }
+            Msg::Alone(name) => {
+                browser::go(&format!("#/s/{name}"));
+                return false;
+            }
+            Msg::Choose(place, pane) => self.choose(place, pane),
+        }
+        true
+    }
+
+    fn rendered(&mut self, ctx: &Context<ComparePage>, is_first: bool) {
+        if is_first {
+            // A hidden pane has no room.
+            let resized = ctx.link().batch_callback(|room: (f64, f64)| (room.0 > 0.0).then_some(Msg::Resized(room)));
+            let watch = |stage: &NodeRef| SizeWatch::new(&stage.cast()?, resized.clone());
+            self.size_watches = self.stage_boxes.iter().filter_map(watch).collect();
+        }
+    }
+
+    fn view(&self, ctx: &Context<ComparePage>) -> Html {
+        let t = &self.texts;
+        Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
+            <div class="side" data-mode={if self.stage_mode { "stage" } else { "all" }}>
+                <HeaderWithDialogs section={Section::Comparison} title={t.t("side.title")} is_classroom={self.stage_mode}/>
+                <main class="side-main">
+                    <p class="side-lead">{ t.t("side.lead") }</p>
+                    <div class="side-panes" hidden={self.shows_results}>
+                        { for self.side.panes().iter().enumerate().map(|(i, pane)| self.pane(ctx, i, pane)) }
+                    </div>
+                    { self.table() }
+                </main>
+                { self.foot(ctx) }
+                if self.shows_help { <Help/> }
+                if self.options.laser { <div id="laser" aria-hidden="true"></div> }
+                if self.options.black {
+                    <button type="button" class="black" aria-label={t.t("see.black.back")}
+                        onclick={self.send.reform(|_| Action::Black)}></button>
+                }
+            </div>
+        })
+    }
+}
+
+fn pane_texts(side: &Comparison, lang: Lang) -> Vec<Rc<Texts>> {
+    side.panes().iter().map(|pane| Texts::about(lang, pane.protocol)).collect()
+}
+
+/// The still part of a pane.
+fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) -> StageModel {
+    let (world, events) = (pane.timeline().world(), pane.timeline().history().entries());
+    let scene = Scene {
+        world,
+        view: &world.view(),
+        mirror: None,
+        branches: None,
+        events: &events[..events.partition_point(|entry| entry.event <= pane.timeline().moment())],
+        recent: &[],
+        before: None,
+        highlight: &Highlight::default(),
+        options: &ViewOptions::default(),
+        is_asking: false,
+        selected: ServerId::NONE,
+        texts,
+        size,
+        smallest_type: TYPE,
+    };
+    StageModel::new(&scene, Marks::default(), cache)
+}
+
+impl ComparePage {
+    /// Carries out the action of a key or a button; whether it has a meaning for six runs at once.
+    fn control(&mut self, action: &Action) -> bool {
+        match *action {
+            Action::Step | Action::NextMilestone => _ = self.side.step(),
+            Action::StepBack => _ = self.side.step_back(),
+
+            // A presenter's remote goes from the start to the end, and then to the results.
+            Action::NextScenarioStep if self.side.place() >= 1.0 => self.shows_results = true,
+            Action::NextScenarioStep if self.side.is_playing() => _ = self.side.run_to_end(),
+            Action::NextScenarioStep => self.side.toggle(),
+            Action::PreviousScenarioStep if self.shows_results => self.shows_results = false,
+            Action::PreviousScenarioStep => _ = self.side.seek_place(0.0),
+
+            Action::Select(ServerId(digit)) => self.choose(1, digit as usize - 1),
+            Action::Open(dialog) => self.shows_help = dialog == Some(Dialog::Help),
+            Action::Black => self.options.choose(ViewAction::Black),
+            Action::View(ViewAction::Laser) => self.options.choose(ViewAction::Laser),
+            _ => return false,
+        }
+        self.picture(true);
+        true
+    }
+
+    fn choose(&mut self, place: usize, pane: usize) {
+        if let Some(shown) = self.chosen.iter().position(|chosen| *chosen == pane) {
+            self.chosen.swap(shown, place);
+        } else if pane < self.side.panes().len() {
+            self.chosen[place] = pane;
+        }
+    }
+
+    /// A stage grows with its room. In a small room it says less, so that its type stays legible.
+    fn stage_size(&self) -> (f64, f64) {
+        let (width, height) = self.room;
+        let smallest = if self.stage_mode && width > 450.0 { CLASS_TYPE } else { SMALL_TYPE };
+        let scale = (width / SIZE.0).min(height / SIZE.1).max(smallest / TYPE);
+        ((width / scale).max(320.0), (height / scale).max(240.0))
+    }
+
+    /// The result at the end, and the last event in a pause. Nobody can read six captions while they change.
+    fn words(&self, index: usize, pane: &Pane) -> Option<String> {
+        let (t, status) = (self.pane_texts.get(index)?, self.standings.get(index)?);
+        if self.side.place() >= 1.0 {
+            let name = match result_name(status) {
+                "refused" if !status.outcome.waiting.is_empty() => "waiting",
+                name => name,
+            };
+            return Some(t.t(&format!("side.summary.{name}")));
+        }
+
+        let timeline = pane.timeline();
+        let entry = timeline.history().caption_at(timeline.moment()).filter(|_| !self.side.is_playing())?;
+        let need = timeline.world().view().servers.first()?.quorum;
+        Some(captions::caption(t, &entry.what, need)?.text)
+    }
+
+    fn picture(&mut self, jumped: bool) {
+        self.standings = self.side.panes().iter().map(Pane::status).collect();
+        let size = self.stage_size();
+        let panes = self.side.panes().iter().zip(&self.pane_texts).zip(&mut self.layouts);
+        self.stages = panes.map(|((pane, texts), cache)| stage(pane, texts, size, cache)).collect();
+        for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
+            let world = pane.timeline().world();
+            painter.update(&responses::messages(&self.texts, &world.flights()), world.now(), stage, jumped);
+        }
+    }
+
+    fn pane(&self, ctx: &Context<ComparePage>, index: usize, pane: &Pane) -> Html {
+        let t = &self.texts;
+        let (Some(stage), Some(painter)) = (self.stages.get(index), self.painters.get(index)) else {
+            return html! {};
+        };
+        let name = pane.name;
+        let alone = ctx.link().callback(move |_: MouseEvent| Msg::Alone(name));
+        // Whatever is pressed on a small stage: the run alone has all the buttons.
+        let open = ctx.link().batch_callback(move |a| matches!(a, Action::Menu(Some(_))).then_some(Msg::Alone(name)));
+        let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
+        html! {
+            <section key={name} class={classes!("side-pane", broken.then_some("ill"))} data-pane={name}
+                aria-label={protocols::protocol(t, pane.protocol)} hidden={self.is_hidden(index)} style={self.order(index)}>
+                <div class="side-title">
+                    { self.title(ctx, index, protocols::protocol(t, pane.protocol)) }
+                    <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t("side.alone") }</button>
+                </div>
+                <div class="side-stage" ref={self.stage_boxes.get(index).cloned().unwrap_or_default()}>
+                    { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
+                </div>
+                <p class="side-words">{ self.words(index, pane) }</p>
+            </section>
+        }
+    }
+
+    /// Whether the classroom mode shows other panes.
+    fn is_hidden(&self, index: usize) -> bool {
+        self.stage_mode && !self.chosen.contains(&index)
+    }
+
+    fn order(&self, index: usize) -> Option<String> {
+        let place = self.chosen.iter().position(|chosen| *chosen == index)?;
+        self.stage_mode.then(|| format!("order: {place}"))
+    }
+
+    /// The title of a pane. In classroom mode, it changes what is shown in this place.
+    fn title(&self, ctx: &Context<ComparePage>, index: usize, name: String) -> Html {
+        let place = self.chosen.iter().position(|chosen| *chosen == index).filter(|_| self.stage_mode);
+        let Some(place) = place else { return html! { <h2>{ name }</h2> } };
+        let t = &self.texts;
+        let names = self.side.panes().iter().map(|pane| protocols::protocol(t, pane.protocol));
+        let onchange = ctx.link().batch_callback(move |e: Event| {
+            let chosen = e.target_dyn_into::<HtmlSelectElement>()?.value().parse().ok()?;
+            Some(Msg::Choose(place, chosen))
+        });
+        html! {
+            <select key={place} class="side-choice" aria-label={t.t("side.choose")} {onchange}>
+                { for names.enumerate().map(|(i, name)| html! {
+                    <option value={i.to_string()} selected={i == index}>{ name }</option>
+                }) }
+            </select>
+        }
+    }
+
+    fn table(&self) -> Html {
+        let t = &self.texts;
+        let column = |key: &str| html! { <th scope="col">{ t.t(key) }</th> };
+        html! {
+            <section class="side-result" aria-label={t.t("side.result")} hidden={!self.shows_results}>
+                <div class="side-scroll" tabindex="0" role="group" aria-label={t.t("side.result")}>
+                <table data-testid="outcomes">
+                    <thead><tr>
+                        { column("cmp.protocol") }{ column("side.answered") }{ column("side.waiting") }
+                        { column("side.values") }{ column("side.agree") }
+                        <th scope="col" title={t.t("side.messages.why")}>{ t.t("side.messages") }</th>
+                        <th scope="col" title={t.t("side.latency.why")}>{ t.t("side.latency") }</th>
+                    </tr></thead>
+                    <tbody>
+                        { for self.side.panes().iter().zip(&self.standings).map(|(p, s)| row(t, p, s)) }
+                    </tbody>
+                </table>
+                </div>
+            </section>
+        }
+    }
+
+    fn foot(&self, ctx: &Context<ComparePage>) -> Html {
+        let t = &self.texts;
+        let playing = self.side.is_playing();
+        let speed = zebu_lab_model::history::playback::player::speed_text(self.side.speed());
+        let time = t.fill("time.s", &[("n", &format!("{:.3}", self.side.now() / 1e6))]);
+        let value = (self.side.place() * PLACES).round();
+        let oninput = ctx.link().batch_callback(|e: InputEvent| {
+            let place = e.target_dyn_into::<HtmlInputElement>()?.value_as_number();
+            Some(Msg::Place(place / PLACES))
+        });
+        let end = ctx.link().callback(|_: MouseEvent| Msg::End);
+        html! {
+            <footer class="side-foot">
+                <div class="transport" role="group">
+                    <Button class="round" label={t.t("play.back")} action={Action::StepBack}>{ icons::back() }</Button>
+                    <Button class="round primary" label={t.t(if playing { "play.pause" } else { "play.play" })} action={Action::Toggle}>
+                        { if playing { icons::pause() } else { icons::play() } }
+                    </Button>
+                    <Button class="round" label={t.t("play.step")} action={Action::Step}>{ icons::step() }</Button>
+                    <span class="speed">
+                        <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)}>{ "−" }</Button>
+                        <output aria-label={t.fill("play.speed", &[("speed", &speed)])}>{ &speed }</output>
+                        <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)}>{ "+" }</Button>
+                    </span>
+                </div>
+                <input type="range" min="0" max={PLACES.to_string()} value={value.to_string()} {oninput}
+                    aria-label={t.t("play.timeline")} aria-valuetext={time.clone()}/>
+                <p class="mono" data-testid="side-time">{ time }</p>
+                <button type="button" class="btn" onclick={end}>{ t.t("side.end") }</button>
+                <button type="button" class="btn" aria-pressed={self.shows_results.to_string()}
+                    onclick={ctx.link().callback(|_| Msg::Results)}>{ t.t("side.result") }</button>
+            </footer>
+        }
+    }
+}
+
+/// How a run has ended so far, as a part of text keys and as an attribute.
+fn result_name(RunStatus { outcome, .. }: &RunStatus) -> &'static str {
+    match (&outcome.answer, outcome.broken.is_some()) {
+        (_, true) => "inconsistent",
+        (Some((_, false)), _) => "answered",
+        (Some((_, true)), _) => "refused",
+        (None, _) => "waiting",
+    }
+}
+
+/// The results of one protocol.
+fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
+    let RunStatus { outcome, crashed, answered } = status;
+    let after = |at: Instant| crashed.map(|c| t.duration(at.0.saturating_sub(c.0)));
+    // Of what ZooKeeper says about a znode the version is enough here.
+    let brief =
+        outcome.answer.as_ref().map(|(text, _)| responses::response(t, text.split(", ").next().unwrap_or(text)));
+    let answer = match (brief, answered.and_then(after)) {
+        (None, _) => t.t(if crashed.is_some() { "side.answered.not" } else { "side.answered.yet" }),
+        (Some(text), Some(time)) => t.fill("side.answered.yes", &[("answer", &text), ("time", &time)]),
+        (Some(text), None) => text,
+    };
+    let refused = outcome.answer.as_ref().is_some_and(|(_, failed)| *failed);
+    let waiting = if outcome.waiting.is_empty() { t.t("side.waiting.nobody") } else { t.ids(&outcome.waiting) };
+    // Servers that have the same stand together.
+    let mut values: Vec<(String, Vec<ServerId>)> = Vec::new();
+    for (server, value) in &outcome.values {
+        let value = value.clone().unwrap_or_else(|| "–".into());
+        match values.iter_mut().find(|(v, _)| *v == value) {
+            Some((_, servers)) => servers.push(*server),
+            None => values.push((value, vec![*server])),
+        }
+    }
+    let values: Vec<String> = values.iter().map(|(v, s)| format!("{v}: {}", t.ids(s))).collect();
+    let (agree, why) = match &outcome.broken {
+        Some((rule, _)) => {
+            (format!("✗ {}", t.t("side.agree.no")), t.fill("bar.violated", &[("rule", &t.t(&format!("check.{rule}")))]))
+        }
+        None => (format!("✓ {}", t.t("side.agree.yes")), String::new()),
+    };
+    let state = result_name(status);
+    html! {
+        <tr key={pane.name} data-outcome={pane.name} data-state={state}>
+            <th scope="row">{ protocols::protocol(t, pane.protocol) }</th>
+            <td data-field="answer" class={classes!(refused.then_some("bad"))}>{ answer }</td>
+            <td data-field="waiting">{ waiting }</td>
+            <td data-field="values" class="mono">{ values.join(" · ") }</td>
+            <td data-field="agree" class={classes!(outcome.broken.is_some().then_some("bad"))} title={why}>{ agree }</td>
+            <td data-field="messages">{ pane.cost.map_or_else(|| "–".into(), |cost| cost.messages.to_string()) }</td>
+            <td data-field="latency">{ pane.cost.map_or_else(|| "–".into(), |cost| t.duration(micros(cost.latency))) }</td>
+        </tr>
+    }
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}

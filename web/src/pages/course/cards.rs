@@ -1,0 +1,123 @@
+//! The cards of chapters, paths and lessons.
+
+use crate::pages::course::thumbnail::Thumbnail;
+use crate::widgets::Dispatch;
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::course::outline::{Chapter, Path};
+use zebu_lab_model::course::page::{Page, lesson_address};
+use zebu_lab_model::course::progress::{Progress, Status};
+use zebu_lab_model::lessons::catalog::{self, Catalog, Entry};
+use zebu_lab_model::route::handout;
+use zebu_lab_model::texts::Texts;
+
+/// What the cards are made from.
+pub(super) struct Cards<'a> {
+    pub texts: &'a Texts,
+    pub send: &'a Dispatch,
+    pub catalog: &'a Catalog,
+    pub progress: &'a Progress,
+    /// The lesson on the stage.
+    pub current: Option<&'a str>,
+}
+
+impl Cards<'_> {
+    pub fn go(&self, address: String) -> Callback<MouseEvent> {
+        self.send.reform(move |_| Action::Route(address.clone()))
+    }
+
+    /// The title of a chapter, a path or a section.
+    pub fn title(&self, part: &str) -> String {
+        self.texts.t(&format!("course.part.{part}"))
+    }
+
+    pub fn about(&self, part: &str) -> String {
+        self.texts.t(&format!("course.part.{part}.about"))
+    }
+
+    pub fn chapter(&self, number: usize, chapter: &'static Chapter) -> Html {
+        let name = chapter.main.name;
+        let is_current = chapter.lessons().any(|lesson| Some(lesson) == self.current);
+        html! {
+            <li class="course-card" aria-current={is_current.then_some("true")}>
+                <button type="button" data-chapter={name} onclick={self.go(Page::Chapter(chapter).address())}>
+                    <Thumbnail lesson={chapter.cover}/>
+                    <b>{ format!("{number}. {}", self.title(name)) }</b>
+                    { self.totals(&self.catalog.entries(chapter.main.lessons())) }
+                </button>
+            </li>
+        }
+    }
+
+    pub fn path(&self, path: &'static Path, is_current: bool) -> Html {
+        html! {
+            <li class="course-card" aria-current={is_current.then_some("true")}>
+                <button type="button" data-path={path.name} onclick={self.go(Page::Path(path).address())}>
+                    <b>{ self.title(path.name) }</b>
+                    { self.totals(&self.catalog.entries(path.lessons())) }
+                </button>
+            </li>
+        }
+    }
+
+    /// Duration and progress.
+    pub fn totals(&self, entries: &[&Entry]) -> Html {
+        let (done, all) = (self.progress.count_done(entries), entries.len());
+        html! {
+            <span class={classes!("course-facts", (done == all).then_some("is-done"))}>
+                <span>{ self.duration(catalog::minutes(entries)) }</span>
+                <span class="course-meter" style={format!("--done:{}%", 100 * done / all.max(1))}></span>
+                <span data-testid="progress">
+                    { self.texts.fill("course.progress", &[("done", &done), ("all", &all)]) }
+                </span>
+            </span>
+        }
+    }
+
+    fn duration(&self, minutes: u32) -> String {
+        self.texts.fill("course.minutes", &[("minutes", &minutes)])
+    }
+
+    /// The button to the first of these lessons that isn't done.
+    pub fn start(&self, entries: &[&Entry], path: Option<&Path>) -> Option<Html> {
+        let next = self.progress.next(entries)?;
+        let is_new = entries.iter().all(|entry| self.progress.status(entry) == Status::New);
+        let label = if is_new { "course.start" } else { "course.continue" };
+        Some(html! {
+            <button type="button" class="btn primary course-start" onclick={self.go(lesson_address(next.name, path))}>
+                { self.texts.fill(label, &[("title", &self.texts.own(&next.title))]) }
+            </button>
+        })
+    }
+
+    pub fn lessons(&self, entries: &[&Entry], path: Option<&Path>) -> Html {
+        html! { <ol class="course-grid">{ for entries.iter().map(|entry| self.lesson(entry, path)) }</ol> }
+    }
+
+    fn lesson(&self, entry: &Entry, path: Option<&Path>) -> Html {
+        let (texts, name) = (self.texts, entry.name);
+        let title = texts.own(&entry.title);
+        html! {
+            <li key={name} class="course-card" aria-current={(self.current == Some(name)).then_some("true")}>
+                <button type="button" data-scenario={name} onclick={self.go(lesson_address(name, path))}>
+                    <Thumbnail lesson={name}/>
+                    <b>{ &title }</b>
+                    <span class="course-about">{ texts.own(&entry.about) }</span>
+                    <span class="course-facts">{ self.duration(entry.minutes) }{ self.status(entry) }</span>
+                </button>
+                <a href={handout::address(name)} target="_blank"
+                    aria-label={texts.fill("handout.of", &[("title", &title)])}>{ texts.t("handout.open") }</a>
+            </li>
+        }
+    }
+
+    fn status(&self, entry: &Entry) -> Html {
+        let (name, class) = match self.progress.status(entry) {
+            Status::New => return html! {},
+            Status::Started => ("started", None),
+            Status::Done if entry.is_puzzle => ("solved", Some("is-done")),
+            Status::Done => ("done", Some("is-done")),
+        };
+        html! { <span {class} data-testid={name}>{ self.texts.t(&format!("course.status.{name}")) }</span> }
+    }
+}

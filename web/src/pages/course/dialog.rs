@@ -1,0 +1,129 @@
+//! The course, which covers the lab: its search field, one of its pages, and the tools for teachers.
+
+use crate::browser::{self, progress};
+use crate::pages::course::cards::Cards;
+use crate::pages::course::pages;
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::dialog::Frame;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::course::outline::Path;
+use zebu_lab_model::course::page::Page;
+use zebu_lab_model::course::progress::Progress;
+use zebu_lab_model::explore::questions;
+use zebu_lab_model::lessons::catalog::Catalog;
+use zebu_lab_model::lessons::search::Index;
+
+thread_local! {
+    /// Both are read at their first use, which has to be after all lessons are loaded.
+    static CATALOG: Catalog = Catalog::read();
+    static INDEX: Index = Index::read();
+}
+
+/// Properties of [`Course`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub page: Page,
+    pub query: String,
+    /// The lesson on the stage, and the path that has led to it.
+    pub current: Option<String>,
+    pub path: Option<&'static Path>,
+}
+
+/// The course. All lessons have to be loaded.
+#[component]
+pub fn Course(Props { page, query, current, path }: &Props) -> Html {
+    let Lab { texts, send } = &use_lab();
+    let current = current.as_deref();
+    let progress = use_state(progress::load);
+    let shows_optional = use_state(|| match page {
+        Page::Chapter(chapter) => chapter.optional().any(|name| Some(name) == current),
+        Page::Overview | Page::Search | Page::Path(_) => false,
+    });
+
+    let toggle = shows_optional.clone();
+    let toggle = Callback::from(move |_| toggle.set(!*toggle));
+    let cleared = progress.setter();
+    let forget = send.reform(move |_| {
+        progress::forget();
+        cleared.set(Progress::default());
+        Action::ForgetAnswers
+    });
+
+    let found = (!query.trim().is_empty()).then(|| (INDEX.with(|index| index.find(query)), questions::find(query)));
+    let count = found.as_ref().map(|(lessons, questions)| lessons.len() + questions.len());
+    let is_part = matches!(page, Page::Chapter(_) | Page::Path(_)) && found.is_none();
+    CATALOG.with(|catalog| {
+        let cards = &Cards { texts, send, catalog, progress: &progress, current };
+        let content = match (&found, page) {
+            (Some((lessons, questions)), _) => pages::results(cards, lessons, questions),
+            (None, Page::Overview | Page::Search) => pages::overview(cards, *path),
+            (None, Page::Chapter(chapter)) => pages::chapter(cards, chapter, *shows_optional, toggle),
+            (None, Page::Path(path)) => pages::path(cards, path),
+        };
+        html! {
+            <Frame class="course" title={if is_part { cards.title(page.name()) } else { texts.t("course.title") }}
+                tools={search_bar(cards, *page, query, count)}>
+                <div class="course-page">{ content }</div>
+                { teacher_tools(cards, forget) }
+            </Frame>
+        }
+    })
+}
+
+fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) -> Html {
+    let texts = cards.texts;
+    let language = texts.lang.other();
+    let send = cards.send.clone();
+    let oninput = move |event: InputEvent| {
+        if let Some(field) = event.target_dyn_into::<HtmlInputElement>() {
+            send.emit(Action::SearchLessons(field.value()));
+        }
+    };
+    html! {
+        <div class="lesson-search">
+            <span role="status" class="quiet">
+                { found.map(|count| texts.fill("lessons.found", &[("n", &count)])).unwrap_or_default() }
+            </span>
+            <input type="search" value={query.to_string()} {oninput} placeholder={texts.t("lessons.search")}
+                aria-label={texts.t("lessons.search")} autocomplete="off" spellcheck="false" maxlength="200"
+                data-takes-focus={(page == Page::Search).then_some("true")}/>
+            if matches!(page, Page::Chapter(_) | Page::Path(_)) {
+                <button type="button" class="btn" onclick={cards.go(Page::Overview.address())}>
+                    { texts.t("course.overview") }
+                </button>
+            } else {
+                <button type="button" class="btn" lang={language.tag()} title={texts.t("head.lang.label")}
+                    onclick={cards.send.reform(move |_| Action::Language(language))}>{ texts.t("head.lang") }</button>
+            }
+        </div>
+    }
+}
+
+fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
+    let texts = cards.texts;
+    let open = cards.send.reform(Action::OpenFile);
+    let onchange = move |event: Event| {
+        if let Some(field) = event.target_dyn_into::<HtmlInputElement>() {
+            browser::read_file(&field, open.clone());
+            // Otherwise the same file can't be chosen again after a correction.
+            field.set_value("");
+        }
+    };
+    html! {
+        <div class="course-tools">
+            <a class="btn" href="#/compare" title={texts.t("side.open.why")}>{ texts.t("side.open") }</a>
+            <a class="btn" href="#/edit">{ texts.t("course.write") }</a>
+            <label class="btn open-file">
+                { texts.t("see.file.open") }<input type="file" accept=".json,application/json" {onchange}/>
+            </label>
+            if *cards.progress != Progress::default() {
+                <details>
+                    <summary class="btn ghost">{ texts.t("course.forget") }</summary>
+                    <button type="button" class="btn" onclick={forget}>{ texts.t("course.forget.confirm") }</button>
+                </details>
+            }
+        </div>
+    }
+}

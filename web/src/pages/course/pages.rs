@@ -1,0 +1,92 @@
+//! The overview of the course, a chapter, a path, and the results of a search.
+
+use crate::pages::course::cards::Cards;
+use crate::widgets::question_list::question_list;
+use yew::prelude::*;
+use zebu_lab_model::course::outline::{self, CHAPTERS, Chapter, PATHS, Path};
+use zebu_lab_model::explore::questions::Question;
+use zebu_lab_model::lessons::catalog::Entry;
+
+pub(super) fn overview(cards: &Cards<'_>, chosen: Option<&'static Path>) -> Html {
+    let on_path = chosen.and_then(|path| cards.start(&cards.catalog.entries(path.lessons()), chosen));
+    html! {
+        <>
+            <ul class="course-paths">
+                <li>{ on_path.unwrap_or_else(|| continue_course(cards)) }</li>
+                { for PATHS.iter().map(|path| cards.path(path, chosen == Some(path))) }
+            </ul>
+            <ol class="course-grid">
+                { for CHAPTERS.iter().zip(1..).map(|(chapter, number)| cards.chapter(number, chapter)) }
+            </ol>
+        </>
+    }
+}
+
+fn continue_course(cards: &Cards<'_>) -> Html {
+    let start = cards.start(&cards.catalog.entries(outline::main_lessons()), None);
+    start.unwrap_or_else(|| html! { <p class="is-done">{ cards.texts.t("course.complete") }</p> })
+}
+
+/// `toggle` shows or hides the optional lessons.
+pub(super) fn chapter(
+    cards: &Cards<'_>,
+    chapter: &Chapter,
+    shows_optional: bool,
+    toggle: Callback<MouseEvent>,
+) -> Html {
+    let (main, optional) = (cards.catalog.entries(chapter.main.lessons()), cards.catalog.entries(chapter.optional()));
+    html! {
+        <>
+            { introduction(cards, chapter.main.name, &main, None) }
+            { cards.lessons(&main, None) }
+            if !optional.is_empty() {
+                <button type="button" class="btn course-more" aria-expanded={shows_optional.to_string()}
+                    onclick={toggle}>{ cards.texts.fill("course.optional", &[("count", &optional.len())]) }</button>
+                if shows_optional { { cards.lessons(&optional, None) } }
+            }
+        </>
+    }
+}
+
+pub(super) fn path(cards: &Cards<'_>, path: &Path) -> Html {
+    let sections = path.sections.iter().zip(1..).map(|(section, number)| {
+        let entries = cards.catalog.entries(section.lessons());
+        html! {
+            <section style={format!("--lessons:{}", entries.len())}>
+                <h3>{ format!("{number}. {}", cards.title(section.name)) }</h3>
+                { cards.lessons(&entries, Some(path)) }
+            </section>
+        }
+    });
+    html! {
+        <>
+            { introduction(cards, path.name, &cards.catalog.entries(path.lessons()), Some(path)) }
+            <div class="course-sections">{ for sections }</div>
+        </>
+    }
+}
+
+fn introduction(cards: &Cards<'_>, part: &str, entries: &[&Entry], path: Option<&Path>) -> Html {
+    let start = cards.start(entries, path);
+    html! {
+        <div class="course-introduction">
+            <div>
+                <p>{ if start.is_some() { cards.about(part) } else { cards.texts.t("course.part-complete") } }</p>
+                { cards.totals(entries) }
+            </div>
+            { start.unwrap_or_else(|| continue_course(cards)) }
+        </div>
+    }
+}
+
+pub(super) fn results(cards: &Cards<'_>, lessons: &[&'static str], questions: &[&Question]) -> Html {
+    if lessons.is_empty() && questions.is_empty() {
+        return html! { <p>{ cards.texts.t("course.nothing-found") }</p> };
+    }
+    html! {
+        <>
+            if !questions.is_empty() { { question_list(cards.texts, questions) } }
+            { cards.lessons(&cards.catalog.entries(lessons.iter().copied()), None) }
+        </>
+    }
+}

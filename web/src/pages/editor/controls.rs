@@ -1,0 +1,69 @@
+//! The editor's buttons and fields.
+
+use std::rc::Rc;
+use web_sys::HtmlTextAreaElement;
+use yew::prelude::*;
+use zebu_core::scenario::Text;
+use zebu_lab_model::editor::draft::{Field, words};
+use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::texts::{Lang, Texts};
+
+/// Makes controls that send edits.
+#[derive(Clone, PartialEq)]
+pub struct Controls {
+    pub texts: Rc<Texts>,
+    pub send: Callback<Edit>,
+    pub is_bilingual: bool,
+}
+
+impl Controls {
+    pub fn on<E: 'static>(&self, edit: Edit) -> Callback<E> {
+        self.send.reform(move |_| edit.clone())
+    }
+
+    pub fn button(&self, class: &'static str, key: &str, edit: Edit) -> Html {
+        html! {
+            <button type="button" class={classes!("btn", class)} onclick={self.on(edit)}>{ self.texts.t(key) }</button>
+        }
+    }
+
+    pub fn change(&self, key: &str, change: Change) -> Html {
+        self.button("small", key, Edit::Change(change))
+    }
+
+    /// A text of the draft, or the text `key` while it is empty.
+    pub fn words_or(&self, text: &Text, key: &str) -> String {
+        match words(text, self.texts.lang).trim() {
+            "" => self.texts.t(key),
+            words => words.into(),
+        }
+    }
+
+    /// A field below its name. The text `KEY.hint` is its placeholder.
+    pub fn field(&self, key: &str, field: Field, text: &Text) -> Html {
+        let (label, hint) = (self.texts.t(key), self.texts.t(&format!("{key}.hint")));
+        html! { <label class="editor-field"><b>{ &label }</b>{ self.inputs(&label, &hint, field, text) }</label> }
+    }
+
+    /// One input, or one for each language.
+    pub fn inputs(&self, label: &str, hint: &str, field: Field, text: &Text) -> Html {
+        let input = |label: String, hint: String, lang: Option<Lang>, value: &str| {
+            let oninput = self.send.reform(move |event: InputEvent| {
+                Edit::Change(Change::Type(field, lang, event.target_unchecked_into::<HtmlTextAreaElement>().value()))
+            });
+            html! { <textarea aria-label={label} placeholder={hint} value={value.to_owned()} {oninput}/> }
+        };
+        if !self.is_bilingual {
+            return input(label.into(), hint.into(), None, words(text, self.texts.lang));
+        }
+
+        let languages = [
+            (Lang::En, self.texts.t("editor.english"), &text.en),
+            (Lang::Zh, self.texts.t("editor.chinese"), &text.zh),
+        ];
+        languages
+            .into_iter()
+            .map(|(lang, name, value)| input(format!("{label} ({name})"), name, Some(lang), value))
+            .collect()
+    }
+}

@@ -1,0 +1,130 @@
+//! The list of passages, in which the selected one is a form.
+
+use super::controls::Controls;
+use crate::widgets::{icons, options};
+use web_sys::HtmlSelectElement;
+use yew::prelude::*;
+use zebu_core::scenario::{Question, Text};
+use zebu_lab_model::action::View;
+use zebu_lab_model::editor::draft::{Draft, Field, Passage};
+use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::lessons::storyboard::view_named;
+
+/// More choices don't fit on a phone together with the picture.
+const MOST_CHOICES: usize = 4;
+
+/// The start and all passages. `now` is the moment on the screen.
+pub fn list(controls: &Controls, draft: &Draft, selected: Option<usize>, now: u64) -> Html {
+    let title = controls.words_or(&draft.title, "editor.untitled");
+    let start = card(controls, None, title, None, selected.is_none().then(|| start_form(controls, draft)));
+    let passages = draft.passages.iter().enumerate().map(|(index, passage)| {
+        let form = (selected == Some(index)).then(|| passage_form(controls, draft, passage, now));
+        let remark = passage.gap().or(passage.question.as_ref().map(|_| "editor.has-question"));
+        card(controls, Some(index), controls.words_or(&passage.caption, "editor.no-caption"), remark, form)
+    });
+    html! { <ol class="editor-cards">{ start }{ for passages }</ol> }
+}
+
+/// The sign of the start or of a passage, in the list and on the timeline.
+pub fn sign(index: Option<usize>) -> Html {
+    html! { { index.map_or(0, |index| index + 1) } }
+}
+
+/// The name of the start or of a passage.
+pub fn name(controls: &Controls, index: Option<usize>) -> String {
+    let texts = &controls.texts;
+    index.map_or_else(|| texts.t("editor.start"), |index| texts.fill("editor.passage", &[("number", &(index + 1))]))
+}
+
+fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Option<&str>, form: Option<Html>) -> Html {
+    let is_open = form.is_some();
+    html! {
+        <li class={classes!("editor-card", is_open.then_some("is-open"))}>
+            <button type="button" aria-expanded={is_open.to_string()} onclick={controls.on(Edit::Select(index))}>
+                <i class="editor-sign">{ sign(index) }</i>
+                <span>{ if is_open { name(controls, index) } else { summary } }</span>
+                if let Some(remark) = remark.filter(|_| !is_open) { <small>{ controls.texts.t(remark) }</small> }
+            </button>
+            { form.unwrap_or_default() }
+        </li>
+    }
+}
+
+fn start_form(controls: &Controls, draft: &Draft) -> Html {
+    let onchange = controls.on(Edit::Change(Change::ToggleLanguages));
+    html! {
+        <div class="editor-form">
+            { controls.field("editor.lesson-title", Field::Title, &draft.title) }
+            { controls.field("editor.about", Field::About, &draft.about) }
+            <label class="editor-row">
+                <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t("editor.bilingual") }
+            </label>
+            { controls.change("editor.start-here", Change::StartHere) }
+        </div>
+    }
+}
+
+fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64) -> Html {
+    html! {
+        <div class="editor-form">
+            { controls.field("editor.caption", Field::Caption, &passage.caption) }
+            { view_list(controls, draft, &passage.view) }
+            if let Some(question) = &passage.question { { question_form(controls, question) } }
+            <div class="editor-row">
+                if passage.question.is_none() { { controls.change("editor.add-question", Change::AddQuestion) } }
+                { controls.change("editor.delete-passage", Change::DeletePassage) }
+                if passage.end != now { { controls.change("editor.end-here", Change::EndHere) } }
+                if !passage.highlight.is_null() { { controls.change("editor.no-highlight", Change::RemoveHighlight) } }
+                if passage.textbook.is_some() { { controls.change("editor.no-textbook", Change::RemoveTextbook) } }
+            </div>
+        </div>
+    }
+}
+
+fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
+    let suitable = View::ALL.into_iter().filter(|view| view.suits(draft.recording.world.protocol));
+    let views = suitable.chain(view_named(chosen).filter(|view| !View::ALL.contains(view)));
+    let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
+    let onchange = controls.send.reform(|event: Event| {
+        let name = event.target_unchecked_into::<HtmlSelectElement>().value();
+        Edit::Change(Change::View(view_named(&name).unwrap_or_default()))
+    });
+
+    html! {
+        <label class="editor-row">
+            <b>{ controls.texts.t("editor.view") }</b>
+            <select {onchange}>{ options(entries, chosen) }</select>
+        </label>
+    }
+}
+
+fn question_form(controls: &Controls, question: &Question) -> Html {
+    html! {
+        <div class="editor-question">
+            { controls.field("editor.question", Field::Question, &question.question) }
+            <small>{ controls.texts.t("editor.choices") }</small>
+            { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
+            { controls.field("editor.because", Field::Because, &question.because) }
+            <div class="editor-row">
+                if question.choices.len() < MOST_CHOICES { { controls.change("editor.add-choice", Change::AddChoice) } }
+                { controls.change("editor.delete-question", Change::DeleteQuestion) }
+            </div>
+        </div>
+    }
+}
+
+fn choice(controls: &Controls, question: &Question, index: usize, text: &Text) -> Html {
+    let [name, is_right, delete] = ["editor.choice", "editor.choice.right", "editor.choice.delete"]
+        .map(|key| controls.texts.fill(key, &[("number", &(index + 1))]));
+    html! {
+        <div class="editor-choice">
+            <label>
+                <input type="radio" name="right-choice" aria-label={is_right} checked={question.answer == index}
+                    onchange={controls.on(Edit::Change(Change::Answer(index)))}/>
+            </label>
+            <div class="editor-field">{ controls.inputs(&name, &name, Field::Choice(index), text) }</div>
+            <button type="button" class="btn ghost icon-only" aria-label={delete} disabled={question.choices.len() <= 2}
+                onclick={controls.on(Edit::Change(Change::DeleteChoice(index)))}>{ icons::close() }</button>
+        </div>
+    }
+}

@@ -1,0 +1,175 @@
+//! What the editor adds to the lab's page.
+
+mod controls;
+mod dialogs;
+mod forms;
+mod start;
+pub mod storage;
+
+use crate::browser;
+use crate::widgets::{Button, icons};
+use controls::Controls;
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::editor::draft::Draft;
+use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::editor::session::{Editor, Screen};
+use zebu_lab_model::editor::storage::Saved;
+use zebu_lab_model::state::State;
+
+/// Draws the editor.
+pub struct Page<'a> {
+    editor: &'a Editor,
+    state: &'a State,
+    controls: Controls,
+}
+
+/// The selector of what gets the focus after an edit, because the pressed button is gone or typing comes next.
+pub fn focus_after(edit: &Edit) -> Option<&'static str> {
+    match edit {
+        Edit::Change(Change::AddPassage(_)) | Edit::Record(..) => Some(".editor-form textarea"),
+        Edit::Change(Change::AddQuestion) => Some(".editor-question textarea"),
+        Edit::Change(Change::AddChoice) => Some(".editor-choice:has(+ label) textarea"),
+        Edit::Change(Change::Type(..) | Change::View(_) | Change::Answer(_) | Change::ToggleLanguages) => None,
+        Edit::Undo | Edit::Share => None,
+        _ => Some(".editor-card.is-open > button, .editor-start"),
+    }
+}
+
+impl<'a> Page<'a> {
+    pub fn new(editor: &'a Editor, state: &'a State, send: Callback<Edit>) -> Page<'a> {
+        let is_bilingual = editor.draft.as_ref().is_some_and(|draft| draft.is_bilingual);
+        Page { editor, state, controls: Controls { texts: state.texts.clone(), send, is_bilingual } }
+    }
+
+    /// The name of the page's layout in the style sheet.
+    pub fn layout(&self) -> &'static str {
+        match self.editor.screen {
+            Screen::Drafts(_) => "drafts",
+            Screen::Preview => "preview",
+            Screen::Writing | Screen::Replacing(_) | Screen::Sharing { .. } => "writing",
+        }
+    }
+
+    /// The top bar, and what is beside or in front of the picture.
+    pub fn view(&self) -> Html {
+        let body = match (&self.editor.screen, &self.editor.draft) {
+            (Screen::Drafts(drafts), _) => self.start(drafts),
+            (Screen::Preview, _) | (_, None) => html! {},
+            (_, Some(draft)) => html! { <>{ self.side(draft) }{ self.dialog(draft) }</> },
+        };
+        html! { <>{ self.header() }{ body }</> }
+    }
+
+    /// The start and the ends of the passages, on the timeline.
+    pub fn pins(&self) -> Html {
+        let Some(draft) = self.editor.draft.as_ref().filter(|_| self.editor.screen != Screen::Preview) else {
+            return html! {};
+        };
+        let history = self.state.timeline().history();
+        let pin = |(index, moment)| {
+            let style = format!("left:{:.2}%", 100.0 * history.place(moment) / history.length().max(1.0));
+            html! {
+                <button type="button" class="editor-sign editor-pin" aria-label={forms::name(&self.controls, index)}
+                    {style} aria-current={(index == self.editor.selected).to_string()}
+                    onclick={self.controls.on(Edit::Select(index))}>{ forms::sign(index) }</button>
+            }
+        };
+
+        let ends = draft.passages.iter().enumerate().map(|(index, passage)| (Some(index), passage.end));
+        [(None, draft.start)].into_iter().chain(ends).map(pin).collect()
+    }
+
+    fn header(&self) -> Html {
+        let texts = &self.controls.texts;
+        let title = if self.editor.screen == Screen::Preview { "editor.preview.title" } else { "editor.title" };
+        let theme = Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)"));
+        html! {
+            <header class="head editor-head">
+                <a class="btn head-home" href="#/" aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
+                <h1 class="crumb">{ texts.t(title) }</h1>
+                <nav class="editor-row">{ self.entries() }</nav>
+                <Button class="ghost" label={texts.t("head.lang")} action={Action::Language(texts.lang.other())}/>
+                <Button class="ghost icon-only" label={texts.t("head.theme")} action={theme}>{ icons::theme() }</Button>
+            </header>
+        }
+    }
+
+    fn entries(&self) -> Html {
+        let controls = &self.controls;
+        match self.editor.screen {
+            _ if self.editor.draft.is_none() => html! {},
+            Screen::Drafts(_) | Screen::Preview => controls.button("primary", "editor.back", Edit::Close),
+            Screen::Writing | Screen::Replacing(_) | Screen::Sharing { .. } => html! {
+                <>
+                    { controls.button("ghost", "editor.drafts", Edit::ShowDrafts) }
+                    <button type="button" class="btn ghost" disabled={self.editor.earlier.is_empty()}
+                        onclick={controls.on(Edit::Undo)}>{ controls.texts.t("editor.undo") }</button>
+                    { controls.button("", "editor.preview", Edit::Preview) }
+                    { controls.button("", "sh.share", Edit::Share) }
+                </>
+            },
+        }
+    }
+
+    fn start(&self, drafts: &[(u32, Option<Draft>)]) -> Html {
+        let controls = &self.controls;
+        let lines = drafts.iter().map(|(number, draft)| start::stored_draft(controls, *number, draft.as_ref()));
+        html! {
+            <main class="editor-start" tabindex="-1">
+                <p class="editor-lead">{ controls.texts.t("editor.lead") }</p>
+                { start::ways(controls) }
+                { self.messages() }
+                if !drafts.is_empty() {
+                    <h2>{ controls.texts.t("editor.drafts") }</h2>
+                    <p class="quiet">{ controls.texts.t("editor.drafts.about") }</p>
+                    <ul>{ for lines }</ul>
+                }
+            </main>
+        }
+    }
+
+    fn side(&self, draft: &Draft) -> Html {
+        let (controls, now) = (&self.controls, self.state.timeline().moment());
+        let add = Edit::Change(Change::AddPassage(self.state.view_options.view));
+        let hint = match draft.passages.last() {
+            None => "editor.hint.first",
+            Some(last) if now > last.end => "editor.hint.beyond",
+            Some(_) => "editor.hint.next",
+        };
+
+        html! {
+            <aside class="editor-side" aria-label={controls.texts.t("editor.title")}>
+                { forms::list(controls, draft, self.editor.selected, now) }
+                <div class="editor-add">
+                    { self.messages() }
+                    if self.editor.message.is_none() { <p class="quiet">{ controls.texts.t(hint) }</p> }
+                    { controls.button("primary", "editor.add", add) }
+                    if self.editor.saved != Saved::No { <small>{ controls.texts.t("editor.saved") }</small> }
+                </div>
+            </aside>
+        }
+    }
+
+    fn messages(&self) -> Html {
+        let texts = &self.controls.texts;
+        let storage = match self.editor.saved {
+            Saved::Yes => None,
+            Saved::AsCopy => Some(texts.t("editor.saved.copy")),
+            Saved::No => Some(texts.t("editor.saved.not")),
+        };
+        let message = self.editor.message.as_ref().map(|(key, what)| texts.fill(key, &[("what", what)]));
+        let line = |text| html! { <p class="editor-message" role="alert">{ text }</p> };
+        storage.into_iter().chain(message).map(line).collect()
+    }
+
+    fn dialog(&self, draft: &Draft) -> Html {
+        match &self.editor.screen {
+            Screen::Replacing(new) => {
+                dialogs::replace(&self.controls, draft.passages.get(new.passages.len()..).unwrap_or_default())
+            }
+            Screen::Sharing { file, link } => dialogs::share(&self.controls, draft, file, link.as_deref()),
+            Screen::Drafts(_) | Screen::Writing | Screen::Preview => html! {},
+        }
+    }
+}

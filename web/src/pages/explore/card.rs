@@ -1,0 +1,177 @@
+//! One deployment on the page: where it comes from, its picture and its settings.
+
+use super::controls::{Controls, block, words};
+use super::message::Message;
+use super::sites;
+use crate::browser::files;
+use crate::widgets::dialog::Frame;
+use web_sys::HtmlTextAreaElement;
+use yew::prelude::*;
+use zebu_config_file::LARGEST;
+use zebu_core::sim::deployment::{Deployment, Location, Preset};
+use zebu_lab_model::explore::designer::edit::Edit;
+use zebu_lab_model::explore::designer::field::{
+    Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OWN_GROUPS, ServerField, VOTER, grouping,
+};
+use zebu_lab_model::explore::designer::import;
+use zebu_lab_model::texts::Texts;
+
+pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
+    let Controls { texts, deployment, state, .. } = controls;
+    let remarks = state.remarks.iter().map(|remark| words("", import::describe(texts, remark)));
+    let selected = state.selected.filter(|index| *index < deployment.servers.len());
+    let caption = vec![words("design-quorum", quorum(texts, deployment)), words("quiet", texts.t("designer.hint"))];
+
+    let parts = vec![
+        head(controls, is_alone),
+        sources(controls),
+        block("design-remarks", remarks.collect()),
+        sites::picture(controls),
+        block("design-selected", selected.map(|index| server_settings(controls, index)).unwrap_or_default()),
+        block("design-row", caption),
+        settings(controls),
+    ];
+    html! { <section class="design-card" ondrop={controls.on_drop()}>{ for parts }</section> }
+}
+
+fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
+    let texts = controls.texts;
+    let mut parts = vec![
+        block("design-name", vec![controls.input(texts.t("designer.name"), Field::Name)]),
+        controls.button("btn", texts.t("designer.save"), Message::Save),
+    ];
+    parts.extend(is_alone.then(|| controls.button("btn", texts.t("designer.compare"), Message::Compare)));
+    parts.push(controls.button("btn primary", texts.t("designer.run"), Message::Run));
+    parts.extend((!is_alone).then(|| controls.close_button(texts.t("designer.remove"), Message::Remove)));
+    block("design-row", parts)
+}
+
+fn sources(controls: &Controls<'_>) -> Html {
+    let texts = controls.texts;
+    let mut parts = vec![controls.button("btn design-own", texts.t("designer.import"), Message::OpenImport)];
+    for preset in Preset::ALL {
+        let name = texts.t(&format!("deployment.preset.{}", preset.name()));
+        parts.push(controls.button("btn", name, Message::Preset(*preset)));
+    }
+    parts.push(controls.button("btn ghost", texts.t("designer.site.add"), Message::Edit(Edit::AddSite)));
+    block("design-row design-sources", parts)
+}
+
+fn quorum(texts: &Texts, deployment: &Deployment) -> String {
+    let voters = || deployment.servers.iter().filter(|server| !server.observer);
+    if voters().any(|a| voters().any(|b| a.group != b.group)) {
+        return texts.t("designer.quorum.groups");
+    }
+    if voters().any(|server| server.weight.is_some_and(|weight| weight != 1)) {
+        let total: u64 = voters().map(|server| u64::from(server.weight.unwrap_or(1))).sum();
+        return texts.fill("designer.quorum.weights", &[("total", &total)]);
+    }
+
+    let needed = deployment.validate().map_or(0, |ensemble| ensemble.quorum_size());
+    texts.fill("designer.quorum.majority", &[("needed", &needed), ("voters", &voters().count())])
+}
+
+fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
+    let Controls { texts, deployment, .. } = controls;
+    let server = &deployment.servers[index];
+    let own = |field| Field::Server(index, field);
+    let sites = deployment.sites.iter().map(|site| (site.name.clone(), site.name.clone()));
+
+    // An observer has empty places instead. With fewer parts, the list of roles would lose the focus.
+    let of_voter = |name, field| if server.observer { Html::default() } else { controls.setting(name, own(field)) };
+    vec![
+        controls.setting("id", own(ServerField::Id)),
+        controls.setting("host", own(ServerField::Host)),
+        controls.choice("site", own(ServerField::Site), sites.collect()),
+        controls.choice("role", own(ServerField::Role), choices(texts, &[VOTER, OBSERVER])),
+        of_voter("weight", ServerField::Weight),
+        of_voter("group", ServerField::Group),
+        controls.setting("sync_us", own(ServerField::Sync)),
+        controls.button("btn", texts.t("designer.server.remove"), Message::Edit(Edit::RemoveServer(index))),
+    ]
+}
+
+fn settings(controls: &Controls<'_>) -> Html {
+    let Controls { texts, deployment, .. } = controls;
+    let timeouts = &deployment.timeouts;
+    let silence = texts.duration(u64::from(timeouts.tick_ms) * u64::from(timeouts.sync_limit) * 1000);
+    let granted = texts.duration(u64::from(deployment.granted_session_ms()) * 1000);
+    let is_limited = deployment.granted_session_ms() != deployment.load.session_ms;
+
+    let ticks = vec![
+        controls.setting("tickTime", Field::TickTime),
+        controls.setting("initLimit", Field::InitLimit),
+        controls.setting("syncLimit", Field::SyncLimit),
+        words("design-effect", texts.fill("designer.silence", &[("time", &silence)])),
+    ];
+    let load = vec![
+        controls.setting("session_ms", Field::Session),
+        controls.setting("writes_per_second", Field::Writes),
+        controls.setting("reads_per_second", Field::Reads),
+        match is_limited {
+            true => words("design-effect is-limited", texts.fill("designer.session.limited", &[("time", &granted)])),
+            false => words("design-effect", texts.fill("designer.session.granted", &[("time", &granted)])),
+        },
+    ];
+    let more = html! { <details><summary>{ texts.t("designer.more") }</summary>{ more_settings(controls) }</details> };
+    let measured = block("design-remarks", own_round_trips(texts, deployment).into_iter().collect());
+    block("design-settings", vec![block("design-fields", ticks), block("design-fields", load), measured, more])
+}
+
+fn more_settings(controls: &Controls<'_>) -> Html {
+    let Controls { texts, deployment, .. } = controls;
+    let mut leaders = vec![(String::new(), texts.t("designer.choice.elected"))];
+    for server in deployment.servers.iter().filter(|server| !server.observer) {
+        leaders.push((server.id.to_string(), texts.fill("designer.server", &[("id", &server.id)])));
+    }
+    let mut groups = vec![NO_GROUPS, GROUPS_BY_SITE];
+    groups.extend((grouping(deployment) == OWN_GROUPS).then_some(OWN_GROUPS));
+
+    let members = vec![
+        controls.choice("leader", Field::Leader, leaders),
+        controls.choice("groups", Field::Groups, choices(texts, &groups)),
+        controls.setting("sync_us", Field::Sync),
+    ];
+    let times = vec![
+        controls.setting("local_round_trip_us", Field::LocalRoundTrip),
+        controls.setting("minSessionTimeout", Field::MinSession),
+        controls.setting("maxSessionTimeout", Field::MaxSession),
+    ];
+    block("design-settings", vec![block("design-fields", members), block("design-fields", times)])
+}
+
+/// Round trips between servers come from Live or a file. The picture has no line for them.
+fn own_round_trips(texts: &Texts, deployment: &Deployment) -> Option<Html> {
+    let own = deployment.round_trips.iter().filter(|trip| matches!(trip.between[0], Location::Server(_)));
+    let times = own.map(|trip| u64::from(trip.us));
+    let (low, high) = (texts.duration(times.clone().min()?), texts.duration(times.max()?));
+    Some(words("", texts.fill("designer.own-round-trips", &[("low", &low), ("high", &high)])))
+}
+
+fn choices(texts: &Texts, values: &[&str]) -> Vec<(String, String)> {
+    values.iter().map(|&value| (value.into(), texts.t(&format!("designer.choice.{value}")))).collect()
+}
+
+/// The dialog that takes a text or files.
+pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -> Html {
+    let Controls { texts, send, .. } = controls;
+    let typed = |event: InputEvent| Message::Type(event.target_unchecked_into::<HtmlTextAreaElement>().value());
+    let done = send.reform(Message::ReadFiles);
+    let onchange = move |event: Event| files::read_chosen(&event.target_unchecked_into(), LARGEST, done.clone());
+
+    let choose = texts.t("designer.import.choose");
+    let buttons = vec![
+        html! { <label class="btn open-file">{ choose }<input type="file" multiple=true {onchange}/></label> },
+        controls.button("btn primary", texts.t("designer.import.read"), Message::ReadText),
+    ];
+    html! {
+        <Frame class="design-import" title={texts.t("designer.import")}>
+            { words("", texts.t("designer.import.about")) }
+            <textarea aria-label="zoo.cfg" spellcheck="false" data-takes-focus="true"
+                value={text.to_owned()} oninput={send.reform(typed)}/>
+            { notice }
+            { words("quiet", texts.t("designer.import.privacy")) }
+            { block("design-row", buttons) }
+        </Frame>
+    }
+}

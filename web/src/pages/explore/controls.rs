@@ -1,0 +1,97 @@
+//! The buttons and fields of one deployment.
+
+use super::drag::Drag;
+use super::message::Message;
+use crate::browser::files;
+use crate::widgets::{icons, options};
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+use zebu_config_file::{LARGEST, Remark};
+use zebu_core::sim::deployment::Deployment;
+use zebu_lab_model::explore::designer::edit::Edit;
+use zebu_lab_model::explore::designer::field::Field;
+use zebu_lab_model::texts::{Texts, deployments};
+
+/// What the page knows about a deployment beside its address.
+#[derive(Default)]
+pub(super) struct CardState {
+    /// The position of the server whose settings are open.
+    pub selected: Option<usize>,
+    pub drag: Option<Drag>,
+    /// About the file that it was read from.
+    pub remarks: Vec<Remark>,
+}
+
+/// Makes controls that show a deployment and send changes.
+pub(super) struct Controls<'a> {
+    pub texts: &'a Texts,
+    pub deployment: &'a Deployment,
+    pub state: &'a CardState,
+    pub send: Callback<Message>,
+}
+
+impl Controls<'_> {
+    pub fn on<E: 'static>(&self, message: Message) -> Callback<E> {
+        self.send.reform(move |_| message.clone())
+    }
+
+    pub fn on_drop(&self) -> Callback<DragEvent> {
+        let done = self.send.reform(Message::ReadFiles);
+        Callback::from(move |event: DragEvent| files::read_dropped(&event, LARGEST, done.clone()))
+    }
+
+    pub fn button(&self, class: &'static str, label: String, message: Message) -> Html {
+        html! { <button type="button" {class} onclick={self.on(message)}>{ label }</button> }
+    }
+
+    pub fn close_button(&self, label: String, message: Message) -> Html {
+        html! {
+            <button type="button" class="btn ghost icon-only" aria-label={label.clone()} title={label}
+                onclick={self.on(message)}>{ icons::close() }</button>
+        }
+    }
+
+    /// A field whose name only screen readers and the pointer get.
+    pub fn input(&self, label: String, field: Field) -> Html {
+        let value = match field {
+            Field::Name => deployments::name(self.texts, self.deployment),
+            _ => field.get(self.deployment),
+        };
+        html! {
+            <input type="text" aria-label={label.clone()} title={label} {value} autocomplete="off" spellcheck="false"
+                onchange={self.on_change(field)}/>
+        }
+    }
+
+    /// A field below the name of its setting.
+    pub fn setting(&self, name: &str, field: Field) -> Html {
+        let label = deployments::setting(self.texts, name);
+        labelled(label.clone(), self.input(label, field))
+    }
+
+    /// A list of values with their names, below the name of its setting.
+    pub fn choice(&self, name: &str, field: Field, entries: Vec<(String, String)>) -> Html {
+        let (label, entries) = (deployments::setting(self.texts, name), options(entries, &field.get(self.deployment)));
+        let list = html! { <select aria-label={label.clone()} onchange={self.on_change(field)}>{ entries }</select> };
+        labelled(label, list)
+    }
+
+    fn on_change(&self, field: Field) -> Callback<Event> {
+        // A list has a `value` too.
+        let value = |event: Event| event.target_unchecked_into::<HtmlInputElement>().value();
+        self.send.reform(move |event| Message::Edit(Edit::Set(field, value(event))))
+    }
+}
+
+fn labelled(label: String, control: Html) -> Html {
+    html! { <label class="design-field">{ label }{ control }</label> }
+}
+
+/// A `div`. Each element in `html!` adds to the size of the program, so plain ones share this code.
+pub(super) fn block(class: &'static str, children: Vec<Html>) -> Html {
+    html! { <div {class}>{ for children }</div> }
+}
+
+pub(super) fn words(class: &'static str, text: String) -> Html {
+    html! { <span {class}>{ text }</span> }
+}

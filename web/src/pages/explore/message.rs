@@ -1,0 +1,29 @@
+//! What a user can do with one of the deployments on the page.
+
+use super::drag::Drag;
+use zebu_core::sim::deployment::Preset;
+use zebu_lab_model::explore::designer::edit::{Edit, Piece};
+use zebu_lab_model::explore::designer::import::File;
+
+#[derive(Clone)]
+pub(super) enum Message {
+    Edit(Edit),
+    Preset(Preset),
+    /// Opens or closes the settings of the server at this position.
+    Select(usize),
+    /// An arrow key moves a piece to this site. The focus goes with it.
+    Step(Piece, usize),
+    /// Begins or cancels a drag.
+    Hold(Option<Drag>),
+    DragTo(i32, i32),
+    Release,
+    OpenImport,
+    Type(String),
+    ReadText,
+    /// Nothing, if the browser can't read them.
+    ReadFiles(Option<Vec<File>>),
+    Compare,
+    Remove,
+    Save,
+    Run,
+}

@@ -1,0 +1,146 @@
+//! The picture of a deployment: its sites with their servers and clients, and the round trips between them.
+
+use super::controls::{Controls, block, words};
+use super::drag::Drag;
+use super::message::Message;
+use crate::widgets::icons;
+use yew::prelude::*;
+use zebu_lab_model::explore::designer::edit::{Edit, Piece};
+use zebu_lab_model::explore::designer::field::Field;
+
+/// More clients than this have no dot of their own.
+const MOST_DOTS: u32 = 12;
+
+pub(super) fn picture(controls: &Controls<'_>) -> Html {
+    let count = controls.deployment.sites.len();
+    let onpointermove = controls.send.reform(|at: PointerEvent| Message::DragTo(at.client_x(), at.client_y()));
+    html! {
+        <div class="design-picture" style={format!("--sites:{count}")} {onpointermove}
+            onpointerup={controls.on(Message::Release)} onpointercancel={controls.on(Message::Hold(None))}>
+            { block("design-sites", (0..count).map(|index| site(controls, index)).collect()) }
+            { round_trips(controls) }
+        </div>
+    }
+}
+
+/// The value of a piece's `data-piece`.
+pub(super) fn piece_name(piece: Piece) -> String {
+    match piece {
+        Piece::Server(index) => format!("server-{index}"),
+        Piece::Clients(site) => format!("clients-{site}"),
+    }
+}
+
+fn site(controls: &Controls<'_>, index: usize) -> Html {
+    let Controls { texts, deployment, state, .. } = controls;
+    let name = &deployment.sites[index].name;
+    let named = |key| texts.fill(key, &[("name", name)]);
+
+    let mut head = vec![controls.input(texts.t("designer.site.name"), Field::SiteName(index))];
+    if deployment.sites.len() > 1 {
+        head.push(controls.close_button(named("designer.site.remove"), Message::Edit(Edit::RemoveSite(index))));
+    }
+
+    let members = (0..deployment.servers.len()).filter(|member| deployment.servers[*member].site == *name);
+    let add = controls.button("btn ghost", texts.t("designer.server.add"), Message::Edit(Edit::AddServer(index)));
+    let is_target = state.drag.as_ref().is_some_and(|drag| drag.over == Some(index));
+    html! {
+        <div class={if is_target { "design-site is-target" } else { "design-site" }} role="group"
+            aria-label={named("designer.site")}>
+            { block("design-name", head) }
+            { block("design-servers", members.map(|member| server(controls, member, index)).collect()) }
+            { block("design-row", vec![clients(controls, index), add]) }
+        </div>
+    }
+}
+
+fn server(controls: &Controls<'_>, index: usize, site: usize) -> Html {
+    let Controls { texts, deployment, .. } = controls;
+    let server = &deployment.servers[index];
+    let facts = [
+        Some(server.host.clone()),
+        server.observer.then(|| texts.t("designer.choice.observer")),
+        server.group.map(|group| texts.fill("designer.server.group", &[("group", &group)])),
+        server.weight.map(|weight| texts.fill("designer.server.weight", &[("weight", &weight)])),
+        server.sync_us.map(|us| texts.fill("designer.server.sync", &[("time", &texts.duration(us.into()))])),
+    ];
+
+    let mut label = texts.fill("designer.server", &[("id", &server.id)]);
+    let mut face = vec![words("design-id", server.id.to_string())];
+    for fact in facts.into_iter().flatten() {
+        label.extend([", ", &fact]);
+        face.push(words("design-fact", fact));
+    }
+    face.extend((deployment.leader == Some(server.id)).then(icons::crown));
+
+    let class = if server.observer { "design-server is-observer" } else { "design-server" };
+    movable(controls, Piece::Server(index), site, class, label, face)
+}
+
+fn clients(controls: &Controls<'_>, site: usize) -> Html {
+    let (texts, count) = (controls.texts, controls.deployment.sites[site].clients);
+    let dots = (0..count.min(MOST_DOTS)).map(|_| words("design-dot", String::new())).collect();
+    let parts = vec![
+        movable(controls, Piece::Clients(site), site, "design-dots", texts.t("designer.clients.move"), dots),
+        controls.input(texts.t("designer.clients.count"), Field::Clients(site)),
+        words("quiet", texts.fill("designer.clients", &[("count", &count)])),
+    ];
+    block("design-clients", parts)
+}
+
+/// A button that a pointer or the arrow keys move out of `site`.
+fn movable(
+    controls: &Controls<'_>,
+    piece: Piece,
+    site: usize,
+    class: &'static str,
+    label: String,
+    face: Vec<Html>,
+) -> Html {
+    let Controls { state, send, .. } = controls;
+    let count = controls.deployment.sites.len();
+    let onpointerdown = send.reform(move |event| Message::Hold(Drag::begin(piece, &event)));
+    let send = send.clone();
+    let onkeydown = move |event: KeyboardEvent| {
+        let to = match event.key().as_str() {
+            // With these, an arrow is the browser's Back or Forward.
+            _ if event.alt_key() || event.meta_key() => return,
+            "ArrowLeft" => site + count - 1,
+            "ArrowRight" => site + 1,
+            _ => return,
+        };
+        event.prevent_default();
+        send.emit(Message::Step(piece, to % count));
+    };
+
+    let (onclick, is_open) = match piece {
+        Piece::Server(index) => (Some(controls.on(Message::Select(index))), Some(state.selected == Some(index))),
+        Piece::Clients(_) => (None, None),
+    };
+    let offset = state.drag.as_ref().filter(|drag| drag.piece == piece).and_then(|drag| drag.offset);
+    html! {
+        <button type="button" {class} data-piece={piece_name(piece)} aria-label={label.clone()} title={label}
+            aria-expanded={is_open.map(|is_open| is_open.to_string())} aria-keyshortcuts="ArrowLeft ArrowRight"
+            style={offset.map(|(x, y)| format!("translate:{x}px {y}px"))} {onpointerdown} {onkeydown} {onclick}>
+            { for face }
+        </button>
+    }
+}
+
+/// A line below the sites for each pair. Lines that would overlap get different depths.
+fn round_trips(controls: &Controls<'_>) -> Html {
+    let Controls { texts, deployment, .. } = controls;
+    let sites = &deployment.sites;
+    let (mut lines, mut first_depth) = (Vec::new(), 1);
+    for span in 1..sites.len() {
+        for (from, to) in (span..sites.len()).enumerate() {
+            let label = texts.fill("designer.round-trip", &[("from", &sites[from].name), ("to", &sites[to].name)]);
+            let value =
+                vec![controls.input(label, Field::RoundTrip(from, to)), texts.t("designer.milliseconds").into()];
+            let style = format!("--from:{from};--span:{span};--depth:{}", first_depth + from % span);
+            lines.push(html! { <div class="design-link" {style}>{ block("design-round-trip", value) }</div> });
+        }
+        first_depth += span.min(sites.len() - span);
+    }
+    block("design-links", lines)
+}

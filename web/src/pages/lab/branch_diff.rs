@@ -1,0 +1,107 @@
+//! The dialog that compares two branches: the first event that differs, and how each branch ends.
+
+use crate::widgets::Button;
+use crate::widgets::context::use_lab;
+use crate::widgets::dialog::Frame;
+use std::rc::Rc;
+use yew::prelude::*;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::WorldView;
+use zebu_lab_model::action::{Action, TimeAction};
+use zebu_lab_model::history::branch_diff::{Comparison, Side, committed, leader, values};
+use zebu_lab_model::texts::next_event::place;
+use zebu_lab_model::texts::{Texts, captions, protocols};
+
+/// Values that are listed; the rest are counted.
+const VALUES: usize = 24;
+
+/// Properties of [`BranchDiff`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// What was found.
+    pub found: Rc<Comparison>,
+    /// What the branches are called.
+    pub names: [String; 2],
+    /// Acknowledgements that commit.
+    pub need: usize,
+}
+
+/// An event in words; captions tell all but messages.
+fn words(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
+    let message = |key: &str, from, to, kind: &str| {
+        t.fill(key, &[("kind", &kind), ("from", &place(t, from)), ("to", &place(t, to))])
+    };
+    match event {
+        TraceEvent::Sent { from, to, kind, .. } => Some(message("tl.sent", *from, *to, kind)),
+        TraceEvent::Delivered { from, to, kind, .. } => Some(message("tl.arrived", *from, *to, kind)),
+        TraceEvent::Lost { from, to, kind, .. } => Some(message("tl.lost", *from, *to, kind)),
+        event => captions::caption(t, event, need).map(|c| c.text),
+    }
+}
+
+/// The result of a branch: names and values, with the same names in the same order for both branches.
+fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
+    let mut rows = Vec::new();
+    // Compared protocols have no epochs and zxids.
+    if view.servers.iter().all(|s| s.protocol.as_ref().is_none_or(|m| m.badge.is_none())) {
+        let leads = leader(view).map(|(id, epoch)| t.fill("tl.leader.is", &[("id", &id), ("epoch", &epoch)]));
+        rows.push((t.t("tl.leader"), leads.unwrap_or_else(|| t.t("tl.none"))));
+        rows.push((t.t("tl.committed"), committed(view).to_string()));
+    }
+    for (id, model) in view.servers.iter().filter_map(|s| Some((s.id, s.protocol.as_ref()?))) {
+        let known = model.beside.iter().map(|known| protocols::fact(t, known));
+        let parts = [format!("{} {}", protocols::stage(t, model), model.about).trim_end().to_string()];
+        rows.push((
+            t.fill("place.server", &[("id", &id)]),
+            parts.into_iter().chain(known).collect::<Vec<_>>().join(" · "),
+        ));
+    }
+    rows
+}
+
+/// The dialog that compares two branches.
+#[component]
+pub fn BranchDiff(props: &Props) -> Html {
+    let Props { found, names, need } = props;
+    let t = &use_lab().texts;
+    let [a, b] = &found.sides;
+    let differs = !(a.first.is_empty() && b.first.is_empty());
+    let sides = [a, b];
+    let first = |side: &Side| side.first.iter().find_map(|e| words(t, e, *need)).unwrap_or_else(|| t.t("tl.ends"));
+    let go = |side: &Side, moment: u64, key: &str| {
+        let label = t.fill(key, &[("n", &moment), ("line", &side.branch)]);
+        html! { <Button class="small" label={label} action={Action::Time(TimeAction::Go(side.branch, moment))}>
+            { t.fill("tt.mark.go", &[("n", &moment)]) }
+        </Button> }
+    };
+    let row = |name: String, cells: [Html; 2], same: bool| {
+        let [x, y] = cells;
+        html! { <tr class={classes!((!same).then_some("differs"))}><th scope="row">{ name }</th><td>{ x }</td><td>{ y }</td></tr> }
+    };
+    let text = |name: String, x: String, y: String| {
+        let same = x == y;
+        row(name, [html! { { x } }, html! { { y } }], same)
+    };
+    let outcomes = outcome(t, &a.view).into_iter().zip(outcome(t, &b.view));
+    let values = values(&a.view, &b.view);
+    let missing = || t.t("tl.none");
+    html! {
+        <Frame title={t.fill("tl.title", &[("a", &a.branch), ("b", &b.branch)])}>
+            <p>{ t.fill(if differs { "tl.parts" } else { "tl.same" }, &[("n", &found.same)]) }</p>
+            <table class="line-compare" data-testid="compared">
+                <thead><tr><td></td>{ for names.iter().map(|name| html! { <th scope="col">{ name }</th> }) }</tr></thead>
+                <tbody>
+                    if differs {
+                        { row(t.t("tl.first"), sides.map(|s| html! { <><p>{ first(s) }</p>{ go(s, s.moment, "tl.go") }</> }), false) }
+                    }
+                    { row(t.t("tl.end"), sides.map(|s| go(s, s.end, "tl.go.end")), true) }
+                    { for outcomes.map(|((name, x), (_, y))| text(name, x, y)) }
+                    { for values.iter().take(VALUES).map(|(path, [x, y])| {
+                        text(path.clone(), x.clone().unwrap_or_else(missing), y.clone().unwrap_or_else(missing))
+                    }) }
+                </tbody>
+            </table>
+            if values.len() > VALUES { <p class="quiet small">{ t.fill("tree.more", &[("n", &(values.len() - VALUES))]) }</p> }
+        </Frame>
+    }
+}

@@ -1,0 +1,116 @@
+//! What a lesson says between its passages, and the caption of what happens while one is played.
+
+use crate::pages::lab::interruption::{failure_remark, interruption_card};
+use crate::pages::lab::lesson_focus::{Page, use_lesson_focus};
+use crate::pages::lab::next_lesson::next_lesson;
+use crate::pages::lab::question::{answer_card, challenge_card, question_card, textbook_card};
+use crate::widgets::Button;
+use crate::widgets::context::use_lab;
+use crate::widgets::term::TextWithTerms;
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::state::lesson_text::ScenarioText;
+use zebu_lab_model::state::question::Question;
+use zebu_lab_model::texts::{Caption as Words, Texts};
+
+/// A caption of more bytes gets smaller type, to fit its band.
+const LONG: usize = 80;
+
+/// Properties of [`Caption`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// What happened and why.
+    pub words: Words,
+    /// The scenario's part.
+    pub scenario: Option<ScenarioText>,
+}
+
+/// The caption area. Its height is constant, so that the picture keeps its size.
+#[component]
+pub fn Caption(props: &Props) -> Html {
+    let Props { words, scenario } = props;
+    let t = &use_lab().texts;
+    let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
+    let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);
+    let onfocusin = use_lesson_focus(scenario.as_ref().map(|scenario| Page {
+        question: scenario.question.as_ref().map(Question::key),
+        is_interrupted: scenario.interruption.is_some(),
+        is_over,
+    }));
+
+    html! {
+        <section class={classes!("caption", is_over.then_some("is-over"))} tabindex="-1" {onfocusin}>
+            <div class="caption-words">
+                // Between the passages of a lesson, its own words say enough.
+                if scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty()) {
+                    <div class={classes!("happened", is_long.then_some("is-long"))}>
+                        <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
+                        <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
+                    </div>
+                }
+                if let Some(scenario) = scenario { { lesson_words(t, scenario) } }
+            </div>
+            if let Some(scenario) = scenario {
+                if let Some(situation) = &scenario.interruption { { interruption_card(t, situation) } }
+                if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
+                if let Some(question) = &scenario.question { { question_card(t, question) } }
+                if let Some(challenge) = &scenario.challenge { { challenge_card(t, challenge) } }
+            }
+        </section>
+    }
+}
+
+fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
+    html! {
+        <>
+            if scenario.begins { <p class="lesson-title">{ &scenario.title }</p> }
+            if !scenario.note.is_empty() {
+                <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
+            }
+            <div class="lesson-remarks">
+                if scenario.is_finished { <p class="outcome well">{ t.t("scenario.done") }</p> }
+                if let Some(reason) = &scenario.failure { { failure_remark(t, reason) } }
+                if let Some(hint) = &scenario.hint { <p class="lesson-hint" data-testid="hint">{ hint }</p> }
+                if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
+            </div>
+        </>
+    }
+}
+
+/// Properties of [`Steps`].
+#[derive(Properties, PartialEq)]
+pub struct StepsProps {
+    pub scenario: ScenarioText,
+}
+
+/// The way through a lesson. Next is last, so that it never moves.
+#[component]
+pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
+    let t = &use_lab().texts;
+    html! {
+        <div class="next-row">
+            <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
+            if let Some(onward) = scenario.next_lesson {
+                { next_lesson(t, onward) }
+            } else if scenario.prepares_puzzle {
+                <Button class="to-the-end" label={t.t("puzzle.start")} action={Action::RunToEnd}/>
+            } else {
+                <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd}
+                    disabled={!scenario.has_steps}/>
+            }
+            <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
+            <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep} disabled={!scenario.more}
+                title={format!("{} (PgDn)", t.t("scenario.next"))}/>
+        </div>
+    }
+}
+
+/// `4 / 9 · about 2 min left`.
+fn of(t: &Texts, scenario: &ScenarioText) -> Html {
+    let (n, all) = scenario.place;
+    let place = t.fill("scenario.of", &[("n", &n), ("all", &all)]);
+    let minutes = scenario.minutes_left;
+    html! {
+        <>{ place } if minutes > 0 { <span>{ " · " }{ t.fill("see.left", &[("n", &minutes)]) }</span> }</>
+    }
+}

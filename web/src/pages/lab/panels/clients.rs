@@ -1,0 +1,198 @@
+//! Clients: who is there, what each waits for, and a line to type.
+
+use crate::pages::lab::panels::recipes::{RecipeForm, RecipeRow, fault_buttons};
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::{Button, icons};
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+use zebu_core::id::{ServerId, SessionId};
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::ClientView;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::{Texts, members, responses};
+
+/// Properties of [`Clients`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// All of them.
+    pub clients: Vec<ClientView>,
+    /// The servers to choose from.
+    pub servers: Vec<ServerId>,
+    /// The name of the next new one.
+    pub free: ClientId,
+    /// What the leader has left of each session: microseconds, and of how many.
+    pub left: Vec<(SessionId, u64, u64)>,
+    /// Whether they can run recipes, be frozen and be cut off.
+    pub recipes: bool,
+}
+
+const LINES: usize = 3;
+
+/// The clients.
+#[component]
+pub fn Clients(props: &Props) -> Html {
+    let Props { clients, servers, free, left, recipes } = props;
+    let Lab { texts: t, send } = &use_lab();
+    let who = use_state(|| None::<u32>);
+    let via = use_state(|| None::<i64>);
+    let line = use_state(|| String::from("create /a 1"));
+    let field = use_node_ref();
+    let typed = {
+        let line = line.clone();
+        Callback::from(move |e: InputEvent| {
+            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
+                line.set(input.value());
+            }
+        })
+    };
+    let usable: Vec<&ClientView> = clients.iter().filter(|c| !c.ended).collect();
+    // The chosen one; else the first that can be asked; else a new one.
+    let chosen = match *who {
+        Some(n) if n == free.0 || usable.iter().any(|c| c.id.0 == n) => ClientId(n),
+        _ => usable.first().map_or(*free, |c| c.id),
+    };
+    let pick = {
+        let who = who.clone();
+        Callback::from(move |e: Event| {
+            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
+                who.set(select.value().parse().ok());
+            }
+        })
+    };
+    let pick_server = {
+        let via = via.clone();
+        Callback::from(move |e: Event| {
+            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
+                via.set(select.value().parse().ok());
+            }
+        })
+    };
+    let submit = {
+        let (send, field, via) = (send.clone(), field.clone(), via.clone());
+        Callback::from(move |()| {
+            if let Some(input) = field.cast::<HtmlInputElement>() {
+                let text = input.value();
+                input.select();
+                send.emit(Action::Ask { client: chosen, via: via.map(ServerId), line: text });
+            }
+        })
+    };
+    let onsubmit = {
+        let submit = submit.clone();
+        Callback::from(move |e: SubmitEvent| {
+            e.prevent_default();
+            submit.emit(());
+        })
+    };
+    html! {
+        <section class="clients-pane">
+            <form class="ask" {onsubmit}>
+                <label>{ t.t("client.who") }
+                    <select onchange={pick} aria-label={t.t("client.who")}>
+                        { for usable.iter().map(|c| html! {
+                            <option value={c.id.0.to_string()} selected={c.id == chosen}>{ c.id.to_string() }</option>
+                        }) }
+                        <option value={free.0.to_string()} selected={chosen == *free}>
+                            { format!("{free} · {}", t.t("client.new")) }
+                        </option>
+                    </select>
+                </label>
+                <label>{ t.t("client.via") }
+                    <select onchange={pick_server} aria-label={t.t("client.via")}>
+                        <option value="" selected={via.is_none()}>{ t.t("client.via.same") }</option>
+                        { for servers.iter().map(|s| html! {
+                            <option value={s.to_string()} selected={*via == Some(s.0)}>{ s.to_string() }</option>
+                        }) }
+                    </select>
+                </label>
+                <label class="line">{ t.t("client.line") }
+                    <input ref={field} type="text" aria-label={t.t("client.line")} value={(*line).clone()} oninput={typed} spellcheck="false"
+                        autocomplete="off" autocapitalize="off" list="operations" maxlength="400"/>
+                </label>
+                <datalist id="operations">
+                    { for ["create /a 1", "create -e /mine here", "create -s /queue- job", "set /a 2", "get -w /a", "ls /", "stat /a",
+                        "delete /a", "sync /", "close"].iter().map(|o| html! { <option value={*o}/> }) }
+                </datalist>
+                <button type="submit" class="btn primary">{ t.t("client.send") }</button>
+            </form>
+            if *recipes {
+                <RecipeForm clients={usable.iter().map(|c| c.id).collect::<Vec<_>>()} free={*free}/>
+            }
+            if clients.is_empty() {
+                <p class="quiet">{ t.t("client.none") }</p>
+                <p class="quiet mono small">{ t.t("client.examples") }</p>
+            }
+            <ul class="client-list">
+                { for clients.iter().rev().map(|c| client(t, c, left, *recipes)) }
+            </ul>
+        </section>
+    }
+}
+
+/// What was asked or answered. Of a configuration only who is in it: all of it is a click away.
+fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
+    match members::brief(t, text) {
+        Some(short) => html! {
+            <details class="brief"><summary>{ show(short) }</summary><p class="mono">{ text }</p></details>
+        },
+        None => show(responses::label(t, text)),
+    }
+}
+
+fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool) -> Html {
+    let ends = left.iter().find(|(id, ..)| Some(*id) == c.session);
+    let state = if c.ended {
+        t.t("client.ended")
+    } else if c.paused {
+        t.t("rc.ui.frozen")
+    } else if c.cut {
+        t.t("rc.ui.off")
+    } else if c.connected {
+        t.t("client.connected")
+    } else {
+        t.t("client.connecting")
+    };
+    let place = match c.server.filter(|_| !c.ended) {
+        Some(s) => t.fill("client.at", &[("id", &s)]),
+        None => t.t("client.nowhere"),
+    };
+    let skip = c.transcript.len().saturating_sub(LINES);
+    html! {
+        <li key={c.id.0} class={classes!("client-item", c.ended.then_some("ended"))} data-client={c.id.to_string()}>
+            <div class="client-head">
+                <b>{ c.id.to_string() }</b>
+                <span>{ place }</span>
+                <span class={classes!("client-state", (c.connected && !c.paused).then_some("well"))}>{ state }</span>
+                if !c.ended {
+                    if recipes { { fault_buttons(t, c) } }
+                    <Button class="tiny" label={t.fill("client.close", &[("id", &c.id)])}
+                        action={Action::Command(Command::CloseSession { client: c.id })}>{ icons::close() }</Button>
+                    <Button class="tiny" label={t.fill("client.kill", &[("id", &c.id)])}
+                        action={Action::Command(Command::KillClient { client: c.id })}>{ icons::kill() }</Button>
+                }
+            </div>
+            if let Some(session) = c.session {
+                <p class="session mono">
+                    { t.fill("client.session", &[("id", &session)]) }
+                    if let Some((_, left, of)) = ends {
+                        <i class="session-left" style={format!("--share:{:.2}", *left as f64 / (*of).max(1) as f64)}
+                            title={t.fill("rc.ui.expires", &[("time", &t.duration(*left))])}></i>
+                    }
+                </p>
+            }
+            <RecipeRow client={c.clone()}/>
+            <ol class="talk">
+                { for c.transcript.iter().skip(skip).map(|entry| html! {
+                    <li class={classes!(entry.event.then_some("event"), entry.failed.then_some("failed"))}>
+                        { said(t, &entry.line, |text| html! { <code>{ text }</code> }) }
+                        { match &entry.answer {
+                            Some(answer) => said(t, answer, |text| html! { <span class="answer">{ text }</span> }),
+                            None if entry.event => html! {},
+                            None => html! { <span class="wait">{ t.t("client.waiting") }</span> },
+                        } }
+                    </li>
+                }) }
+            </ol>
+        </li>
+    }
+}

@@ -1,0 +1,75 @@
+//! The current members, and a form to change them.
+
+use crate::widgets::Button;
+use crate::widgets::context::{Lab, use_lab};
+use wasm_bindgen::JsCast;
+use web_sys::HtmlSelectElement;
+use yew::prelude::*;
+use zebu_core::config::MemberKind;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::Command;
+use zebu_core::sim::view::MembersView;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::forms::members::{change, config, kind};
+
+/// Properties of [`Members`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// All servers, members or not.
+    pub servers: Vec<ServerId>,
+    /// The configurations as the leader knows them, or else the first server.
+    pub members: MembersView,
+}
+
+const CHOICES: [(&str, &str, Option<MemberKind>); 3] = [
+    ("voter", "mc.voter", Some(MemberKind::Participant)),
+    ("observer", "mc.observer", Some(MemberKind::Observer)),
+    ("none", "mc.none", None),
+];
+
+/// The pane of members.
+#[component]
+pub fn Members(props: &Props) -> Html {
+    let Props { servers, members } = props;
+    let Lab { texts: t, send } = &use_lab();
+    let form = use_node_ref();
+    let onsubmit = {
+        let (send, form, servers, now) = (send.clone(), form.clone(), servers.clone(), members.committed.clone());
+        Callback::from(move |e: SubmitEvent| {
+            e.prevent_default();
+            let Some(form) = form.cast::<web_sys::Element>() else { return };
+            let wish = |id: &ServerId| {
+                let field = form.query_selector(&format!("[data-member=\"{id}\"]")).ok().flatten()?;
+                let value = field.dyn_into::<HtmlSelectElement>().ok()?.value();
+                CHOICES.iter().find(|(name, ..)| *name == value).map(|(.., wish)| (*id, *wish))
+            };
+            let chosen: Vec<_> = servers.iter().filter_map(wish).collect();
+            let (join, leave) = change(&now, &chosen);
+            send.emit(Action::Members { join, leave });
+        })
+    };
+    html! {
+        <section class="members-pane">
+            <p data-testid="members">{ config(t, &members.committed) }</p>
+            if let Some(proposed) = &members.proposed {
+                <p class="proposed" data-testid="members-proposed">{ t.fill("mc.proposed", &[("what", &config(t, proposed))]) }</p>
+            }
+            <Button label={t.t("mc.new")} action={Action::Command(Command::NewServer)}/>
+            <details>
+                <summary>{ t.t("mc.change") }</summary>
+                <form ref={form} {onsubmit}>
+                    { for servers.iter().map(|id| html! {
+                        <label key={id.0}>{ t.fill("place.server", &[("id", id)]) }
+                            <select data-member={id.to_string()}>
+                                { for CHOICES.iter().map(|(name, key, wish)| html! {
+                                    <option value={*name} selected={kind(&members.committed, *id) == *wish}>{ t.t(key) }</option>
+                                }) }
+                            </select>
+                        </label>
+                    }) }
+                    <button type="submit" class="btn primary">{ t.t("mc.go") }</button>
+                </form>
+            </details>
+        </section>
+    }
+}

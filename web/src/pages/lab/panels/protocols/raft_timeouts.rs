@@ -1,0 +1,76 @@
+//! Sliders for the election timeouts of Raft. Every change starts a new run, which has an address of its own.
+
+use crate::browser;
+use crate::widgets::context::use_lab;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+use zebu_core::sim::spec::ElectionTimeout;
+use zebu_core::sim::view::RaftOptions;
+use zebu_lab_model::forms::raft_timeouts::effect;
+use zebu_lab_model::route::TIMEOUT;
+
+/// Properties of [`RaftTimeouts`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// The options of this run.
+    pub options: RaftOptions,
+    /// The number of servers.
+    pub servers: usize,
+}
+
+/// Two sliders, and what to expect of their values.
+#[component]
+pub fn RaftTimeouts(props: &Props) -> Html {
+    let Props { options, servers } = props;
+    let t = &use_lab().texts;
+    // While a slider moves, its run has not begun yet.
+    let moving = use_state(|| None::<ElectionTimeout>);
+    let shown = moving.unwrap_or(options.timeout_ms);
+    let slider = |key: &str, value: u32, with: fn(ElectionTimeout, u32) -> ElectionTimeout| {
+        let input = {
+            let moving = moving.clone();
+            Callback::from(move |e: InputEvent| moving.set(value_of(e.target_dyn_into()).map(|ms| with(shown, ms))))
+        };
+        let change = {
+            let (moving, options, servers) = (moving.clone(), *options, *servers);
+            Callback::from(move |e: Event| {
+                let Some(ms) = value_of(e.target_dyn_into()) else { return };
+                moving.set(None);
+                begin(RaftOptions { timeout_ms: with(shown, ms), ..options }, servers);
+            })
+        };
+        let text = t.fill("raft.timeouts.value", &[("n", &value)]);
+        html! {
+            <label>
+                <span>{ t.t(key) }</span>
+                <input type="range" min={TIMEOUT.0.to_string()} max={TIMEOUT.1.to_string()} step="10" value={value.to_string()}
+                    oninput={input} onchange={change} aria-valuetext={text.clone()}/>
+                <output class="mono">{ text }</output>
+            </label>
+        }
+    };
+    html! {
+        <fieldset class="raft-timeouts" data-testid="raft-timeouts">
+            <legend title={t.t("raft.timeouts.hint")}>{ t.t("raft.timeouts") }</legend>
+            { slider("raft.timeouts.shortest", shown.min, |now, min| ElectionTimeout { min, max: now.max.max(min) }) }
+            { slider("raft.timeouts.longest", shown.max, |now, max| ElectionTimeout { min: now.min.min(max), max }) }
+            <p class="quiet small">{ t.t(effect(shown)) }</p>
+        </fieldset>
+    }
+}
+
+fn value_of(slider: Option<HtmlInputElement>) -> Option<u32> {
+    slider?.value().parse().ok()
+}
+
+/// Starts a run with these options.
+fn begin(RaftOptions { seed, timeout_ms: ElectionTimeout { min, max } }: RaftOptions, servers: usize) {
+    let settings = format!("servers={servers}&seed={seed}&timeout={min}-{max}");
+    let address = format!("#/?protocol=raft&{settings}");
+    // The page notices only an address that changes. This one can be there already, from before the last run.
+    if browser::hash() == address {
+        browser::go(&format!("#/?{settings}&protocol=raft"));
+    } else {
+        browser::go(&address);
+    }
+}

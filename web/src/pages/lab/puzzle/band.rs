@@ -1,0 +1,136 @@
+//! What stands in place of a lesson's caption: the goal, the moves, what happens, and the verdict.
+
+use crate::pages::lab::question::answer_card;
+use crate::widgets::Button;
+use crate::widgets::term::TextWithTerms;
+use std::cmp::Ordering;
+use yew::prelude::*;
+use zebu_lab_model::action::{Action, Dialog, PuzzleAction, TimeAction};
+use zebu_lab_model::puzzle::ladder::{HINTS, Puzzle};
+use zebu_lab_model::puzzle::referee::{Miss, Referee, Verdict};
+use zebu_lab_model::state::State;
+use zebu_lab_model::state::puzzle::Help;
+use zebu_lab_model::state::question::{Answer, current_answer};
+use zebu_lab_model::texts::puzzles::{fault_names, move_name};
+
+pub fn band(state: &State, referee: &Referee) -> Html {
+    let t = &state.texts;
+    let (verdict, news) = match referee.verdict {
+        Verdict::Open => ("open", None),
+        Verdict::Solved(_) => ("solved", Some(success(state, referee))),
+        Verdict::Missed(miss) => ("missed", Some(failure(state, referee, miss))),
+    };
+    let is_solved = matches!(referee.verdict, Verdict::Solved(_));
+
+    html! {
+        <section class="caption puzzle" data-testid="challenge" data-verdict={verdict}>
+            <p class="puzzle-goal"><span>{ t.t("puzzle.goal") }</span>{ " " }{ t.own(&referee.challenge.goal) }</p>
+            <div class="puzzle-story">
+                if news.is_none() { { caption(state) } }
+                <div class="puzzle-verdict" role="status" data-reached={is_solved.to_string()}>{ news }</div>
+                if !is_solved { <div class="puzzle-help" aria-live="polite">{ help(state, referee) }</div> }
+            </div>
+            <div class="puzzle-actions">
+                <p class="puzzle-moves" data-testid="moves">
+                    <b>{ t.fill("puzzle.moves", &[("n", &referee.moves.len())]) }</b>
+                    if let Some(puzzle) = referee.puzzle {
+                        { " · " }{ t.fill("puzzle.fewest", &[("n", &puzzle.fewest_moves())]) }
+                    }
+                </p>
+                { buttons(state, referee, is_solved) }
+            </div>
+        </section>
+    }
+}
+
+fn caption(state: &State) -> Html {
+    let (testid, text) = match state.passage().and_then(|passage| passage.note()) {
+        Some(note) => ("note", state.texts.own(note)),
+        None => ("caption", state.words().text),
+    };
+    html! { <p class="puzzle-caption" data-testid={testid}><TextWithTerms {text}/></p> }
+}
+
+fn success(state: &State, referee: &Referee) -> Html {
+    let t = &state.texts;
+    let heading = match referee.puzzle.map(Puzzle::fewest_moves).map(|fewest| referee.moves.len().cmp(&fewest)) {
+        _ if state.attempt.is_demonstration => t.t("puzzle.solved.known"),
+        Some(Ordering::Less) => t.t("puzzle.solved.record"),
+        Some(Ordering::Equal) => t.t("puzzle.solved.best"),
+        Some(Ordering::Greater) | None => t.t("puzzle.solved"),
+    };
+    let reason = match referee.puzzle {
+        Some(puzzle) => t.t(&puzzle.key_of("reason")),
+        None => t.own(&referee.challenge.proof),
+    };
+    html! { <p><b>{ heading }</b>{ " " }{ reason }</p> }
+}
+
+fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
+    let t = &state.texts;
+    let reason = match (miss, referee.puzzle) {
+        (Miss::Typical, Some(puzzle)) => t.t(&puzzle.key_of("miss")),
+        (Miss::Typical | Miss::Waiting, _) => t.t("puzzle.missed.waiting"),
+        (Miss::Forbidden, _) => t.t("puzzle.missed.forbidden"),
+    };
+    html! { <p><b>{ t.t("puzzle.missed") }</b>{ " " }{ reason }</p> }
+}
+
+fn help(state: &State, referee: &Referee) -> Html {
+    let t = &state.texts;
+    let (heading, text) = match (state.attempt.help, referee.puzzle, referee.progress(state.view.at)) {
+        (Help::Solution, Some(_), _) if !state.player().is_playing() => {
+            (t.t("puzzle.watch"), t.own(&referee.challenge.proof))
+        }
+        (Help::Solution, ..) => (t.t("puzzle.known"), t.own(&referee.challenge.proof)),
+        (.., Some((held, needed))) => (t.fill("puzzle.holding", &[("n", &held), ("all", &needed)]), String::new()),
+        (Help::Hint, Some(puzzle), _) => {
+            let number = state.attempt.hints.saturating_sub(1) % HINTS + 1;
+            let heading = t.fill("puzzle.hint.number", &[("n", &number), ("all", &HINTS)]);
+            (heading, t.t(&puzzle.key_of(&format!("hint.{number}"))))
+        }
+        (Help::Moves, ..) => {
+            let names: Vec<String> = referee.moves.iter().filter_map(|command| move_name(t, command)).collect();
+            (t.t("puzzle.played"), names.join(" · "))
+        }
+        (Help::Nothing | Help::Hint, ..) => return introduction(state, referee),
+    };
+
+    let class = (state.attempt.help == Help::Solution).then_some("proof");
+    html! { <p {class}><b>{ heading }</b>{ " " }{ text }</p> }
+}
+
+/// The answer to the question before the puzzle, or else the rules. A skipped question gives nothing away.
+fn introduction(state: &State, referee: &Referee) -> Html {
+    let t = &state.texts;
+    if let Some(answer) = current_answer(state).filter(Answer::was_given) {
+        return answer_card(t, &answer);
+    }
+
+    let faults = fault_names(t, &referee.challenge.allowed);
+    html! { <p class="puzzle-rules" data-testid="allowed">{ t.fill("puzzle.rules", &[("faults", &faults)]) }</p> }
+}
+
+fn buttons(state: &State, referee: &Referee, is_solved: bool) -> Html {
+    let (t, is_own) = (&state.texts, !state.attempt.is_demonstration);
+    let is_missed = matches!(referee.verdict, Verdict::Missed(_));
+    html! {
+        <>
+            if is_solved {
+                if is_own { <Button label={t.t("puzzle.share")} action={Action::Open(Some(Dialog::Share))}/> }
+                <Button label={t.t("puzzle.replay")} action={Action::Puzzle(PuzzleAction::Replay)}/>
+            } else if is_own {
+                <Button label={t.t("puzzle.undo")} action={Action::Time(TimeAction::Undo)}
+                    disabled={state.timeline().commands().is_empty()}/>
+                if referee.puzzle.is_some() {
+                    <Button label={t.t("puzzle.hint")} action={Action::Puzzle(PuzzleAction::Hint)}/>
+                }
+            }
+            if is_own {
+                <Button label={t.t("see.challenge.giveup")} action={Action::Puzzle(PuzzleAction::ShowSolution)}/>
+            }
+            <Button class={classes!(is_missed.then_some("primary"))} label={t.t("see.challenge.again")}
+                action={Action::Puzzle(PuzzleAction::TryAgain)}/>
+        </>
+    }
+}

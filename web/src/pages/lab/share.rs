@@ -1,0 +1,132 @@
+//! The dialog that shares a run: as a link, a file, a picture, a film, or embedded in a page.
+
+use crate::browser;
+use crate::browser::film::SECONDS;
+use crate::browser::picture;
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::copy_field::CopyField;
+use crate::widgets::dialog::Frame;
+use crate::widgets::embedding::Embedding;
+use crate::widgets::qr_code::QrCode;
+use web_sys::{HtmlInputElement, HtmlTextAreaElement};
+use yew::prelude::*;
+use zebu_lab_model::action::{Action, Filming, TimeAction};
+use zebu_lab_model::lessons::scenarios;
+use zebu_lab_model::route::handout;
+
+/// A file to be saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileKind {
+    /// Run and events.
+    Json,
+    /// For ShiViz.
+    ShiViz,
+    /// For Mermaid.
+    Mermaid,
+}
+
+/// Properties of [`Share`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// The run as a part of an address.
+    pub link: String,
+    /// A shorter address of the same moment: the text after `#`.
+    pub short: Option<String>,
+    /// The scenario, for embedding.
+    pub scenario: Option<String>,
+    /// Asked for a file: its name and its text.
+    pub file: Callback<FileKind, (String, String)>,
+}
+
+/// The dialog that shares a run.
+#[component]
+pub fn Share(props: &Props) -> Html {
+    let Props { link, short, scenario, file } = props;
+    let Lab { texts: t, send } = &use_lab();
+    let pasted = use_node_ref();
+    let page = browser::page_address();
+    let address = format!("{page}#/r/{link}");
+    let moment = short.clone().unwrap_or_else(|| format!("#/r/{link}"));
+    // Another lab doesn't know a scenario that came from a file.
+    let lesson = scenario.clone().filter(|name| scenarios::find(name).is_some());
+    let handout = lesson.clone();
+    let save = |key: &str, kind: FileKind| {
+        let file = file.clone();
+        let onclick = Callback::from(move |_: MouseEvent| {
+            let (name, text) = file.emit(kind);
+            picture::save(&name, &text, "text/plain");
+        });
+        html! { <button type="button" class="btn" {onclick}>{ t.t(key) }</button> }
+    };
+    let picture = |key: &str, png: bool| {
+        let send = send.clone();
+        let onclick = Callback::from(move |_: MouseEvent| {
+            if let Err(what) = picture::save_stage(png) {
+                send.emit(Action::Time(TimeAction::PictureFailed(what)));
+            }
+        });
+        html! { <button type="button" class="btn" {onclick}>{ t.t(key) }</button> }
+    };
+    let seconds = use_node_ref();
+    let film = {
+        let (send, seconds) = (send.clone(), seconds.clone());
+        Callback::from(move |e: SubmitEvent| {
+            e.prevent_default();
+            // The field takes nothing but such numbers.
+            if let Some(Ok(n)) = seconds.cast::<HtmlInputElement>().map(|i| i.value().parse()) {
+                send.emit(Action::Film(Filming::Start(n)));
+            }
+        })
+    };
+    let open = {
+        let (send, pasted) = (send.clone(), pasted.clone());
+        Callback::from(move |_: MouseEvent| {
+            let text = pasted.cast::<HtmlTextAreaElement>().map(|a| a.value()).unwrap_or_default();
+            send.emit(Action::Time(TimeAction::Import(text)));
+        })
+    };
+    let chosen = {
+        let send = send.clone();
+        Callback::from(move |e: Event| {
+            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
+                browser::read_file(&input, send.reform(|text| Action::Time(TimeAction::Import(text))));
+            }
+        })
+    };
+    html! {
+        <Frame title={t.t("sh.title")}>
+            <h3>{ t.t("sh.link") }</h3>
+            <CopyField label={t.t("sh.link")} value={address} primary=true testid="share-link"/>
+            <p class="quiet small">{ t.t(if browser::is_local_file() { "sh.link.local" } else { "sh.link.about" }) }</p>
+            <h3>{ t.t("qr.title") }</h3>
+            <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| format!("#/s/{name}"))}/>
+            <h3>{ t.t("sh.embed") }</h3>
+            <Embedding {page} {moment} scenario={lesson}/>
+            <h3>{ t.t("sh.files") }</h3>
+            <div class="fault-buttons">
+                { save("sh.json", FileKind::Json) }
+                { save("sh.shiviz", FileKind::ShiViz) }
+                { save("sh.mermaid", FileKind::Mermaid) }
+                { picture("sh.svg", false) }
+                { picture("sh.png", true) }
+            </div>
+            <form class="fault-buttons film" onsubmit={film}>
+                <label>{ t.t("film.seconds") }{ " " }
+                    <input ref={seconds} type="number" min={SECONDS.0.to_string()} max={SECONDS.1.to_string()} value="10" required=true/>
+                </label>
+                <button type="submit" class="btn">{ t.t("film.title") }</button>
+            </form>
+            <p class="quiet small">{ t.t("film.about") }</p>
+            if let Some(name) = &handout {
+                <h3>{ t.t("handout.open") }</h3>
+                <p><a class="btn" href={handout::address(name)} target="_blank">{ t.t("handout.share") }</a></p>
+            }
+            <h3>{ t.t("sh.import") }</h3>
+            <textarea ref={pasted} rows="3" aria-label={t.t("sh.import.hint")} placeholder={t.t("sh.import.hint")} spellcheck="false"/>
+            <div class="fault-buttons">
+                <button type="button" class="btn" onclick={open}>{ t.t("sh.import.go") }</button>
+                <label class="open-file">{ t.t("sh.import.file") }<input type="file" accept=".json,application/json,text/plain" onchange={chosen}/></label>
+            </div>
+        </Frame>
+    }
+}

@@ -1,0 +1,82 @@
+//! The form in a client's menu. It is filled in already, so that one more click writes a value.
+
+use crate::widgets::context::{Lab, use_lab};
+use std::rc::Rc;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::WorldView;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::forms::request::{absolute, is_running, next_value, word, write};
+use zebu_lab_model::pictures::servers::islands;
+use zebu_lab_model::texts::Texts;
+
+/// Properties of [`WriteForm`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub client: ClientId,
+    /// The znode whose value the servers show.
+    pub subject: Option<String>,
+    /// The server beside which the client is drawn.
+    pub home: Option<ServerId>,
+    pub view: Rc<WorldView>,
+}
+
+/// The form.
+#[component]
+pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
+    let Lab { texts: t, send } = use_lab();
+    // On real servers, the znode that was written last belongs to somebody's application.
+    let path = use_state(|| subject.clone().filter(|_| !t.is_real).unwrap_or_else(|| "/x".into()));
+    let value = use_state(|| next_value(view, &path).to_string());
+
+    // A client can reach every server. During a partition it should first ask on the side where it stands.
+    let server = use_state(|| home.filter(|home| is_running(view, *home) && islands::of(view).len() > 1));
+
+    let (client, via) = (*client, *server);
+    let ask = |line: String| {
+        let send = send.clone();
+        Callback::from(move |event: Event| {
+            event.prevent_default();
+            send.emit(Action::Menu(None));
+            send.emit(Action::Ask { client, via, line: line.clone() });
+        })
+    };
+    let field = |label: String, text: &UseStateHandle<String>| {
+        let setter = text.setter();
+        let oninput = move |event: InputEvent| setter.set(event.target_unchecked_into::<HtmlInputElement>().value());
+        html! {
+            <label>{ label }<input type="text" value={(**text).clone()} {oninput} maxlength="180" spellcheck="false" autocapitalize="off"/></label>
+        }
+    };
+    html! {
+        <form class="write-form" onsubmit={ask(write(view, &path, &value)).reform(|event: SubmitEvent| event.into())}>
+            { field(t.t("request.path"), &path) }
+            { field(t.t("request.value"), &value) }
+            { server_field(&t, view, &server) }
+            <button type="submit" class="btn primary">{ t.t("request.write") }</button>
+            if view.servers.iter().all(|server| server.protocol.is_none()) {
+                <button type="button" class="btn" onclick={ask(format!("get {}", word(&absolute(&path)))).reform(|event: MouseEvent| event.into())}>
+                    { t.t("request.read") }
+                </button>
+            }
+        </form>
+    }
+}
+
+fn server_field(t: &Texts, view: &WorldView, chosen: &UseStateHandle<Option<ServerId>>) -> Html {
+    let setter = chosen.setter();
+    let onchange = move |event: Event| {
+        setter.set(event.target_unchecked_into::<HtmlSelectElement>().value().parse().ok().map(ServerId))
+    };
+    let option = |id: ServerId| html! { <option selected={**chosen == Some(id)}>{ id.to_string() }</option> };
+    html! {
+        <label class="write-server">{ t.t("request.server") }
+            <select {onchange}>
+                <option selected={chosen.is_none()}>{ t.t("client.via.same") }</option>
+                { for view.servers.iter().map(|server| option(server.id)) }
+            </select>
+        </label>
+    }
+}

@@ -1,0 +1,54 @@
+//! The choice of the picture.
+
+use crate::widgets::Button;
+use crate::widgets::context::{Lab, use_lab};
+use web_sys::HtmlSelectElement;
+use yew::prelude::*;
+use zebu_core::sim::spec::Protocol;
+use zebu_lab_model::action::view_options::ViewAction;
+use zebu_lab_model::action::{Action, View};
+
+/// Properties of [`ViewSwitch`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub shown: View,
+    pub protocol: Protocol,
+    /// The lesson uses [`View::Seat`].
+    pub has_seat: bool,
+}
+
+/// The views as buttons and as a list. The style sheet shows the list where room is short.
+#[component]
+pub fn ViewSwitch(&Props { shown, protocol, has_seat }: &Props) -> Html {
+    let Lab { texts, send } = use_lab();
+    let usual: &[View] = if texts.is_real { &View::LIVE } else { &View::ALL };
+    let offered = move || has_seat.then_some(View::Seat).into_iter().chain(usual.iter().copied());
+    let views = || offered().filter(|view| view.suits(protocol) || *view == shown);
+    let show = |view| Action::View(ViewAction::Show(view));
+
+    // Once somebody has chosen from a list, browsers ignore the attribute `selected`.
+    let list = use_node_ref();
+    let node = list.clone();
+    use_effect(move || {
+        if let Some(list) = node.cast::<HtmlSelectElement>() {
+            list.set_value(shown.name());
+        }
+    });
+    let onchange = move |event: Event| {
+        let name = event.target_dyn_into::<HtmlSelectElement>().map(|list| list.value());
+        if let Some(view) = offered().find(|view| Some(view.name()) == name.as_deref()) {
+            send.emit(show(view));
+        }
+    };
+
+    html! {
+        <>
+            <div class="view-buttons" role="group" aria-label={texts.t("see.views")}>
+                { for views().map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
+            </div>
+            <select class="view-list" ref={list} aria-label={texts.t("see.views")} {onchange}>
+                { for views().map(|view| html! { <option value={view.name()}>{ view.title(&texts) }</option> }) }
+            </select>
+        </>
+    }
+}

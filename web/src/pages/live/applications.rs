@@ -1,0 +1,135 @@
+//! The view of applications: the queue of each lock, and the busiest clients and paths.
+
+use super::{client, gap, list, remark};
+use crate::widgets::Button;
+use yew::prelude::*;
+use zebu_core::stream::{Mirror, Presence};
+use zebu_core::tree::Tree;
+use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::live::wording as live;
+use zebu_lab_model::state::State;
+use zebu_lab_model::texts::Texts;
+use zebu_live::applications::{Applications, Locks, Rate};
+use zebu_live::locks::{self, Contender, Lock, Wish};
+use zebu_live::unknown::Gathered;
+
+/// The whole view.
+pub fn view(state: &State) -> Html {
+    let t = &state.texts;
+    let sections = match state.live().filter(|live| live.is_now()).map(|live| &live.lookups.applications) {
+        Some(Some(Ok(all))) => present(t, all),
+        Some(Some(Err(why))) => vec![gap(live::unknown(t, why))],
+        Some(None) => vec![remark(t.t("live.reading"))],
+        None => state.mirror().map(|mirror| past(t, mirror)).unwrap_or_default(),
+    };
+    html! { <div class="live-page applications" data-testid="applications">{ sections }</div> }
+}
+
+fn present(t: &Texts, all: &Applications) -> Vec<Html> {
+    let locks = all.locks.as_ref().map_or_else(|why| vec![gap(live::unknown(t, why))], |locks| queues(t, locks));
+    let clients = bars(t, &all.clients, all.is_counting, "apps.paths.partly", &|of| client(t, of));
+    let paths = bars(t, &all.paths, all.is_counting, "apps.paths.partly", &|path| path_button(path));
+    let below = all.below.as_ref().map(|path| gap(t.fill("apps.below", &[("path", path)])));
+    below
+        .into_iter()
+        .chain([section(t, "locks", locks), section(t, "clients", clients), section(t, "paths", paths)])
+        .collect()
+}
+
+/// A stream has the ephemeral znodes of each moment, but no addresses and no reads.
+fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
+    let complete = mirror
+        .servers
+        .iter()
+        .filter(|server| mirror.presence(server.id) == Presence::Streamed && server.has_all_ephemerals());
+    let newest = complete.max_by_key(|server| {
+        server.summary.as_ref().map(|(_, summary)| (summary.status.serving, summary.status.committed))
+    });
+
+    let locks = match newest {
+        Some(server) => queues(t, &named_locks(&server.tree)),
+        None => vec![gap(t.t("apps.locks.not-kept"))],
+    };
+    vec![section(t, "locks", locks), gap(t.t("apps.only-now"))]
+}
+
+fn named_locks(tree: &Tree) -> Locks {
+    let mut all = locks::listed(locks::in_tree(tree));
+    for contender in all.locks.iter_mut().flat_map(|lock| &mut lock.contenders) {
+        contender.name = tree.get(&contender.path).and_then(|znode| locks::name_in(znode.data_slice()?));
+    }
+    all
+}
+
+fn section(t: &Texts, name: &'static str, parts: Vec<Html>) -> Html {
+    html! { <section data-part={name}><h2>{ t.t(&format!("apps.{name}")) }</h2>{ parts }</section> }
+}
+
+fn path_button(path: &str) -> Html {
+    let shown = path.strip_suffix("/*").map_or(path, zebu_core::tree::path::key);
+    html! { <Button class="path-link" label={path.to_owned()} action={Action::Live(LiveAction::ShowZnode(shown.into()))}/> }
+}
+
+fn queues(t: &Texts, all: &Locks) -> Vec<Html> {
+    let mut parts: Vec<Html> = all.locks.iter().map(|lock| queue(t, lock)).collect();
+    parts.extend(all.locks.is_empty().then(|| remark(t.t("apps.locks.none"))));
+    parts.extend(
+        (all.count > all.locks.len()).then(|| remark(t.fill("live.more", &[("n", &(all.count - all.locks.len()))]))),
+    );
+    parts
+}
+
+fn queue(t: &Texts, lock: &Lock) -> Html {
+    let mut places: Vec<Html> = lock.contenders.iter().map(|one| contender(t, one)).collect();
+    let hidden = (lock.holding + lock.waiting).saturating_sub(places.len());
+    places.extend((hidden > 0).then(|| html! { <li class="is-more">{ format!("+{hidden}") }</li> }));
+
+    html! {
+        <div class="lock" key={lock.path.clone()} data-lock={lock.path.clone()}>
+            <p>{ path_button(&lock.path) }<span class="quiet">{ t.fill("apps.lock.waiting", &[("n", &lock.waiting)]) }</span></p>
+            { list("lock-queue", places) }
+        </div>
+    }
+}
+
+fn contender(t: &Texts, contender: &Contender) -> Html {
+    let state = t.t(match (contender.wish, contender.holds) {
+        (Wish::Exclusive, true) => "apps.holds",
+        (Wish::Shared, true) => "apps.holds.shared",
+        (Wish::Leadership, true) => "apps.leads",
+        (Wish::Lease, true) => "apps.holds.lease",
+        (Wish::Shared, false) => "apps.waits.shared",
+        (Wish::Exclusive | Wish::Leadership | Wish::Lease, false) => "apps.waits",
+    });
+    let words = contender.name.as_ref().map_or_else(|| state.clone(), |name| format!("{state} · {name}"));
+    html! { <li class={if contender.holds { "is-holder" } else { "is-waiting" }}><p>{ words }</p>{ client(t, &contender.client) }</li> }
+}
+
+fn bars<T>(
+    t: &Texts,
+    all: &Gathered<Rate<T>>,
+    is_counting: bool,
+    partly: &str,
+    name: &dyn Fn(&T) -> Html,
+) -> Vec<Html> {
+    let highest = all.entries.first().map_or(1.0, Rate::total);
+    let rows = all.entries.iter().map(|rate| bar(t, name(&rate.of), [rate.reads, rate.writes, rate.packets], highest));
+
+    let mut parts = vec![list("busy-list", rows.collect())];
+    if is_counting || (all.entries.is_empty() && all.gaps.is_empty()) {
+        parts.push(remark(t.t(if is_counting { "apps.counting" } else { "apps.idle" })));
+    }
+    parts.extend(live::gaps(t, &all.gaps, partly).into_iter().map(gap));
+    parts
+}
+
+fn bar(t: &Texts, name: Html, rates: [f64; 3], highest: f64) -> Html {
+    let kinds = || ["reads", "writes", "packets"].into_iter().zip(rates).filter(|(_, rate)| *rate > 0.0);
+    let number = |rate: f64| if rate < 10.0 { format!("{rate:.1}") } else { format!("{rate:.0}") };
+    let words: Vec<String> =
+        kinds().map(|(kind, rate)| t.fill(&format!("apps.{kind}"), &[("n", &number(rate))])).collect();
+    let pieces =
+        kinds().map(|(class, rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
+
+    html! { <li>{ name }<span class="busy-rate">{ words.join(" · ") }</span><div class="busy-bar">{ pieces.collect::<Html>() }</div></li> }
+}

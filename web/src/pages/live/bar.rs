@@ -1,0 +1,184 @@
+//! The bar above the stage, and what a simulation of real servers assumes.
+
+use crate::browser;
+use crate::widgets::Button;
+use crate::widgets::Dispatch;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+use zebu_core::sim::origin::Assumption;
+use zebu_lab_model::action::view_options::ViewAction;
+use zebu_lab_model::action::{Action, LiveAction, Panel, View};
+use zebu_lab_model::live::{assumptions, incidents, wording as words};
+use zebu_lab_model::state::State;
+use zebu_lab_model::state::live::{Connection, Live, WhatIf};
+
+/// The most incidents among the highlights.
+const LISTED_INCIDENTS: usize = 10;
+
+/// Draws what Live adds to the lab's page.
+pub struct Bar<'a> {
+    pub state: &'a State,
+    pub send: &'a Dispatch,
+}
+
+impl Bar<'_> {
+    /// What the page shows, for its style sheet.
+    pub fn kind(&self) -> Option<&'static str> {
+        match &self.state.live {
+            None => self.state.what_if.as_ref().map(|_| "what-if"),
+            Some(live) if live.capture.borrow().steps.is_empty() => Some("empty"),
+            Some(live) if live.has_controls() => Some("demo"),
+            Some(_) => Some("watch"),
+        }
+    }
+
+    fn button(&self, class: &'static str, key: &str, action: LiveAction) -> Html {
+        let t = &self.state.texts;
+        html! { <Button {class} label={t.t(key)} title={t.t(&format!("{key}.title"))} action={Action::Live(action)}/> }
+    }
+
+    /// The bar above the stage. Without steps, it explains how to get some.
+    pub fn view(&self) -> Html {
+        let parts = match (&self.state.live, &self.state.what_if) {
+            (Some(live), _) => self.live_parts(live),
+            (None, Some(what_if)) => self.what_if_parts(what_if),
+            (None, None) => return html! {},
+        };
+        html! { <div class="live-bar" data-testid="live-bar">{ parts }</div> }
+    }
+
+    fn what_if_parts(&self, what_if: &WhatIf) -> Vec<Html> {
+        let t = &self.state.texts;
+        let mut parts =
+            vec![line("live-state", t.t("live.simulated")), line("live-about", t.t("live.simulated.about"))];
+        let label = t.fill("assumed.count", &[("n", &what_if.assumptions.len())]);
+        parts.push(html! { <Button class="ghost" {label} action={Action::Show(Panel::Checks)}/> });
+        parts.extend(what_if.before.as_ref().map(|_| self.button("", "live.return", LiveAction::Open)));
+        if what_if.assumptions.contains(&Assumption::WrongQuorum) {
+            parts.push(line("live-warning", t.t("assumed.wrong-quorum")));
+        }
+        parts
+    }
+
+    /// What a simulation of real servers assumes and has measured.
+    pub fn assumptions(&self) -> Html {
+        let (Some(what_if), Some(deployment)) = (&self.state.what_if, self.state.deployment()) else { return html! {} };
+        let (t, all) = (&self.state.texts, &what_if.assumptions);
+        let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
+        html! {
+            <section class="live-assumptions" data-testid="assumptions">
+                <h3>{ t.t("assumed.title") }</h3>
+                <ul>{ for all.iter().map(item) }</ul>
+                { line("quiet", assumptions::measured(t, all, deployment).join(" ")) }
+            </section>
+        }
+    }
+
+    fn live_parts(&self, live: &Live) -> Vec<Html> {
+        let (t, capture) = (&self.state.texts, live.capture.borrow());
+        let mut parts = Vec::new();
+        match self.state.mirror().filter(|_| !capture.steps.is_empty()) {
+            Some(mirror) => {
+                let time = browser::live::time_of_day(
+                    capture.header.began_ms.wrapping_add_unsigned(self.state.view.at.millis()),
+                );
+                parts.push(if live.is_now() {
+                    line("live-state now", t.t("live.now"))
+                } else {
+                    line("live-state", time + " UTC")
+                });
+                parts.extend(self.buttons(live, mirror.servers.iter().any(|server| server.summary.is_some())));
+                parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
+                parts.extend(self.last_incident(live));
+                parts.extend(live.is_part().then(|| line("live-part", t.t("live.part"))));
+            }
+            None if live.connection == Connection::Unavailable => {
+                parts.push(line("live-state", t.t("live.none")));
+                for (key, command) in [
+                    ("live.none.demo", "zebu demo"),
+                    ("live.none.servers", "zebu lab -s HOST:8080"),
+                    ("live.none.recording", "zebu lab --recording DIR"),
+                ] {
+                    parts.extend([line("quiet", t.t(key)), line("mono", command.into())]);
+                }
+                parts.extend([line("quiet", t.t("live.none.file")), self.open_button()]);
+            }
+            None if live.connection == Connection::Complete => {
+                parts.extend([line("live-state", t.t("live.empty")), self.open_button()])
+            }
+            None => parts.push(line("live-state", t.t("live.waiting"))),
+        }
+        // The stage, which has the notices, is hidden.
+        if let Some(notice) = self.state.notice.as_ref().filter(|_| capture.steps.is_empty()) {
+            parts.push(line("live-warning", notice.text(t)));
+        }
+        if let Connection::Lost(why) = &live.connection {
+            parts.push(line("live-warning", format!("{} {why}", t.t("live.lost"))));
+        }
+        parts.extend(capture.flaw.map(|key| line("live-warning", t.t(key))));
+        for warning in capture.header.warnings.iter().take(9) {
+            parts.push(line("live-warning", warning.clone()));
+        }
+        parts
+    }
+
+    /// Samples have too little for a replay or a simulation.
+    fn buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
+        let is_behind = !live.follows && !live.is_complete();
+        let buttons = [
+            (is_behind, "primary", "live.follow", LiveAction::Follow),
+            (!is_behind && has_stream, "", "live.replay", LiveAction::Replay),
+            (live.is_opened_file, "", "live.close", LiveAction::Open),
+            (has_stream, "", "live.whatif", LiveAction::WhatIf),
+            (has_stream, "", "live.explore", LiveAction::Explore),
+        ];
+        let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
+        let offered = offered.map(|(_, class, key, action)| self.button(class, key, action));
+        offered.chain([self.save_button(live), self.open_button()]).collect()
+    }
+
+    fn last_incident(&self, live: &Live) -> Option<Html> {
+        let (t, incident) = (&self.state.texts, live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents.first()?);
+        let time = browser::live::date_and_time(incident.at_ms());
+        let label = t.fill("live.last-incident", &[("time", &time), ("what", &incidents::title(t, incident))]);
+        Some(html! { <Button class="live-incident" {label} action={Action::View(ViewAction::Show(View::Incidents))}/> })
+    }
+
+    /// The incidents whose events the page doesn't have, newest first.
+    pub fn earlier_incidents(&self) -> Vec<String> {
+        let Some(live) = self.state.live() else { return Vec::new() };
+        let Some(Ok(chronicle)) = &live.lookups.incidents else { return Vec::new() };
+
+        let (t, kept) = (&self.state.texts, live.kept_ms());
+        let earlier =
+            chronicle.incidents.iter().filter(|incident| incident.from_ms < kept.start).take(LISTED_INCIDENTS);
+        earlier
+            .map(|one| format!("{} · {}", browser::live::date_and_time(one.at_ms()), incidents::title(t, one)))
+            .collect()
+    }
+
+    fn save_button(&self, live: &Live) -> Html {
+        let (file, at, send) = (live.file(), self.state.view.at, self.send.clone());
+        let onclick = move |_| {
+            if let Err(why) = browser::live::save_file("capture.zebu", &file(at)) {
+                send.emit(Action::Live(LiveAction::Refused(why)));
+            }
+        };
+        let t = &self.state.texts;
+        html! { <button type="button" class="btn ghost" title={t.t("live.save.title")} {onclick}>{ t.t("live.save") }</button> }
+    }
+
+    fn open_button(&self) -> Html {
+        let open = self.send.reform(|bytes| Action::Live(LiveAction::OpenFile(bytes)));
+        let onchange = move |event: Event| {
+            if let Some(input) = event.target_dyn_into::<HtmlInputElement>() {
+                browser::live::read_file(&input, open.clone());
+            }
+        };
+        html! { <label class="btn ghost">{ self.state.texts.t("live.open") }<input class="sr" type="file" {onchange}/></label> }
+    }
+}
+
+fn line(class: &'static str, text: String) -> Html {
+    html! { <p {class}>{ text }</p> }
+}

@@ -1,0 +1,201 @@
+//! The view of incidents: a chart of hours, and a summary of each incident.
+
+use super::{client, facts, gap, list, remark};
+use crate::browser::live::{date_and_time, time_of_day};
+use crate::widgets::context::use_lab;
+use crate::widgets::{Button, chart};
+use std::ops::Range;
+use std::rc::Rc;
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::live::chart::Past;
+use zebu_lab_model::live::{incidents, wording as live};
+use zebu_lab_model::state::State;
+use zebu_lab_model::texts::{Texts, capital};
+use zebu_live::incidents::{AFTERMATH_MS, Chronicle, Incident, Kind, Writes};
+
+/// The lengths that the chart can zoom to, in minutes.
+const ZOOMS: [i64; 4] = [2, 15, 120, 720];
+
+/// The shortest time that the chart shows.
+const SHORTEST_MS: i64 = 60_000;
+
+/// Times that differ by less count as the same.
+const SLACK_MS: i64 = 3000;
+
+/// The most incidents in the list.
+const LISTED: usize = 40;
+
+/// The whole view.
+pub fn view(state: &State) -> Html {
+    let (t, Some(live)) = (&state.texts, state.live()) else { return Html::default() };
+    let content = match &live.lookups.incidents {
+        Some(Ok(chronicle)) if chronicle.witnesses.is_empty() => gap(t.t("past.no-witness")),
+        Some(Ok(chronicle)) => {
+            let (kept, is_loading) = (live.kept_ms(), live.to_load.is_some());
+            html! { <Incidents chronicle={chronicle.clone()} servers={state.servers()} {kept} {is_loading}/> }
+        }
+        Some(Err(why)) => gap(live::unknown(t, why)),
+        None if live.is_complete() => gap(t.t("past.not-in-file")),
+        None => remark(t.t("live.reading")),
+    };
+    html! { <div class="live-page incidents" data-testid="incidents">{ content }</div> }
+}
+
+#[derive(Properties, PartialEq)]
+struct Props {
+    chronicle: Rc<Chronicle>,
+    servers: Vec<ServerId>,
+    /// The time whose steps the page has.
+    kept: Range<i64>,
+    is_loading: bool,
+}
+
+/// The viewer's choices.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Choice {
+    cursor: Option<i64>,
+    /// The length of the chart, and its middle if that isn't the present.
+    zoom: Option<(i64, Option<i64>)>,
+}
+
+#[component]
+fn Incidents(props: &Props) -> Html {
+    let (lab, choice) = (use_lab(), use_state(Choice::default));
+    let (t, chronicle) = (&*lab.texts, &*props.chronicle);
+    let from_ms = chronicle.witnesses.iter().map(|witness| witness.from_ms).min().unwrap_or(0).max(0);
+    let now_ms = chronicle.witnesses.iter().map(|witness| witness.to_ms).max().unwrap_or(0).max(from_ms);
+    let past = Past {
+        t,
+        chronicle,
+        span: span(from_ms..now_ms, choice.zoom),
+        cursor: choice.cursor.unwrap_or(now_ms),
+        now_ms,
+    };
+
+    let (chosen, digits) = (*choice, if past.span.end - past.span.start > 420_000 { 5 } else { 8 });
+    let choose = Callback::from(move |next: Choice| choice.set(next));
+    let pick = choose.reform(move |time: u64| Choice { cursor: Some(time.cast_signed()), ..chosen });
+    let clock = |time: u64| time_of_day(time.cast_signed()).chars().take(digits).collect();
+
+    let shown: Vec<&Incident> = past.shown().collect();
+    let newer = shown.iter().take_while(|incident| incident.from_ms > past.cursor).count();
+    let skipped = newer.saturating_sub(LISTED / 2).min(shown.len().saturating_sub(LISTED));
+    let cards =
+        shown.iter().skip(skipped).take(LISTED).map(|incident| card(&past, props, incident, chosen.cursor.is_some()));
+
+    html! {
+        <>
+            <div class="past-tools">
+                { zoom_buttons(t, now_ms - from_ms, chosen, &choose) }
+                <p class="past-cursor">{ date_and_time(past.cursor) }</p>
+                if props.is_loading {
+                    { remark(t.t("past.loading")) }
+                } else {
+                    { show_button(t, props, past.cursor).unwrap_or_else(|| remark(t.t("past.not-kept"))) }
+                }
+            </div>
+            { chart::view(&past.chart(&clock), &pick) }
+            if shown.is_empty() { { remark(t.t("past.none")) } }
+            { list("incident-list", cards.collect()) }
+            if shown.len() > LISTED { { remark(t.fill("past.more", &[("n", &(shown.len() - LISTED))])) } }
+            { witnesses(t, props) }
+        </>
+    }
+}
+
+fn span(known: Range<i64>, zoom: Option<(i64, Option<i64>)>) -> Range<i64> {
+    let Some((length, middle)) = zoom else { return known.start.min(known.end - SHORTEST_MS)..known.end };
+    let end = middle.map_or(known.end, |middle| (middle + length / 2).max(known.start + length).min(known.end));
+    end - length..end
+}
+
+/// Each zooms around the cursor.
+fn zoom_buttons(t: &Texts, known_ms: i64, chosen: Choice, choose: &Callback<Choice>) -> Html {
+    let lengths = ZOOMS.iter().map(|minutes| minutes * 60_000).filter(|length| *length < known_ms);
+    let button = |length: Option<i64>| {
+        let is_pressed = chosen.zoom.map(|(length, _)| length) == length;
+        let onclick = choose.reform(move |_| Choice { zoom: length.map(|length| (length, chosen.cursor)), ..chosen });
+        let label = length.map_or_else(|| t.t("past.all"), |length| incidents::length(t, length));
+        html! { <button type="button" class="btn ghost" aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button> }
+    };
+    lengths.map(Some).chain([None]).map(button).collect()
+}
+
+/// Leads to the picture of a moment, if that can be had.
+fn show_button(t: &Texts, props: &Props, at_ms: i64) -> Option<Html> {
+    let can_show = props.chronicle.is_seekable || props.kept.contains(&at_ms);
+    can_show.then(|| html! { <Button label={t.t("past.show")} action={Action::Live(LiveAction::ShowTime(at_ms))}/> })
+}
+
+fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -> Html {
+    let (t, time) = (past.t, past.time_of(incident));
+    let near = (past.span.end - past.span.start) / 100;
+    let is_chosen =
+        has_cursor && (time.start.saturating_sub(near)..=time.end.saturating_add(near)).contains(&past.cursor);
+
+    let first = &incident.first;
+    let sampled = if first.is_sampled { format!(" ({})", t.t("server.sampled")) } else { String::new() };
+    let mut rows =
+        vec![("past.first", format!("{} {}{sampled}", time_of_day(first.at_ms), incidents::entry(t, first)))];
+    if let Kind::Lost(_) = incident.kind {
+        let length = incident
+            .to_ms
+            .map(|to| t.fill("past.back", &[("time", &incidents::length(t, to.saturating_sub(time.start)))]));
+        rows.push(("past.end", length.unwrap_or_else(|| t.t("past.not-back"))));
+    }
+    let (expired, count) = past.chronicle.expired_with(incident);
+    if !matches!(incident.kind, Kind::Started(_)) {
+        rows.push(("past.writes.fact", incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
+        rows.push(("past.sessions", sessions(past, incident, count)));
+    }
+
+    html! {
+        <li class={classes!(incident.is_outage().then_some("is-grave"), is_chosen.then_some("is-chosen"))} data-from={incident.from_ms.to_string()}>
+            <header>
+                <h3>{ incidents::title(t, incident) }</h3>
+                <time>{ date_and_time(incident.at_ms()) }</time>
+                { show_button(t, props, first.at_ms.saturating_sub(1)) }
+            </header>
+            { facts(t, rows) }
+            { list("incident-sessions", expired.into_iter().map(|session| html! { <li>{ client(t, session) }</li> }).collect()) }
+        </li>
+    }
+}
+
+fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {
+    let from = if incident.writes == Writes::LeaderStayed { incident.from_ms } else { past.time_of(incident).end };
+    let end = from.saturating_add(AFTERMATH_MS);
+    // Later expiries belong to the next outage.
+    let outages = past.chronicle.incidents.iter().filter(|other| other.is_outage()).map(|other| other.from_ms);
+    let to = outages.filter(|next| *next > incident.from_ms).fold(end, i64::min);
+    // The servers' clocks and their answers are a little apart.
+    let covers = |(begun, ended): &(i64, i64)| {
+        *begun <= from.saturating_add(SLACK_MS) && *ended >= to.min(past.now_ms) - SLACK_MS
+    };
+
+    match count {
+        0 if !past.chronicle.terms.iter().any(covers) => past.t.t("past.sessions.unknown"),
+        0 if past.now_ms < to => past.t.t("past.sessions.none-yet"),
+        0 if to < end => past.t.t("past.sessions.none-before"),
+        0 => past.t.t("past.sessions.none"),
+        count => match incident.first_expiry_ms {
+            Some(at_ms) => past.t.fill("past.sessions.expired-at", &[("n", &count), ("time", &time_of_day(at_ms))]),
+            None => past.t.fill("past.sessions.expired", &[("n", &count)]),
+        },
+    }
+}
+
+/// Says of which servers the list may lack incidents.
+fn witnesses(t: &Texts, Props { chronicle, servers, .. }: &Props) -> Html {
+    let has = |id: ServerId, is_sampled: bool| {
+        chronicle.witnesses.iter().any(|one| one.server == id && one.is_sampled == is_sampled)
+    };
+    let sentence = |(key, is_sampled): (&str, bool)| {
+        let ids: Vec<ServerId> =
+            servers.iter().copied().filter(|id| !has(*id, false) && has(*id, true) == is_sampled).collect();
+        (!ids.is_empty()).then(|| gap(capital(&t.fill(key, &[("servers", &t.servers(&ids))]))))
+    };
+    [("past.sampled", true), ("past.unheard", false)].into_iter().filter_map(sentence).collect()
+}

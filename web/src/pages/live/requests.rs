@@ -1,0 +1,82 @@
+//! What the page sends to `zebu lab`: commands, questions, and requests for more steps.
+
+use crate::browser;
+use crate::widgets::Dispatch;
+use gloo_timers::callback::Timeout;
+use yew::Callback;
+use zebu_core::sim::command::Command;
+use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::route::deployments;
+use zebu_lab_model::state::State;
+use zebu_lab_model::state::live::{Connection, Live};
+
+/// Milliseconds between a failed request and the next one.
+const RETRY_MS: u32 = 1000;
+
+/// The response to a request for the steps from a position.
+pub struct Polled {
+    from: u64,
+    result: Result<Vec<u8>, String>,
+}
+
+/// At most one request for steps is under way.
+pub struct Requests {
+    send: Dispatch,
+    polled: Callback<Polled>,
+    is_polling: bool,
+}
+
+impl Requests {
+    pub fn new(send: Dispatch, polled: Callback<Polled>) -> Requests {
+        Requests { send, polled, is_polling: false }
+    }
+
+    /// Sends the commands that wait, and asks for answers and more steps.
+    pub fn exchange(&mut self, state: &mut State) {
+        if state.live().is_none() {
+            return;
+        }
+        for (topic, address) in state.due_questions(browser::clock()) {
+            let answered = self.send.reform(move |response| Action::Live(LiveAction::Answered(topic, response)));
+            browser::live::request(&address, None, answered);
+        }
+
+        let Some(live) = &mut state.live else { return };
+        if let Some(deployment) = live.to_explore.take() {
+            return browser::go(&deployments::link(&[deployment]));
+        }
+        live.commands.drain(..).for_each(|command| self.command(&command));
+        self.poll(live);
+    }
+
+    /// The action for a response, unless the page wants other steps by now.
+    pub fn receive(&mut self, Polled { from, result }: Polled, state: &State) -> Option<Action> {
+        self.is_polling = false;
+        let is_wanted = state.live().and_then(Live::wanted) == Some(from);
+        is_wanted.then(|| Action::Live(result.map_or_else(LiveAction::Failed, LiveAction::Received)))
+    }
+
+    fn command(&self, command: &Command) {
+        let refused = self.send.reform(|why| Action::Live(LiveAction::Refused(why)));
+        match serde_json::to_string(command) {
+            Ok(json) => {
+                let done = move |result: Result<_, _>| result.err().into_iter().for_each(|why| refused.emit(why));
+                browser::live::request("live/command", Some(&json), done.into());
+            }
+            Err(error) => refused.emit(error.to_string()),
+        }
+    }
+
+    fn poll(&mut self, live: &Live) {
+        let Some(from) = live.wanted().filter(|_| !self.is_polling) else { return };
+        self.is_polling = true;
+
+        let done = self.polled.reform(move |result| Polled { from, result });
+        let ask = move || browser::live::request(&format!("live/events?from={from}"), None, done);
+        if matches!(live.connection, Connection::Lost(_)) {
+            Timeout::new(RETRY_MS, ask).forget();
+        } else {
+            ask();
+        }
+    }
+}

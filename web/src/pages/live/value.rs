@@ -1,0 +1,53 @@
+//! The whole value of a znode, page by page.
+
+use crate::browser;
+use crate::widgets::context::use_lab;
+use std::rc::Rc;
+use yew::prelude::*;
+use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::live::value::Form;
+use zebu_live::znodes::Details;
+
+#[derive(Properties, PartialEq)]
+pub(super) struct Props {
+    pub details: Rc<Details>,
+}
+
+fn bytes(details: &Details) -> &[u8] {
+    details.znode.as_ref().and_then(|znode| znode.data.as_ref()).map_or(&[], |data| &data.0)
+}
+
+#[component]
+pub(super) fn Value(Props { details }: &Props) -> Html {
+    let (lab, choice) = (use_lab(), use_state(|| (None::<Form>, 0_usize)));
+    let (t, forms) = (&lab.texts, Form::of(bytes(details)));
+    let form = choice.0.filter(|form| forms.contains(form)).or(forms.first().copied()).unwrap_or(Form::Hex);
+    let (text, pages) = form.page(bytes(details), choice.1);
+    let page = choice.1.min(pages - 1);
+
+    let button = |label: String, is_pressed: Option<bool>, (form, page): (Form, usize)| {
+        let choice = choice.clone();
+        let onclick = move |_| choice.set((Some(form), page));
+        html! { <button type="button" class="btn ghost" aria-pressed={is_pressed.map(|is| is.to_string())} {onclick}>{ label }</button> }
+    };
+    let mut buttons: Vec<Html> =
+        forms.iter().map(|one| button(t.t(&format!("value.{}", one.name())), Some(*one == form), (*one, 0))).collect();
+    if pages > 1 {
+        buttons.push(button(t.t("value.previous"), None, (form, (page + pages - 1) % pages)));
+        buttons.push(html! { <span>{ format!("{} / {pages}", page + 1) }</span> });
+        buttons.push(button(t.t("value.next"), None, (form, (page + 1) % pages)));
+    }
+
+    let (details, send) = (details.clone(), lab.send.clone());
+    let save = move |_| {
+        if let Err(why) = browser::live::save_file("znode.bin", bytes(&details)) {
+            send.emit(Action::Live(LiveAction::Refused(why)));
+        }
+    };
+    html! {
+        <>
+            <div class="value-tools">{ buttons }<button type="button" class="btn ghost" onclick={save}>{ t.t("value.save") }</button></div>
+            <pre class="znode-whole-value" tabindex="0" data-testid="value">{ text }</pre>
+        </>
+    }
+}

@@ -1,0 +1,9 @@
+//! One folder for each page. No page uses another one: `app` puts them together.
+
+pub mod compare;
+pub mod course;
+pub mod editor;
+pub mod explore;
+pub mod handout;
+pub mod lab;
+pub mod live;

@@ -1,0 +1,48 @@
+//! A text to be copied.
+
+use crate::browser;
+use crate::widgets::context::use_lab;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+
+/// Properties of [`CopyField`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// What it is.
+    pub label: String,
+    /// The text.
+    pub value: String,
+    /// The most important one of a dialog.
+    #[prop_or_default]
+    pub primary: bool,
+    /// For tests.
+    #[prop_or_default]
+    pub testid: Option<&'static str>,
+}
+
+/// A text to be copied.
+#[component]
+pub fn CopyField(props: &Props) -> Html {
+    let Props { label, value, primary, testid } = props;
+    let t = &use_lab().texts;
+    let (field, copied) = (use_node_ref(), use_state(|| false));
+    let copy = {
+        let (field, copied) = (field.clone(), copied.clone());
+        Callback::from(move |_: MouseEvent| {
+            if let Some(input) = field.cast::<HtmlInputElement>() {
+                input.select();
+                copied.set(browser::copy(&input.value()));
+            }
+        })
+    };
+    html! {
+        <div class="copy-field">
+            if !*primary { <span class="small">{ label }</span> }
+            <p class="share-link">
+                <input ref={field} type="text" readonly=true value={value.clone()} aria-label={label.clone()} data-testid={*testid}/>
+                <button type="button" class={classes!("btn", primary.then_some("primary"))} onclick={copy}>{ t.t("sh.copy") }</button>
+                if *copied { <span role="status" class="quiet">{ t.t("sh.copied") }</span> }
+            </p>
+        </div>
+    }
+}

@@ -1,0 +1,89 @@
+//! The frame of all dialogs, and the help dialog.
+
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::notice::notice;
+use crate::widgets::{Button, icons};
+use wasm_bindgen::JsCast;
+use web_sys::{Element, HtmlElement};
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::action::keyboard::KEYS;
+use zebu_lab_model::state::Notice;
+
+/// Properties of [`Frame`].
+#[derive(Properties, PartialEq)]
+pub struct FrameProps {
+    /// Its title.
+    pub title: String,
+    #[prop_or_default]
+    pub class: Classes,
+    /// What stands beside the title.
+    #[prop_or_default]
+    pub tools: Html,
+    /// What is in it.
+    pub children: Html,
+}
+
+/// A dialog's frame. It takes and keeps the focus, and shows the page's notice. Escape, the button and the paper around
+/// it close it.
+#[component]
+pub fn Frame(FrameProps { title, class, tools, children }: &FrameProps) -> Html {
+    let Lab { texts: t, send } = &use_lab();
+    let message = use_context::<Option<Notice>>().flatten();
+    let node = use_node_ref();
+    use_effect_with(node.clone(), |node| focus(node, "[data-takes-focus]"));
+
+    let dialog = node.clone();
+    let onfocus = move |_| focus(&dialog, ".dialog-head :is(input, button)");
+    let edge = html! { <span class="sr" tabindex="0" {onfocus}></span> };
+    let close = send.reform(|_: MouseEvent| Action::Open(None));
+    let stay = Callback::from(|e: MouseEvent| e.stop_propagation());
+    html! {
+        <div class="veil" onclick={close}>
+            { edge.clone() }
+            <div class={classes!("dialog", class.clone())} role="dialog" aria-modal="true" aria-label={title.clone()}
+                tabindex="-1" ref={node} onclick={stay}>
+                <div class="dialog-top">
+                    <div class="dialog-head">
+                        <h2>{ title }</h2>
+                        { tools.clone() }
+                        <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)}>
+                            { icons::close() }
+                        </Button>
+                    </div>
+                    if let Some(message) = &message { { notice(t, message) } }
+                </div>
+                { children.clone() }
+            </div>
+            { edge }
+        </div>
+    }
+}
+
+/// Gives the focus to an element of the dialog, or else to the dialog.
+fn focus(dialog: &NodeRef, selector: &str) {
+    let Some(dialog) = dialog.cast::<Element>() else { return };
+    let target = dialog.query_selector(selector).ok().flatten().unwrap_or(dialog);
+    if let Some(Err(why)) = target.dyn_ref().map(HtmlElement::focus) {
+        crate::browser::log_error(&why);
+    }
+}
+
+/// The help dialog with keys and signs.
+#[component]
+pub fn Help() -> Html {
+    let t = &use_lab().texts;
+    html! {
+        <Frame title={t.t("help.title")}>
+            <p>{ t.t("help.real") }</p>
+            <h3>{ t.t("help.gestures") }</h3>
+            <p>{ t.t("help.gestures.about") }</p>
+            <h3>{ t.t("help.keys") }</h3>
+            <dl class="keys">
+                { for KEYS.iter().map(|(key, what)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ t.t(what) }</dd></> }) }
+            </dl>
+            <h3>{ t.t("help.signs") }</h3>
+            <p>{ t.t("help.signs.about") }</p>
+        </Frame>
+    }
+}

@@ -1,0 +1,186 @@
+//! Shows a [`Drawing`] as SVG, and moves smoothly from one drawing to the next.
+
+use crate::browser::frame_loop::FrameLoop;
+use crate::widgets::context::{Lab, use_lab};
+use std::rc::Rc;
+use yew::prelude::*;
+use zebu_lab_model::drawing::{Anchor, Drawing, Group, Shape, ShapeKind, glide};
+use zebu_lab_model::geometry::Point;
+use zebu_lab_model::pictures::servers::Stage;
+
+/// Properties of [`Picture`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub drawing: Drawing,
+    /// Whether it moves to this drawing. After a jump in time, and with reduced motion, it changes at once.
+    #[prop_or_default]
+    pub glides: bool,
+    /// SVG elements on top of the drawing.
+    #[prop_or_default]
+    pub children: Html,
+}
+
+/// A picture.
+pub struct Picture {
+    shown: Rc<Group>,
+    /// Runs only while something moves.
+    frames: Option<FrameLoop>,
+}
+
+impl Component for Picture {
+    /// A frame, at this time of the browser in milliseconds.
+    type Message = f64;
+    type Properties = Props;
+
+    fn create(ctx: &Context<Picture>) -> Picture {
+        Picture { shown: ctx.props().drawing.root.clone(), frames: None }
+    }
+
+    fn changed(&mut self, ctx: &Context<Picture>, before: &Props) -> bool {
+        let Props { drawing, glides, .. } = ctx.props();
+        if !glides || drawing.size != before.drawing.size || drawing.root.key != self.shown.key {
+            (self.shown, self.frames) = (drawing.root.clone(), None);
+        } else if *drawing != before.drawing {
+            self.shown = glide::advance(&self.shown, &drawing.root, 0.0);
+            self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(|at| at)));
+        }
+        true
+    }
+
+    fn update(&mut self, ctx: &Context<Picture>, at: f64) -> bool {
+        let Some(frames) = &mut self.frames else { return false };
+        let target = &ctx.props().drawing.root;
+        self.shown = glide::advance(&self.shown, target, frames.next(at));
+        if Rc::ptr_eq(&self.shown, target) {
+            self.frames = None;
+        }
+        true
+    }
+
+    fn view(&self, ctx: &Context<Picture>) -> Html {
+        let ((width, height), root) = (ctx.props().drawing.size, &self.shown);
+        html! {
+            <svg class={format!("drawing {}", root.class)} viewBox={format!("0 0 {width:.0} {height:.0}")} role="group"
+                aria-label={root.label.clone()} data-view={root.key.clone()} data-moving={self.frames.as_ref().map(|_| "true")}>
+                { contents(root) }
+                { ctx.props().children.clone() }
+            </svg>
+        }
+    }
+}
+
+#[derive(Properties)]
+struct GroupProps {
+    group: Rc<Group>,
+}
+
+impl PartialEq for GroupProps {
+    fn eq(&self, other: &GroupProps) -> bool {
+        Rc::ptr_eq(&self.group, &other.group) || self.group == other.group
+    }
+}
+
+/// A component of its own, so that a group that has not changed costs nothing.
+#[component]
+fn GroupElement(GroupProps { group }: &GroupProps) -> Html {
+    let Lab { send, .. } = use_lab();
+    let press = group.action.clone().map(|action| {
+        send.reform(move |event: Event| {
+            event.prevent_default();
+            event.stop_propagation();
+            action.clone()
+        })
+    });
+    let onclick = press.as_ref().map(|press| press.reform(|event: MouseEvent| event.into()));
+    let onkeydown = press.map(|press| {
+        Callback::from(move |event: KeyboardEvent| {
+            if matches!(event.key().as_str(), "Enter" | " ") {
+                press.emit(event.into());
+            }
+        })
+    });
+
+    let role = group.label.as_ref().map(|_| if group.action.is_some() { "button" } else { "group" });
+    let transform = (group.at != Point::default()).then(|| format!("translate({})", coordinates(&[group.at])));
+    let style = (group.opacity < 1.0).then(|| format!("opacity:{:.2}", group.opacity));
+    html! {
+        <g class={group.class.clone()} data-key={group.key.clone()} {transform} {style} {role} aria-label={accessible_name(group)}
+            tabindex={group.action.as_ref().map(|_| "0")} {onclick} {onkeydown}>
+            if let Some(label) = &group.label { { " " }<title>{ label }</title> }
+            { contents(group) }
+        </g>
+    }
+}
+
+/// Screen readers don't look into a button, and voice control goes by what is written on it. So its name has its words.
+fn accessible_name(group: &Group) -> Option<String> {
+    let mut name = group.label.clone()?;
+    if group.action.is_some() {
+        append_words(group, &mut name);
+    }
+    Some(name)
+}
+
+fn append_words(group: &Group, name: &mut String) {
+    for shape in &group.shapes {
+        if let ShapeKind::Text { text, .. } = &shape.kind
+            && text != name
+        {
+            name.extend([", ", text]);
+        }
+    }
+    for inner in &group.groups {
+        if let Some(label) = &inner.label {
+            name.extend([", ", label]);
+        }
+        append_words(inner, name);
+    }
+}
+
+fn contents(group: &Group) -> Html {
+    let shapes: Html = group.shapes.iter().map(shape).collect();
+    let inner = |group: &Rc<Group>| html! { <GroupElement key={group.key.as_str()} group={group.clone()}/> };
+    let groups: Html = group.groups.iter().map(inner).collect();
+    Html::from_iter([shapes, groups])
+}
+
+fn shape(Shape { class, kind }: &Shape) -> Html {
+    let class = *class;
+    let path = |data: String| html! { <path {class} d={data}/> };
+    match kind {
+        ShapeKind::Rect { area, radius } => html! {
+            <rect {class} x={number(area.left)} y={number(area.top)} width={number(area.width().max(0.0))}
+                height={number(area.height().max(0.0))} rx={number(radius.max(0.0))}/>
+        },
+        ShapeKind::Circle { at, radius } => {
+            html! { <circle {class} cx={number(at.x)} cy={number(at.y)} r={number(radius.max(0.0))}/> }
+        }
+        ShapeKind::Line(points) => path(format!("M{}", coordinates(points))),
+        ShapeKind::Curve([from, rest @ ..]) => path(format!("M{}C{}", coordinates(&[*from]), coordinates(rest))),
+        ShapeKind::Path(data) => path(data.clone()),
+        ShapeKind::Text { at, size, anchor, text } => {
+            let anchor = match anchor {
+                Anchor::Start => "start",
+                Anchor::Middle => "middle",
+                Anchor::End => "end",
+            };
+            // The space is not drawn. It keeps the words of a group apart.
+            html! {
+                <>{ " " }<text {class} x={number(at.x)} y={number(at.y + size * 0.36)} font-size={number(*size)} text-anchor={anchor}>{ text }</text></>
+            }
+        }
+    }
+}
+
+fn number(value: f64) -> String {
+    format!("{value:.1}")
+}
+
+fn coordinates(points: &[Point]) -> String {
+    points.iter().map(|at| format!("{:.1} {:.1}", at.x, at.y)).collect::<Vec<_>>().join(" ")
+}
+
+/// A stage without gestures.
+pub fn with_messages(stage: &Stage, glides: bool, packets: NodeRef) -> Html {
+    html! { <Picture drawing={stage.drawing.clone()} {glides}><g class="packets" aria-hidden="true" ref={packets}></g></Picture> }
+}

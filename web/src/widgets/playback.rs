@@ -1,0 +1,57 @@
+//! Play, pause, step, speed.
+
+use crate::widgets::context::use_lab;
+use crate::widgets::{Button, icons};
+use yew::prelude::*;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::Texts;
+
+/// Properties of [`Controls`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// It plays.
+    pub playing: bool,
+    /// The speed as text.
+    pub speed: String,
+    /// There is something before this moment.
+    pub past: bool,
+}
+
+/// The playback controls.
+#[component]
+pub fn Controls(props: &Props) -> Html {
+    let Props { playing, speed, past } = props;
+    let t = &use_lab().texts;
+    html! {
+        <div class="transport" role="group">
+            if !t.is_real {
+                <Button class="round reset-button" label={t.t("setup.reset")} action={Action::Reset}>{ icons::restart() }</Button>
+            }
+            <Button class="round" label={t.t("play.back")} action={Action::StepBack} disabled={!past}
+                title={format!("{} (←)", t.t("play.back"))}>{ icons::back() }</Button>
+            { play_button(t, *playing, "round play-button") }
+            <Button class="round" label={t.t("play.step")} action={Action::Step}
+                title={format!("{} (→)", t.t("play.step"))}>{ icons::step() }</Button>
+            <Button class="round" label={t.t("play.turn")} action={Action::NextMilestone}
+                title={t.t("play.turn.title")}>{ icons::turn() }</Button>
+            <span class="speed">
+                <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)}
+                    title={format!("{} ([)", t.t("play.slower"))}>{ "−" }</Button>
+                <output aria-label={t.fill("play.speed", &[("speed", speed)])}>{ speed }</output>
+                <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)}
+                    title={format!("{} (])", t.t("play.faster"))}>{ "+" }</Button>
+            </span>
+        </div>
+    }
+}
+
+/// The button that plays or pauses.
+pub fn play_button(texts: &Texts, is_playing: bool, class: &'static str) -> Html {
+    let (label, action, icon) = if is_playing {
+        (texts.t("play.pause"), Action::Pause, icons::pause())
+    } else {
+        (texts.t("play.play"), Action::Play, icons::play())
+    };
+    let title = format!("{label} (␣)");
+    html! { <Button {class} {label} {action} {title}>{ icon }</Button> }
+}

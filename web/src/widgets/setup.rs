@@ -1,0 +1,121 @@
+//! The settings of the ensemble: servers, seed, broken rule.
+
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::dialog::Frame;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+use zebu_core::config::BrokenRule;
+use zebu_core::sim::{PublishedBug, WorldSpec};
+use zebu_lab_model::action::Action;
+use zebu_lab_model::forms::setup::{RULES, seed_of};
+use zebu_lab_model::settings::{OBSERVERS, SERVERS};
+use zebu_lab_model::texts::captions::rule_key;
+use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
+
+/// Properties of [`Setup`].
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    /// What the world is made of now.
+    pub spec: WorldSpec,
+    /// The bug that its servers have.
+    #[prop_or_default]
+    pub bug: Option<PublishedBug>,
+}
+
+/// The rule or the bug that is selected in their list.
+fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) {
+    let chosen = list.cast::<HtmlSelectElement>().map(|list| list.value()).unwrap_or_default();
+    (RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule), PublishedBug::named(&chosen))
+}
+
+/// The settings of the ensemble.
+#[component]
+pub fn Setup(props: &Props) -> Html {
+    let Props { spec, bug } = props;
+    let Lab { texts: t, send } = &use_lab();
+    let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
+    let (protocol, reconfig) = (use_node_ref(), use_node_ref());
+    let onsubmit = {
+        let (send, servers, observers, seed, rule) =
+            (send.clone(), servers.clone(), observers.clone(), seed.clone(), rule.clone());
+        let (protocol, reconfig) = (protocol.clone(), reconfig.clone());
+        Callback::from(move |e: SubmitEvent| {
+            e.prevent_default();
+            let value = |node: &NodeRef| node.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
+            let (broken, bug) = chosen_mistake(&rule);
+            let run = protocol.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
+            send.emit(Action::Setup {
+                protocol: PROTOCOLS.iter().find(|(name, _)| *name == run).map(|(_, p)| *p).unwrap_or_default(),
+                // What is no number is refused like one out of range.
+                servers: value(&servers).trim().parse().unwrap_or(0),
+                observers: value(&observers).trim().parse().unwrap_or(u32::MAX),
+                seed: seed_of(&value(&seed)),
+                broken,
+                bug,
+                reconfig: reconfig.cast::<HtmlInputElement>().is_some_and(|i| i.checked()),
+            });
+        })
+    };
+    let search = {
+        let rule = rule.clone();
+        send.reform(move |_: MouseEvent| {
+            let (broken, bug) = chosen_mistake(&rule);
+            Action::Search(broken, bug)
+        })
+    };
+    let another = {
+        let seed = seed.clone();
+        Callback::from(move |_: MouseEvent| {
+            if let Some(input) = seed.cast::<HtmlInputElement>() {
+                // Chance from outside enters here only, as a number that is shown.
+                input.set_value(&format!("{:.0}", js_sys::Math::random() * 1e6));
+            }
+        })
+    };
+    html! {
+        <Frame title={t.t("head.setup")}>
+            <form class="setup" {onsubmit}>
+                <label>{ t.t("cmp.protocol") }
+                    <select ref={protocol} data-testid="protocol">
+                        { for PROTOCOLS.iter().map(|(name, protocol)| html! {
+                            <option value={*name} selected={protocols::protocol_key(spec.protocol) == *name}>{ protocols::protocol(t, *protocol) }</option>
+                        }) }
+                    </select>
+                </label>
+                <p class="quiet small">{ t.t("cmp.note") }</p>
+                <label>{ t.t("setup.servers") }
+                    <input type="number" ref={servers} min={SERVERS.0.to_string()} max={SERVERS.1.to_string()} value={spec.servers.to_string()}/>
+                </label>
+                <label>{ t.t("setup.observers") }
+                    <input type="number" ref={observers} min="0" max={OBSERVERS.to_string()} value={spec.observers.to_string()}/>
+                </label>
+                <label class="check"><input type="checkbox" ref={reconfig} checked={spec.reconfig}/>{ t.t("mc.setup") }</label>
+                <label>{ t.t("setup.seed") }
+                    <span class="with-button">
+                        <input type="text" inputmode="numeric" ref={seed} value={spec.seed.to_string()} maxlength="24"/>
+                        <button type="button" class="btn" onclick={another}>{ t.t("setup.random") }</button>
+                    </span>
+                </label>
+                <p class="quiet small">{ t.t("setup.seed.hint") }</p>
+                <label>{ t.t("setup.rule") }
+                    <select ref={rule}>
+                        <option value="" selected={spec.broken.is_none() && bug.is_none()}>
+                            { t.t("setup.rule.none") }
+                        </option>
+                        { for RULES.iter().map(|(name, rule)| html! {
+                            <option value={*name} selected={spec.broken == Some(*rule)}>{ t.t(rule_key(*rule)) }</option>
+                        }) }
+                        { for PublishedBug::ALL.iter().map(|offered| html! {
+                            <option value={offered.name()} selected={*bug == Some(*offered)}>
+                                { t.t(&format!("setup.bug.{}", offered.name().to_ascii_lowercase())) }
+                            </option>
+                        }) }
+                    </select>
+                </label>
+                <button type="submit" class="btn primary">{ t.t("setup.apply") }</button>
+                <button type="button" class="btn" onclick={search}
+                    title={t.t("see.search.hint")}>{ t.t("see.search") }</button>
+            </form>
+        </Frame>
+    }
+}
