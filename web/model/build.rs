@@ -24,6 +24,7 @@ fn main() {
     let [en, zh] = ["en", "zh"].map(|lang| texts(&files.join("texts").join(lang)));
     let only = en.keys().find(|key| !zh.contains_key(*key)).or(zh.keys().find(|key| !en.contains_key(*key)));
     assert_eq!(only, None, "static/texts: a text in one language only");
+    write("key.rs", key_enum(&en));
     write("keys.txt", lines(en.keys().map(String::as_str)));
     for (lang, texts) in [("en", &en), ("zh", &zh)] {
         write(&format!("{lang}.txt"), lines(en.keys().filter_map(|key| texts.get(key)?.as_str())));
@@ -58,6 +59,14 @@ fn json_files(folder: &Path) -> Vec<PathBuf> {
     files.retain(|file| file.extension().is_some_and(|e| e == "json"));
     files.sort();
     files
+}
+
+/// A variant for each text, in the order of the keys: `lesson.hint.next` is `LessonHintNext`.
+fn key_enum(texts: &Map<String, Value>) -> String {
+    let capitalised = |word: &str| word[..1].to_uppercase() + &word[1..];
+    let variant = |key: &String| key.split(['.', '-', '_']).map(capitalised).collect::<String>() + ",";
+    let variants: String = texts.keys().map(variant).collect();
+    format!("/// The key of a text.\n#[derive(Clone, Copy, PartialEq, Eq)]\npub enum Key {{ {variants} }}")
 }
 
 /// Each text in a line of its own.

@@ -9,10 +9,10 @@ use zebu_core::scenario::Text;
 use zebu_core::time::Instant;
 
 /// The size of a picture in its own units. On paper it is 13 cm wide.
-const SIZE: (f64, f64) = (760.0, 430.0);
+pub(crate) const SIZE: (f64, f64) = (760.0, 430.0);
 
 /// About 7 points on paper.
-const SMALLEST_TYPE: f64 = 14.0;
+pub(crate) const SMALLEST_TYPE: f64 = 14.0;
 
 /// A key moment: the end of a passage, when everything that its explanation says has happened.
 pub struct Moment {

@@ -6,6 +6,7 @@ use crate::widgets::Button;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Filming};
 use zebu_lab_model::state::lesson_text::scenario;
+use zebu_lab_model::texts::Key;
 
 impl App {
     /// Begins or ends a film.
@@ -76,13 +77,13 @@ impl App {
         let Some(film) = &self.film else { return html! {} };
         let t = &self.state.texts;
         let (there, wanted) = film.progress();
-        let words = t.fill("film.progress", &[("n", &format!("{there:.1}")), ("all", &format!("{wanted:.0}"))]);
+        let words = t.fill(Key::FilmProgress, &[("n", &format!("{there:.1}")), ("all", &format!("{wanted:.0}"))]);
         html! {
             <div class="notice filming" role="status" data-testid="filming">
-                <progress value={there.to_string()} max={wanted.to_string()} aria-label={t.t("film.title")}></progress>
+                <progress value={there.to_string()} max={wanted.to_string()} aria-label={t.t(Key::FilmTitle)}></progress>
                 <p>{ words }</p>
-                <Button label={t.t("film.enough")} action={Action::Film(Filming::Enough)}/>
-                <Button label={t.t("film.drop")} action={Action::Film(Filming::Drop)}/>
+                <Button label={t.t(Key::FilmEnough)} action={Action::Film(Filming::Enough)}/>
+                <Button label={t.t(Key::FilmDrop)} action={Action::Film(Filming::Drop)}/>
             </div>
         }
     }

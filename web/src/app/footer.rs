@@ -22,6 +22,7 @@ use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::bands;
 use zebu_lab_model::state::Situation;
 use zebu_lab_model::state::lesson_text::ScenarioText;
+use zebu_lab_model::texts::Key;
 
 impl App {
     pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
@@ -61,12 +62,12 @@ impl App {
                     has_seat={state.has_seat() || state.view_options.view == View::Seat}/>
                 if state.stage_mode {
                     { self.classroom_buttons() }
-                    <Button class="ghost notes-button" label={t.t("see.notes")} action={Action::Notes}/>
+                    <Button class="ghost notes-button" label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
                 } else if !state.is_embedded {
-                    <Button class="ghost" label={t.t("see.legend")} action={Action::View(ViewAction::Legend)}
-                        pressed={state.view_options.legend} title={format!("{} (l)", t.t("see.legend"))}/>
+                    <Button class="ghost" label={t.t(Key::LegendButton)} action={Action::View(ViewAction::Legend)}
+                        pressed={state.view_options.legend} title={format!("{} (l)", t.t(Key::LegendButton))}/>
                     if state.scenario().is_some() {
-                        <Button class="ghost" label={t.t("head.tools")} action={Action::Tools} pressed={state.tools} title={t.t("head.tools.title")}/>
+                        <Button class="ghost" label={t.t(Key::HeadTools)} action={Action::Tools} pressed={state.tools} title={t.t(Key::HeadToolsTitle)}/>
                     }
                 }
                 { timed::bar(state) }
@@ -76,11 +77,11 @@ impl App {
     }
 
     fn classroom_buttons(&self) -> Html {
-        let label = self.state.texts.t("see.stage.leave");
+        let label = self.state.texts.t(Key::ClassroomLeave);
         let title = format!("{label} (s)");
         html! {
             <>
-                <Button class="icon-only" label={self.state.texts.t("course.title")}
+                <Button class="icon-only" label={self.state.texts.t(Key::CourseTitle)}
                     action={Action::Open(Some(Dialog::Course(Page::Overview)))}>{ icons::course() }</Button>
                 <Button class="icon-only" {label} {title} action={Action::StageMode}>{ icons::leave_frame() }</Button>
             </>
@@ -94,7 +95,7 @@ impl App {
         // The picture of the seat shows it without the terms of the rule.
         let broken = broken.filter(|_| state.view_options.view != View::Seat);
         let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
-        let hint = if state.deployment().is_some() { "site.hint" } else { "bar.gestures" };
+        let hint = if state.deployment().is_some() { Key::SiteHint } else { Key::BarGestures };
         let needs_stream = state.view_options.view.needs_stream() || state.shown_panels().contains(&Panel::Logs);
         let left_out = knowledge::without_details(state.mirror().filter(|_| needs_stream));
         let has_gestures =
@@ -103,22 +104,22 @@ impl App {
         html! {
             <>
                 if let Some(tried) = state.searching() {
-                    <p class="bar-remark" role="status">{ t.fill("see.search.running", &[("n", &tried)]) }</p>
-                    <Button label={t.t("see.search.cancel")} action={Action::CancelSearch}/>
+                    <p class="bar-remark" role="status">{ t.fill(Key::SearchRunning, &[("n", &tried)]) }</p>
+                    <Button label={t.t(Key::SearchCancel)} action={Action::CancelSearch}/>
                 } else if let Some(name) = broken {
                     <p class="violation" role="alert">
-                        <Button label={t.fill("bar.violated", &[("rule", &t.t(&format!("check.{name}")))])} action={Action::Show(Panel::Checks)}/>
+                        <Button label={t.fill(Key::BarViolated, &[("rule", &t.named(&format!("check.{name}")))])} action={Action::Show(Panel::Checks)}/>
                     </p>
                 } else if let Some(stopped) = time_travel::stopped(t, state.stopped_at()) {
                     <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
                 } else if !left_out.is_empty() {
-                    <p class="bar-remark" data-testid="left-out">{ t.fill("live.left-out", &[("servers", &t.servers(&left_out))]) }</p>
+                    <p class="bar-remark" data-testid="left-out">{ t.fill(Key::LiveLeftOut, &[("servers", &t.servers(&left_out))]) }</p>
                 } else if has_gestures {
                     <p class="bar-remark gesture-hint">{ t.t(hint) }</p>
                 }
                 if self.has_cut_link() && state.takes_commands() {
-                    <Button class="repair-links" label={t.t("bar.repair")} action={Action::Command(Command::HealAll)}
-                        title={format!("{} (h)", t.t("bar.repair"))}/>
+                    <Button class="repair-links" label={t.t(Key::BarRepair)} action={Action::Command(Command::HealAll)}
+                        title={format!("{} (h)", t.t(Key::BarRepair))}/>
                 }
             </>
         }
@@ -144,7 +145,7 @@ impl App {
         let (state, t) = (&self.state, &self.state.texts);
         let (run, player) = (state.timeline(), state.player());
         let (now, frontier) = (run.moment(), run.frontier());
-        let time = t.fill("time.s", &[("n", &format!("{:.2}", state.view.at.0 as f64 / 1e6))]);
+        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", state.view.at.0 as f64 / 1e6))]);
 
         let bookmarks = state.time.bookmarks.iter().filter(|mark| mark.line == run.branch());
         let bookmarks: Vec<u64> = bookmarks.map(|mark| mark.moment).collect();
@@ -160,9 +161,9 @@ impl App {
                 <p class="run-position">
                     { time }{ " · " }
                     if let Some(skipped) = player.skipped() {
-                        <span data-testid="skipped">{ t.fill("bar.skipped", &[("time", &t.duration(skipped))]) }</span>
+                        <span data-testid="skipped">{ t.fill(Key::BarSkipped, &[("time", &t.duration(skipped))]) }</span>
                     } else {
-                        { t.fill("play.event", &[("n", &now), ("all", &frontier)]) }
+                        { t.fill(Key::PlayEvent, &[("n", &now), ("all", &frontier)]) }
                     }
                 </p>
             </>

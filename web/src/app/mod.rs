@@ -45,7 +45,7 @@ use zebu_lab_model::route::embed;
 use zebu_lab_model::sharing::{export, links};
 use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
 use zebu_lab_model::state::{Notice, OpenPanels, State, welcome};
-use zebu_lab_model::texts::{Caption as Words, Lang, deployments, protocols};
+use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
 
 /// A message to the page component.
 pub enum Msg {
@@ -254,7 +254,7 @@ impl Component for App {
                 </ContextProvider<Option<Notice>>>
                 if s.view_options.laser { <div id="laser" aria-hidden="true"></div> }
                 if s.view_options.black {
-                    <button type="button" class="black" aria-label={t.t("see.black.back")} onclick={self.send.reform(|_: MouseEvent| Action::Black)}></button>
+                    <button type="button" class="black" aria-label={t.t(Key::ClassroomBlackBack)} onclick={self.send.reform(|_: MouseEvent| Action::Black)}></button>
                 }
             </div>
         })
@@ -308,10 +308,10 @@ impl App {
         let t = &self.state.texts;
         let (words, scenario) = (self.words(), scenario(&self.state));
         let l = scenario.as_ref();
-        let place = l.map(|l| t.fill("scenario.of", &[("n", &l.place.0), ("all", &l.place.1)])).unwrap_or_default();
-        let title = l.map_or_else(|| t.t("app.free"), |l| format!("{} · {place}", l.title));
+        let place = l.map(|l| t.fill(Key::ScenarioOf, &[("n", &l.place.0), ("all", &l.place.1)])).unwrap_or_default();
+        let title = l.map_or_else(|| t.t(Key::AppFree), |l| format!("{} · {place}", l.title));
         let then = self.state.next_note().unwrap_or_default();
-        let time = t.fill("time.s", &[("n", &format!("{:.2}", self.state.view.at.0 as f64 / 1e6))]);
+        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", self.state.view.at.0 as f64 / 1e6))]);
         vec![
             ("title", title),
             ("note", l.map(|l| l.note.clone()).unwrap_or_default()),
@@ -327,7 +327,7 @@ impl App {
     /// Sets the language, title and theme of the page.
     fn apply_page_settings(&self) {
         browser::set_root("lang", Some(self.state.texts.lang.tag()));
-        browser::set_title(&self.state.texts.t("app.title"));
+        browser::set_title(&self.state.texts.t(Key::AppTitle));
         browser::set_root("data-theme", self.theme());
     }
 
@@ -348,9 +348,9 @@ impl App {
         let (state, t) = (&self.state, &self.state.texts);
         let (section, title) = match scenario {
             Some(scenario) => (Section::Lessons, scenario.title.clone()),
-            None if state.welcome.is_some() => (Section::Welcome, t.t("welcome.title")),
-            None if state.live.is_some() => (Section::Live, t.t("welcome.real")),
-            None if state.what_if.is_some() => (Section::WhatIf, t.t("live.whatif")),
+            None if state.welcome.is_some() => (Section::Welcome, t.t(Key::WelcomeTitle)),
+            None if state.live.is_some() => (Section::Live, t.t(Key::WelcomeReal)),
+            None if state.what_if.is_some() => (Section::WhatIf, t.t(Key::LiveWhatif)),
             None => (Section::Free, self.setup_text()),
         };
         html! { <Header {section} {title} is_classroom={state.stage_mode}/> }
@@ -360,15 +360,15 @@ impl App {
         let spec = self.state.spec();
         let t = &self.state.texts;
         if let Some(deployment) = self.state.deployment() {
-            return format!("{} · {} {}", deployments::name(t, deployment), t.t("setup.seed"), spec.seed);
+            return format!("{} · {} {}", deployments::name(t, deployment), t.t(Key::SetupSeed), spec.seed);
         }
 
-        let mut text = format!("{} {} · {} {}", t.t("setup.servers"), spec.servers, t.t("setup.seed"), spec.seed);
+        let mut text = format!("{} {} · {} {}", t.t(Key::SetupServers), spec.servers, t.t(Key::SetupSeed), spec.seed);
         if !spec.protocol.is_zookeeper() {
             text = format!("{} · {text}", protocols::protocol(t, spec.protocol));
         }
         if spec.observers > 0 {
-            text = format!("{text} · {} {}", t.t("setup.observers"), spec.observers);
+            text = format!("{text} · {} {}", t.t(Key::SetupObservers), spec.observers);
         }
         text
     }
@@ -427,8 +427,8 @@ impl App {
         }
         html! {
             <div class="notice travel" role="status" data-testid="travel">
-                <p>{ t.fill("tt.travel", &[("n", &s.timeline().moment())]) }</p>
-                <Button label={t.t("tt.travel.stop")} action={Action::Time(TimeAction::Stop)}/>
+                <p>{ t.fill(Key::TimeTravelTravel, &[("n", &s.timeline().moment())]) }</p>
+                <Button label={t.t(Key::TimeTravelTravelStop)} action={Action::Time(TimeAction::Stop)}/>
             </div>
         }
     }

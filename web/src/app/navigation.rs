@@ -9,6 +9,7 @@ use yew::prelude::*;
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::state::State;
+use zebu_lab_model::texts::Key;
 
 /// Applies what was chosen on another page, and begins to keep the address.
 pub(super) fn take_over(state: &mut State) -> AddressBar {
@@ -25,7 +26,7 @@ impl App {
         let (state, texts) = (&self.state, &self.state.texts);
         if !scenarios::are_complete() {
             return html! {
-                <Frame class="course" title={texts.t("course.title")}><p>{ texts.t("course.loading") }</p></Frame>
+                <Frame class="course" title={texts.t(Key::CourseTitle)}><p>{ texts.t(Key::CourseLoading) }</p></Frame>
             };
         }
 

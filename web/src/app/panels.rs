@@ -28,7 +28,7 @@ use zebu_lab_model::history::event_index::Entry;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::ledger::Ledger as LedgerModel;
 use zebu_lab_model::pictures::tree::differences;
-use zebu_lab_model::texts::{captions, next_event};
+use zebu_lab_model::texts::{Key, captions, next_event};
 
 /// The most highlights in the list.
 const LANDMARKS: usize = 40;
@@ -47,7 +47,7 @@ impl App {
             }
         };
         html! {
-            <nav class="panel-buttons" aria-label={self.state.texts.t("head.tools")}>
+            <nav class="panel-buttons" aria-label={self.state.texts.t(Key::HeadTools)}>
                 { for Panel::ALL.into_iter().filter(|panel| self.state.offers(*panel)).map(button) }
             </nav>
         }
@@ -67,7 +67,7 @@ impl App {
                 <section key={panel.name()} class="side-panel" data-panel={panel.name()}>
                     <header>
                         <h2>{ self.panel_title(panel) }</h2>
-                        <Button class="ghost icon-only" label={t.t("panel.close")} action={Action::Hide(panel)}>{ icons::close() }</Button>
+                        <Button class="ghost icon-only" label={t.t(Key::PanelClose)} action={Action::Hide(panel)}>{ icons::close() }</Button>
                     </header>
                     { self.panel(panel) }
                 </section>
@@ -91,7 +91,7 @@ impl App {
     }
 
     fn panel_title(&self, panel: Panel) -> String {
-        self.state.texts.fill(&format!("panel.{}", panel.name()), &[("id", &self.state.selected)])
+        self.state.texts.fill_named(&format!("panel.{}", panel.name()), &[("id", &self.state.selected)])
     }
 
     fn panel(&self, panel: Panel) -> Html {
@@ -103,7 +103,7 @@ impl App {
         match panel {
             Panel::Logs | Panel::Events if has_no_stream && (panel == Panel::Logs || self.entries().is_empty()) => {
                 let servers = state.texts.servers(&left_out);
-                html! { <p class="live-gap">{ state.texts.fill("live.needs-stream", &[("servers", &servers)]) }</p> }
+                html! { <p class="live-gap">{ state.texts.fill(Key::LiveNeedsStream, &[("servers", &servers)]) }</p> }
             }
             Panel::Clients => html! {
                 <Clients clients={state.view.clients.clone()} servers={state.servers()} free={state.free_client()}
@@ -168,7 +168,7 @@ impl App {
 
     fn checks(&self) -> Html {
         let state = &self.state;
-        let words = |moment| state.texts.fill("check.replay.broken", &[("n", &moment), ("seed", &state.spec().seed)]);
+        let words = |moment| state.texts.fill(Key::CheckReplayBroken, &[("n", &moment), ("seed", &state.spec().seed)]);
         html! { <Checks checks={state.view.checks.clone()} diverged={state.timeline().diverged().map(words)} moments={self.violations()}/> }
     }
 
@@ -177,7 +177,7 @@ impl App {
         let (run, view) = (state.timeline(), &state.view);
         let epoch =
             view.servers.iter().filter(|server| server.serving).map(|server| server.epoch).max().unwrap_or_default();
-        let next = next_event::text(t, view).unwrap_or_else(|| t.t("play.nothing"));
+        let next = next_event::text(t, view).unwrap_or_else(|| t.t(Key::PlayNothing));
         let due = view.next.as_ref().map(|next| t.duration(next.at.0.saturating_sub(view.at.0)));
 
         html! {
@@ -185,13 +185,13 @@ impl App {
                 { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
                 <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.live().earlier_incidents()}/>
                 if state.scenario().is_none() && !state.has_real_data() {
-                    <Button label={t.t("see.record")} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
+                    <Button label={t.t(Key::RecordButton)} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
                 }
                 if state.live.is_none() {
-                    <p class="next-event">{ t.t("play.next") }{ ": " }{ next }
-                        if let Some(due) = due { { " · " }{ t.fill("play.in", &[("time", &due)]) } }
+                    <p class="next-event">{ t.t(Key::PlayNext) }{ ": " }{ next }
+                        if let Some(due) = due { { " · " }{ t.fill(Key::PlayIn, &[("time", &due)]) } }
                     </p>
-                    if run.moment() < run.frontier() { <p class="quiet small">{ t.t("play.undone") }</p> }
+                    if run.moment() < run.frontier() { <p class="quiet small">{ t.t(Key::PlayUndone) }</p> }
                     { time_travel::future(t, &state.time.upcoming, &view.flights, view.at.0) }
                 }
             </div>

@@ -10,6 +10,7 @@ use zebu_lab_model::frames::budget::FrameRate;
 use zebu_lab_model::frames::schedule::Part;
 use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::state::State;
+use zebu_lab_model::texts::Key;
 
 /// Moves between two pictures of a film: all that are due, at any speed.
 const FILM_MOVES: usize = 2000;
@@ -118,7 +119,7 @@ impl App {
         self.schedule(needs);
 
         if notes {
-            self.notes = PresenterWindow::open(&self.state.texts.t("see.notes"));
+            self.notes = PresenterWindow::open(&self.state.texts.t(Key::ClassroomNotes));
         }
         if answered {
             browser::store("zebu-answers", &self.state.view_options.answers_as_text());

@@ -22,7 +22,7 @@ use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
-use zebu_lab_model::texts::{Lang, Texts, captions, protocols, responses};
+use zebu_lab_model::texts::{Key, Lang, Texts, captions, protocols, responses};
 
 /// The usual size of a pane's stage, and its smallest type, in the stage's own units.
 const SIZE: (f64, f64) = (590.0, 340.0);
@@ -106,7 +106,7 @@ impl Component for ComparePage {
             _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
         };
         page.picture(true);
-        appearance::begin(lang, &page.texts.t("side.title"));
+        appearance::begin(lang, &page.texts.t(Key::CompareTitle));
         page
     }
 
@@ -130,7 +130,7 @@ impl Component for ComparePage {
                 self.texts = Texts::load(lang);
                 self.pane_texts = pane_texts(&self.side, lang);
                 self.picture(true);
-                appearance::choose_language(lang, &self.texts.t("side.title"));
+                appearance::choose_language(lang, &self.texts.t(Key::CompareTitle));
             }
             Msg::Do(Action::StageMode) => {
                 self.stage_mode = !self.stage_mode;
@@ -180,9 +180,9 @@ impl Component for ComparePage {
         let t = &self.texts;
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class="side" data-mode={if self.stage_mode { "stage" } else { "all" }}>
-                <HeaderWithDialogs section={Section::Comparison} title={t.t("side.title")} is_classroom={self.stage_mode}/>
+                <HeaderWithDialogs section={Section::Comparison} title={t.t(Key::CompareTitle)} is_classroom={self.stage_mode}/>
                 <main class="side-main">
-                    <p class="side-lead">{ t.t("side.lead") }</p>
+                    <p class="side-lead">{ t.t(Key::CompareLead) }</p>
                     <div class="side-panes" hidden={self.shows_results}>
                         { for self.side.panes().iter().enumerate().map(|(i, pane)| self.pane(ctx, i, pane)) }
                     </div>
@@ -192,7 +192,7 @@ impl Component for ComparePage {
                 if self.shows_help { <Help/> }
                 if self.options.laser { <div id="laser" aria-hidden="true"></div> }
                 if self.options.black {
-                    <button type="button" class="black" aria-label={t.t("see.black.back")}
+                    <button type="button" class="black" aria-label={t.t(Key::ClassroomBlackBack)}
                         onclick={self.send.reform(|_| Action::Black)}></button>
                 }
             </div>
@@ -274,7 +274,7 @@ impl ComparePage {
                 "refused" if !status.outcome.waiting.is_empty() => "waiting",
                 name => name,
             };
-            return Some(t.t(&format!("side.summary.{name}")));
+            return Some(t.named(&format!("compare.summary.{name}")));
         }
 
         let timeline = pane.timeline();
@@ -309,7 +309,7 @@ impl ComparePage {
                 aria-label={protocols::protocol(t, pane.protocol)} hidden={self.is_hidden(index)} style={self.order(index)}>
                 <div class="side-title">
                     { self.title(ctx, index, protocols::protocol(t, pane.protocol)) }
-                    <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t("side.alone") }</button>
+                    <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t(Key::CompareAlone) }</button>
                 </div>
                 <div class="side-stage" ref={self.stage_boxes.get(index).cloned().unwrap_or_default()}>
                     { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
@@ -340,7 +340,7 @@ impl ComparePage {
             Some(Msg::Choose(place, chosen))
         });
         html! {
-            <select key={place} class="side-choice" aria-label={t.t("side.choose")} {onchange}>
+            <select key={place} class="side-choice" aria-label={t.t(Key::CompareChoose)} {onchange}>
                 { for names.enumerate().map(|(i, name)| html! {
                     <option value={i.to_string()} selected={i == index}>{ name }</option>
                 }) }
@@ -350,16 +350,16 @@ impl ComparePage {
 
     fn table(&self) -> Html {
         let t = &self.texts;
-        let column = |key: &str| html! { <th scope="col">{ t.t(key) }</th> };
+        let column = |key: Key| html! { <th scope="col">{ t.t(key) }</th> };
         html! {
-            <section class="side-result" aria-label={t.t("side.result")} hidden={!self.shows_results}>
-                <div class="side-scroll" tabindex="0" role="group" aria-label={t.t("side.result")}>
+            <section class="side-result" aria-label={t.t(Key::CompareResult)} hidden={!self.shows_results}>
+                <div class="side-scroll" tabindex="0" role="group" aria-label={t.t(Key::CompareResult)}>
                 <table data-testid="outcomes">
                     <thead><tr>
-                        { column("cmp.protocol") }{ column("side.answered") }{ column("side.waiting") }
-                        { column("side.values") }{ column("side.agree") }
-                        <th scope="col" title={t.t("side.messages.why")}>{ t.t("side.messages") }</th>
-                        <th scope="col" title={t.t("side.latency.why")}>{ t.t("side.latency") }</th>
+                        { column(Key::ProtocolName) }{ column(Key::CompareAnswered) }{ column(Key::CompareWaiting) }
+                        { column(Key::CompareValues) }{ column(Key::CompareAgree) }
+                        <th scope="col" title={t.t(Key::CompareMessagesWhy)}>{ t.t(Key::CompareMessages) }</th>
+                        <th scope="col" title={t.t(Key::CompareLatencyWhy)}>{ t.t(Key::CompareLatency) }</th>
                     </tr></thead>
                     <tbody>
                         { for self.side.panes().iter().zip(&self.standings).map(|(p, s)| row(t, p, s)) }
@@ -374,7 +374,7 @@ impl ComparePage {
         let t = &self.texts;
         let playing = self.side.is_playing();
         let speed = zebu_lab_model::history::playback::player::speed_text(self.side.speed());
-        let time = t.fill("time.s", &[("n", &format!("{:.3}", self.side.now() / 1e6))]);
+        let time = t.fill(Key::TimeS, &[("n", &format!("{:.3}", self.side.now() / 1e6))]);
         let value = (self.side.place() * PLACES).round();
         let oninput = ctx.link().batch_callback(|e: InputEvent| {
             let place = e.target_dyn_into::<HtmlInputElement>()?.value_as_number();
@@ -384,23 +384,23 @@ impl ComparePage {
         html! {
             <footer class="side-foot">
                 <div class="transport" role="group">
-                    <Button class="round" label={t.t("play.back")} action={Action::StepBack}>{ icons::back() }</Button>
-                    <Button class="round primary" label={t.t(if playing { "play.pause" } else { "play.play" })} action={Action::Toggle}>
+                    <Button class="round" label={t.t(Key::PlayBack)} action={Action::StepBack}>{ icons::back() }</Button>
+                    <Button class="round primary" label={t.t(if playing { Key::PlayPause } else { Key::PlayPlay })} action={Action::Toggle}>
                         { if playing { icons::pause() } else { icons::play() } }
                     </Button>
-                    <Button class="round" label={t.t("play.step")} action={Action::Step}>{ icons::step() }</Button>
+                    <Button class="round" label={t.t(Key::PlayStep)} action={Action::Step}>{ icons::step() }</Button>
                     <span class="speed">
-                        <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)}>{ "−" }</Button>
-                        <output aria-label={t.fill("play.speed", &[("speed", &speed)])}>{ &speed }</output>
-                        <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)}>{ "+" }</Button>
+                        <Button class="tiny" label={t.t(Key::PlaySlower)} action={Action::Faster(-1)}>{ "−" }</Button>
+                        <output aria-label={t.fill(Key::PlaySpeed, &[("speed", &speed)])}>{ &speed }</output>
+                        <Button class="tiny" label={t.t(Key::PlayFaster)} action={Action::Faster(1)}>{ "+" }</Button>
                     </span>
                 </div>
                 <input type="range" min="0" max={PLACES.to_string()} value={value.to_string()} {oninput}
-                    aria-label={t.t("play.timeline")} aria-valuetext={time.clone()}/>
+                    aria-label={t.t(Key::PlayTimeline)} aria-valuetext={time.clone()}/>
                 <p class="mono" data-testid="side-time">{ time }</p>
-                <button type="button" class="btn" onclick={end}>{ t.t("side.end") }</button>
+                <button type="button" class="btn" onclick={end}>{ t.t(Key::CompareEnd) }</button>
                 <button type="button" class="btn" aria-pressed={self.shows_results.to_string()}
-                    onclick={ctx.link().callback(|_| Msg::Results)}>{ t.t("side.result") }</button>
+                    onclick={ctx.link().callback(|_| Msg::Results)}>{ t.t(Key::CompareResult) }</button>
             </footer>
         }
     }
@@ -424,12 +424,12 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let brief =
         outcome.answer.as_ref().map(|(text, _)| responses::response(t, text.split(", ").next().unwrap_or(text)));
     let answer = match (brief, answered.and_then(after)) {
-        (None, _) => t.t(if crashed.is_some() { "side.answered.not" } else { "side.answered.yet" }),
-        (Some(text), Some(time)) => t.fill("side.answered.yes", &[("answer", &text), ("time", &time)]),
+        (None, _) => t.t(if crashed.is_some() { Key::CompareAnsweredNot } else { Key::CompareAnsweredYet }),
+        (Some(text), Some(time)) => t.fill(Key::CompareAnsweredYes, &[("answer", &text), ("time", &time)]),
         (Some(text), None) => text,
     };
     let refused = outcome.answer.as_ref().is_some_and(|(_, failed)| *failed);
-    let waiting = if outcome.waiting.is_empty() { t.t("side.waiting.nobody") } else { t.ids(&outcome.waiting) };
+    let waiting = if outcome.waiting.is_empty() { t.t(Key::CompareWaitingNobody) } else { t.ids(&outcome.waiting) };
     // Servers that have the same stand together.
     let mut values: Vec<(String, Vec<ServerId>)> = Vec::new();
     for (server, value) in &outcome.values {
@@ -441,10 +441,11 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     }
     let values: Vec<String> = values.iter().map(|(v, s)| format!("{v}: {}", t.ids(s))).collect();
     let (agree, why) = match &outcome.broken {
-        Some((rule, _)) => {
-            (format!("✗ {}", t.t("side.agree.no")), t.fill("bar.violated", &[("rule", &t.t(&format!("check.{rule}")))]))
-        }
-        None => (format!("✓ {}", t.t("side.agree.yes")), String::new()),
+        Some((rule, _)) => (
+            format!("✗ {}", t.t(Key::CompareAgreeNo)),
+            t.fill(Key::BarViolated, &[("rule", &t.named(&format!("check.{rule}")))]),
+        ),
+        None => (format!("✓ {}", t.t(Key::CompareAgreeYes)), String::new()),
     };
     let state = result_name(status);
     html! {

@@ -11,7 +11,7 @@ use zebu_lab_model::handout::{self, Moment, Situation};
 use zebu_lab_model::history::driver::Outcome;
 use zebu_lab_model::lessons::choices::shuffled;
 use zebu_lab_model::lessons::scenarios;
-use zebu_lab_model::texts::{Lang, Texts};
+use zebu_lab_model::texts::{Key, Lang, Texts};
 
 /// Properties of [`Handout`].
 #[derive(Properties, PartialEq)]
@@ -73,8 +73,8 @@ impl Component for Handout {
         let Some(lesson) = &self.lesson else {
             return html! {
                 <main class="handout">
-                    <p role="alert">{ t.fill("err.scenario", &[("name", &ctx.props().name)]) }</p>
-                    <p><a href="#/">{ t.t("side.back") }</a></p>
+                    <p role="alert">{ t.fill(Key::ErrorScenario, &[("name", &ctx.props().name)]) }</p>
+                    <p><a href="#/">{ t.t(Key::CompareBack) }</a></p>
                 </main>
             };
         };
@@ -84,28 +84,28 @@ impl Component for Handout {
                 { self.tools(ctx) }
                 <h1>{ t.own(&lesson.title) }</h1>
                 <p class="lead">{ t.own(&lesson.about) }</p>
-                <p class="name">{ t.t("handout.name") }<span></span>{ t.t("handout.date") }<span></span></p>
+                <p class="name">{ t.t(Key::HandoutName) }<span></span>{ t.t(Key::HandoutDate) }<span></span></p>
                 <section class="situation">
                     <div class="picture" inert=true><Picture drawing={self.situation.drawing.clone()}/></div>
                     <div>{ for self.situation.notes.iter().map(|note| html! { <p>{ t.own(note) }</p> }) }</div>
                 </section>
                 if let Some(challenge) = &lesson.challenge {
-                    <section><h2>{ t.t("handout.task") }</h2><p>{ t.own(&challenge.goal) }</p><p class="room"></p></section>
+                    <section><h2>{ t.t(Key::HandoutTask) }</h2><p>{ t.own(&challenge.goal) }</p><p class="room"></p></section>
                 }
                 <section class="questions">
-                    <h2>{ t.t("handout.questions") }</h2>
+                    <h2>{ t.t(Key::HandoutQuestions) }</h2>
                     <ol>{ for questions.iter().map(|question| ask(t, question)) }</ol>
                 </section>
                 if self.answers {
                     <section class="moments">
-                        <h2>{ t.t("handout.moments") }</h2>
+                        <h2>{ t.t(Key::HandoutMoments) }</h2>
                         if let Some(Outcome::Failed { why }) = &self.outcome {
-                            <p role="alert">{ t.fill("scenario.failed", &[("why", why)]) }</p>
+                            <p role="alert">{ t.fill(Key::ScenarioFailed, &[("why", why)]) }</p>
                         }
                         <ol>{ for self.moments.iter().map(|moment| self.picture(moment)) }</ol>
                     </section>
                     <section class="answers">
-                        <h2>{ t.t("handout.answers") }</h2>
+                        <h2>{ t.t(Key::HandoutAnswers) }</h2>
                         <ol>{ for questions.iter().map(|question| answer(t, question)) }</ol>
                         if let Some(challenge) = &lesson.challenge { <p>{ t.own(&challenge.proof) }</p> }
                     </section>
@@ -132,10 +132,10 @@ impl Handout {
         });
         html! {
             <nav class="handout-tools">
-                <button type="button" class="btn primary" onclick={Callback::from(|_: MouseEvent| browser::print())}>{ t.t("handout.print") }</button>
-                <label><input type="checkbox" checked={self.answers} onchange={toggle}/>{ t.t("handout.with.answers") }</label>
-                <button type="button" class="btn" lang={other.tag()} onclick={link.callback(move |_: MouseEvent| Msg::Language(other))}>{ t.t("head.lang") }</button>
-                <a class="btn" href={format!("#/s/{}", ctx.props().name)}>{ t.t("handout.lesson") }</a>
+                <button type="button" class="btn primary" onclick={Callback::from(|_: MouseEvent| browser::print())}>{ t.t(Key::HandoutPrint) }</button>
+                <label><input type="checkbox" checked={self.answers} onchange={toggle}/>{ t.t(Key::HandoutWithAnswers) }</label>
+                <button type="button" class="btn" lang={other.tag()} onclick={link.callback(move |_: MouseEvent| Msg::Language(other))}>{ t.t(Key::HeadLang) }</button>
+                <a class="btn" href={format!("#/s/{}", ctx.props().name)}>{ t.t(Key::HandoutLesson) }</a>
             </nav>
         }
     }
@@ -147,7 +147,7 @@ impl Handout {
                 <div class="picture" inert=true>
                     <Picture drawing={moment.drawing.clone()}/>
                 </div>
-                <p>{ self.texts.own(&moment.note) }{ " " }<small>{ self.texts.fill("time.s", &[("n", &time)]) }</small></p>
+                <p>{ self.texts.own(&moment.note) }{ " " }<small>{ self.texts.fill(Key::TimeS, &[("n", &time)]) }</small></p>
             </li>
         }
     }
@@ -158,7 +158,7 @@ fn ask(t: &Texts, question: &Question) -> Html {
         <li>
             <p>{ t.own(&question.question) }</p>
             <ul>{ for shuffled(question).into_iter().map(|(_, choice)| html! { <li>{ t.own(choice) }</li> }) }</ul>
-            <p class="room">{ t.t("handout.because") }</p>
+            <p class="room">{ t.t(Key::HandoutBecause) }</p>
         </li>
     }
 }

@@ -4,6 +4,7 @@ use crate::browser;
 use crate::widgets::context::use_lab;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`CopyField`].
 #[derive(Properties, PartialEq)]
@@ -40,8 +41,8 @@ pub fn CopyField(props: &Props) -> Html {
             if !*primary { <span class="small">{ label }</span> }
             <p class="share-link">
                 <input ref={field} type="text" readonly=true value={value.clone()} aria-label={label.clone()} data-testid={*testid}/>
-                <button type="button" class={classes!("btn", primary.then_some("primary"))} onclick={copy}>{ t.t("sh.copy") }</button>
-                if *copied { <span role="status" class="quiet">{ t.t("sh.copied") }</span> }
+                <button type="button" class={classes!("btn", primary.then_some("primary"))} onclick={copy}>{ t.t(Key::ShareCopy) }</button>
+                if *copied { <span role="status" class="quiet">{ t.t(Key::ShareCopied) }</span> }
             </p>
         </div>
     }

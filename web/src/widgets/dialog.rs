@@ -9,6 +9,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::action::keyboard::KEYS;
 use zebu_lab_model::state::Notice;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Frame`].
 #[derive(Properties, PartialEq)]
@@ -47,7 +48,7 @@ pub fn Frame(FrameProps { title, class, tools, children }: &FrameProps) -> Html 
                     <div class="dialog-head">
                         <h2>{ title }</h2>
                         { tools.clone() }
-                        <Button class="icon-only" label={t.t("do.close")} action={Action::Open(None)}>
+                        <Button class="icon-only" label={t.t(Key::CommandClose)} action={Action::Open(None)}>
                             { icons::close() }
                         </Button>
                     </div>
@@ -74,16 +75,16 @@ fn focus(dialog: &NodeRef, selector: &str) {
 pub fn Help() -> Html {
     let t = &use_lab().texts;
     html! {
-        <Frame title={t.t("help.title")}>
-            <p>{ t.t("help.real") }</p>
-            <h3>{ t.t("help.gestures") }</h3>
-            <p>{ t.t("help.gestures.about") }</p>
-            <h3>{ t.t("help.keys") }</h3>
+        <Frame title={t.t(Key::HelpTitle)}>
+            <p>{ t.t(Key::HelpReal) }</p>
+            <h3>{ t.t(Key::HelpGestures) }</h3>
+            <p>{ t.t(Key::HelpGesturesAbout) }</p>
+            <h3>{ t.t(Key::HelpKeys) }</h3>
             <dl class="keys">
-                { for KEYS.iter().map(|(key, what)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ t.t(what) }</dd></> }) }
+                { for KEYS.iter().map(|(key, what)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ t.t(*what) }</dd></> }) }
             </dl>
-            <h3>{ t.t("help.signs") }</h3>
-            <p>{ t.t("help.signs.about") }</p>
+            <h3>{ t.t(Key::HelpSigns) }</h3>
+            <p>{ t.t(Key::HelpSignsAbout) }</p>
         </Frame>
     }
 }

@@ -4,6 +4,7 @@ use crate::widgets::context::use_lab;
 use crate::widgets::copy_field::CopyField;
 use yew::prelude::*;
 use zebu_lab_model::sharing::links::{self, Reach, reach};
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Embedding`].
 #[derive(Properties, PartialEq)]
@@ -31,12 +32,12 @@ pub fn Embedding(props: &Props) -> Html {
     html! {
         <>
         if reach == Reach::File {
-            <p data-testid="embed-file">{ t.fill("embed.file", &[("name", &links::readable(name))]) }</p>
+            <p data-testid="embed-file">{ t.fill(Key::EmbedFile, &[("name", &links::readable(name))]) }</p>
         }
-        if reach == Reach::ThisComputer { <p class="small" data-testid="embed-local">{ t.t("embed.local") }</p> }
-        <CopyField label={t.t("embed.moment")} value={links::embedded(source, lang, scenario, moment)}/>
-        if let Some(lesson) = lesson { <CopyField label={t.t("embed.lesson")} value={lesson}/> }
-        <p class="quiet small">{ t.t("sh.embed.about") }</p>
+        if reach == Reach::ThisComputer { <p class="small" data-testid="embed-local">{ t.t(Key::EmbedLocal) }</p> }
+        <CopyField label={t.t(Key::EmbedMoment)} value={links::embedded(source, lang, scenario, moment)}/>
+        if let Some(lesson) = lesson { <CopyField label={t.t(Key::EmbedLesson)} value={lesson}/> }
+        <p class="quiet small">{ t.t(Key::ShareEmbedAbout) }</p>
         </>
     }
 }

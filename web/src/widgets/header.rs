@@ -10,6 +10,7 @@ use zebu_lab_model::action::{Action, Dialog, LiveAction};
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::route::deployments;
 use zebu_lab_model::settings::new_world;
+use zebu_lab_model::texts::Key;
 
 /// The part of the lab that a page belongs to.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,33 +47,33 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
 
     html! {
         <header class="head">
-            <Button class="head-home" label="Zebu" title={t.t("head.home")} action={Action::Route(String::new())}>
+            <Button class="head-home" label="Zebu" title={t.t(Key::HeadHome)} action={Action::Route(String::new())}>
                 { icons::mark() }<span>{ "Zebu" }</span>
             </Button>
             <h1 class="crumb">{ title }</h1>
             <nav class="head-entries">
-                <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t("course.title")}
+                <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t(Key::CourseTitle)}
                     action={open(Dialog::Course(Page::Overview))}/>
-                <button type="button" class={classes!("btn", class(&[Section::Explore]))} title={t.t("designer.title")}
-                    onclick={explore}>{ t.t("welcome.explore") }</button>
-                <Button class={class(&[Section::Free])} label={t.t("app.free")} title={t.t("app.free.title")}
+                <button type="button" class={classes!("btn", class(&[Section::Explore]))} title={t.t(Key::DesignerTitle)}
+                    onclick={explore}>{ t.t(Key::WelcomeExplore) }</button>
+                <Button class={class(&[Section::Free])} label={t.t(Key::AppFree)} title={t.t(Key::AppFreeTitle)}
                     action={enter(Section::Free, Action::Leave)}/>
-                <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t("live.title")} title={t.t("live.title.about")}
+                <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t(Key::LiveTitle)} title={t.t(Key::LiveTitleAbout)}
                     action={enter(Section::Live, Action::Live(LiveAction::Open))}/>
-                <Button class="head-entry" label={t.t("head.setup")} action={open(Dialog::Setup)} disabled={has_real_data}/>
-                <Button class="head-entry" label={t.t("sh.share")} action={open(Dialog::Share)}
+                <Button class="head-entry" label={t.t(Key::HeadSetup)} action={open(Dialog::Setup)} disabled={has_real_data}/>
+                <Button class="head-entry" label={t.t(Key::ShareShare)} action={open(Dialog::Share)}
                     disabled={has_real_data || *section == Section::Comparison}/>
-                <Button class="head-entry head-search" label={t.t("head.scenarios")} title={t.t("course.search")}
+                <Button class="head-entry head-search" label={t.t(Key::HeadScenarios)} title={t.t(Key::CourseSearch)}
                     action={open(Dialog::Course(Page::Search))}>{ icons::search() }</Button>
             </nav>
-            <Button class="ghost head-classroom" label={t.t("head.stage")} action={Action::StageMode} pressed={*is_classroom}
-                title={format!("{} (s)", t.t("head.stage"))}>{ icons::frame() }<span>{ t.t("head.stage") }</span></Button>
-            <button type="button" class="btn ghost" lang={language.tag()} title={t.t("head.lang.label")}
-                onclick={send.reform(move |_| Action::Language(language))}>{ t.t("head.lang") }</button>
-            <button type="button" class="btn ghost icon-only" aria-label={t.t("head.theme")} title={t.t("head.theme")}
+            <Button class="ghost head-classroom" label={t.t(Key::HeadStage)} action={Action::StageMode} pressed={*is_classroom}
+                title={format!("{} (s)", t.t(Key::HeadStage))}>{ icons::frame() }<span>{ t.t(Key::HeadStage) }</span></Button>
+            <button type="button" class="btn ghost" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
+                onclick={send.reform(move |_| Action::Language(language))}>{ t.t(Key::HeadLang) }</button>
+            <button type="button" class="btn ghost icon-only" aria-label={t.t(Key::HeadTheme)} title={t.t(Key::HeadTheme)}
                 onclick={send.reform(|_| Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)")))}>{ icons::theme() }</button>
-            <Button class="ghost icon-only" label={t.t("head.help")} action={open(Dialog::Help)}
-                title={format!("{} (?)", t.t("head.help"))}>{ "?" }</Button>
+            <Button class="ghost icon-only" label={t.t(Key::HeadHelp)} action={open(Dialog::Help)}
+                title={format!("{} (?)", t.t(Key::HeadHelp))}>{ "?" }</Button>
         </header>
     }
 }

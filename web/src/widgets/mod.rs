@@ -20,7 +20,7 @@ use yew::prelude::*;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Sends an action to the page.
 pub type Dispatch = Callback<Action>;
@@ -96,31 +96,31 @@ pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, pa
     };
     let kill = if down {
         html! {
-            <Button class="power" label={t.fill("do.restart", &[("id", &server)])}
+            <Button class="power" label={t.fill(Key::CommandRestart, &[("id", &server)])}
                 action={Action::Command(Command::Restart { server })}>
-                { face(icons::restart(), t.t("do.restart.short")) }
+                { face(icons::restart(), t.t(Key::CommandRestartShort)) }
             </Button>
         }
     } else {
         html! {
-            <Button class="power" label={t.fill("do.kill", &[("id", &server)])}
+            <Button class="power" label={t.fill(Key::CommandKill, &[("id", &server)])}
                 action={Action::Command(Command::Kill { server })}>
-                { face(icons::kill(), t.t("do.kill.short")) }
+                { face(icons::kill(), t.t(Key::CommandKillShort)) }
             </Button>
         }
     };
     let freeze = if paused {
         html! {
-            <Button class="power" label={t.fill("do.resume", &[("id", &server)])}
+            <Button class="power" label={t.fill(Key::CommandResume, &[("id", &server)])}
                 action={Action::Command(Command::Resume { server })}>
-                { face(icons::play(), t.t("do.resume.short")) }
+                { face(icons::play(), t.t(Key::CommandResumeShort)) }
             </Button>
         }
     } else {
         html! {
-            <Button class="power" label={t.fill("do.pause", &[("id", &server)])} disabled={down}
+            <Button class="power" label={t.fill(Key::CommandPause, &[("id", &server)])} disabled={down}
                 action={Action::Command(Command::Pause { server })}>
-                { face(icons::pause(), t.t("do.pause.short")) }
+                { face(icons::pause(), t.t(Key::CommandPauseShort)) }
             </Button>
         }
     };

@@ -4,7 +4,7 @@ use crate::widgets::context::use_lab;
 use crate::widgets::{Button, icons};
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Properties of [`Controls`].
 #[derive(Properties, PartialEq)]
@@ -25,21 +25,21 @@ pub fn Controls(props: &Props) -> Html {
     html! {
         <div class="transport" role="group">
             if !t.is_real {
-                <Button class="round reset-button" label={t.t("setup.reset")} action={Action::Reset}>{ icons::restart() }</Button>
+                <Button class="round reset-button" label={t.t(Key::SetupReset)} action={Action::Reset}>{ icons::restart() }</Button>
             }
-            <Button class="round" label={t.t("play.back")} action={Action::StepBack} disabled={!past}
-                title={format!("{} (←)", t.t("play.back"))}>{ icons::back() }</Button>
+            <Button class="round" label={t.t(Key::PlayBack)} action={Action::StepBack} disabled={!past}
+                title={format!("{} (←)", t.t(Key::PlayBack))}>{ icons::back() }</Button>
             { play_button(t, *playing, "round play-button") }
-            <Button class="round" label={t.t("play.step")} action={Action::Step}
-                title={format!("{} (→)", t.t("play.step"))}>{ icons::step() }</Button>
-            <Button class="round" label={t.t("play.turn")} action={Action::NextMilestone}
-                title={t.t("play.turn.title")}>{ icons::turn() }</Button>
+            <Button class="round" label={t.t(Key::PlayStep)} action={Action::Step}
+                title={format!("{} (→)", t.t(Key::PlayStep))}>{ icons::step() }</Button>
+            <Button class="round" label={t.t(Key::PlayTurn)} action={Action::NextMilestone}
+                title={t.t(Key::PlayTurnTitle)}>{ icons::turn() }</Button>
             <span class="speed">
-                <Button class="tiny" label={t.t("play.slower")} action={Action::Faster(-1)}
-                    title={format!("{} ([)", t.t("play.slower"))}>{ "−" }</Button>
-                <output aria-label={t.fill("play.speed", &[("speed", speed)])}>{ speed }</output>
-                <Button class="tiny" label={t.t("play.faster")} action={Action::Faster(1)}
-                    title={format!("{} (])", t.t("play.faster"))}>{ "+" }</Button>
+                <Button class="tiny" label={t.t(Key::PlaySlower)} action={Action::Faster(-1)}
+                    title={format!("{} ([)", t.t(Key::PlaySlower))}>{ "−" }</Button>
+                <output aria-label={t.fill(Key::PlaySpeed, &[("speed", speed)])}>{ speed }</output>
+                <Button class="tiny" label={t.t(Key::PlayFaster)} action={Action::Faster(1)}
+                    title={format!("{} (])", t.t(Key::PlayFaster))}>{ "+" }</Button>
             </span>
         </div>
     }
@@ -48,9 +48,9 @@ pub fn Controls(props: &Props) -> Html {
 /// The button that plays or pauses.
 pub fn play_button(texts: &Texts, is_playing: bool, class: &'static str) -> Html {
     let (label, action, icon) = if is_playing {
-        (texts.t("play.pause"), Action::Pause, icons::pause())
+        (texts.t(Key::PlayPause), Action::Pause, icons::pause())
     } else {
-        (texts.t("play.play"), Action::Play, icons::play())
+        (texts.t(Key::PlayPlay), Action::Play, icons::play())
     };
     let title = format!("{label} (␣)");
     html! { <Button {class} {label} {action} {title}>{ icon }</Button> }

@@ -5,6 +5,7 @@ use crate::widgets::icons;
 use yew::prelude::*;
 use zebu_lab_model::sharing::links::{Reach, reach};
 use zebu_lab_model::sharing::qr_code::{self, Code};
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`QrCode`].
 #[derive(Properties, PartialEq)]
@@ -25,14 +26,14 @@ pub fn QrCode(props: &Props) -> Html {
     let large = use_state(|| false);
     let reach = reach(page);
     if reach == Reach::File {
-        return html! { <p class="quiet small" data-testid="qr-note">{ t.t("qr.file") }</p> };
+        return html! { <p class="quiet small" data-testid="qr-note">{ t.t(Key::QrFile) }</p> };
     }
     let to_moment = format!("{page}{moment}");
     let to_lesson = lesson.as_ref().map(|lesson| format!("{page}{lesson}"));
     let (code, address, about) = match (qr_code::code(&to_moment), to_lesson) {
-        (Some(code), _) => (Some(code), to_moment, "qr.about"),
-        (None, Some(address)) => (qr_code::code(&address), address, "qr.long.lesson"),
-        (None, None) => (None, to_moment, "qr.long"),
+        (Some(code), _) => (Some(code), to_moment, Key::QrAbout),
+        (None, Some(address)) => (qr_code::code(&address), address, Key::QrLongLesson),
+        (None, None) => (None, to_moment, Key::QrLong),
     };
     let set = |to: bool| {
         let large = large.clone();
@@ -41,20 +42,20 @@ pub fn QrCode(props: &Props) -> Html {
     html! {
         <div class="qr">
             if let Some(code) = &code {
-                <button type="button" class="qr-code" aria-label={t.t("qr.large")} title={t.t("qr.large")} onclick={set(true)}>
+                <button type="button" class="qr-code" aria-label={t.t(Key::QrLarge)} title={t.t(Key::QrLarge)} onclick={set(true)}>
                     { picture(code) }
                 </button>
             }
             <div>
                 <p class="quiet small" data-testid="qr-note">{ t.t(about) }</p>
-                if reach == Reach::ThisComputer { <p class="small" data-testid="qr-local">{ t.t("qr.local") }</p> }
-                if code.is_some() { <button type="button" class="btn" onclick={set(true)}>{ t.t("qr.large") }</button> }
+                if reach == Reach::ThisComputer { <p class="small" data-testid="qr-local">{ t.t(Key::QrLocal) }</p> }
+                if code.is_some() { <button type="button" class="btn" onclick={set(true)}>{ t.t(Key::QrLarge) }</button> }
             </div>
             if let Some(code) = code.as_ref().filter(|_| *large) {
                 <div class="qr-screen" data-testid="qr-screen" onclick={set(false)}>
                     { picture(code) }
                     <p>{ &address }</p>
-                    <button type="button" class="btn icon-only" aria-label={t.t("do.close")} onclick={set(false)}>{ icons::close() }</button>
+                    <button type="button" class="btn icon-only" aria-label={t.t(Key::CommandClose)} onclick={set(false)}>{ icons::close() }</button>
                 </div>
             }
         </div>

@@ -2,12 +2,12 @@
 
 use yew::prelude::*;
 use zebu_lab_model::explore::questions::Question;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 pub fn question_list(texts: &Texts, questions: &[&Question]) -> Html {
     html! {
-        <nav class="question-list" aria-label={texts.t("questions.title")}>
-            <h2>{ texts.t("questions.title") }</h2>
+        <nav class="question-list" aria-label={texts.t(Key::QuestionsTitle)}>
+            <h2>{ texts.t(Key::QuestionsTitle) }</h2>
             <ul>{ for questions.iter().map(|question| links(texts, question)) }</ul>
         </nav>
     }
@@ -16,7 +16,7 @@ pub fn question_list(texts: &Texts, questions: &[&Question]) -> Html {
 fn links(texts: &Texts, Question { name, setups }: &Question) -> Html {
     let links = setups().into_iter().zip(1..).map(|(setup, number)| {
         let key = if number == 1 { format!("questions.{name}") } else { format!("questions.{name}.{number}") };
-        html! { <a href={setup.address()}>{ texts.t(&key) }</a> }
+        html! { <a href={setup.address()}>{ texts.named(&key) }</a> }
     });
     html! { <li>{ for links }</li> }
 }

@@ -9,6 +9,7 @@ use zebu_core::sim::{PublishedBug, WorldSpec};
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::setup::{RULES, seed_of};
 use zebu_lab_model::settings::{OBSERVERS, SERVERS};
+use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::captions::rule_key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
@@ -73,48 +74,48 @@ pub fn Setup(props: &Props) -> Html {
         })
     };
     html! {
-        <Frame title={t.t("head.setup")}>
+        <Frame title={t.t(Key::HeadSetup)}>
             <form class="setup" {onsubmit}>
-                <label>{ t.t("cmp.protocol") }
+                <label>{ t.t(Key::ProtocolName) }
                     <select ref={protocol} data-testid="protocol">
                         { for PROTOCOLS.iter().map(|(name, protocol)| html! {
                             <option value={*name} selected={protocols::protocol_key(spec.protocol) == *name}>{ protocols::protocol(t, *protocol) }</option>
                         }) }
                     </select>
                 </label>
-                <p class="quiet small">{ t.t("cmp.note") }</p>
-                <label>{ t.t("setup.servers") }
+                <p class="quiet small">{ t.t(Key::ProtocolNote) }</p>
+                <label>{ t.t(Key::SetupServers) }
                     <input type="number" ref={servers} min={SERVERS.0.to_string()} max={SERVERS.1.to_string()} value={spec.servers.to_string()}/>
                 </label>
-                <label>{ t.t("setup.observers") }
+                <label>{ t.t(Key::SetupObservers) }
                     <input type="number" ref={observers} min="0" max={OBSERVERS.to_string()} value={spec.observers.to_string()}/>
                 </label>
-                <label class="check"><input type="checkbox" ref={reconfig} checked={spec.reconfig}/>{ t.t("mc.setup") }</label>
-                <label>{ t.t("setup.seed") }
+                <label class="check"><input type="checkbox" ref={reconfig} checked={spec.reconfig}/>{ t.t(Key::MembersSetup) }</label>
+                <label>{ t.t(Key::SetupSeed) }
                     <span class="with-button">
                         <input type="text" inputmode="numeric" ref={seed} value={spec.seed.to_string()} maxlength="24"/>
-                        <button type="button" class="btn" onclick={another}>{ t.t("setup.random") }</button>
+                        <button type="button" class="btn" onclick={another}>{ t.t(Key::SetupRandom) }</button>
                     </span>
                 </label>
-                <p class="quiet small">{ t.t("setup.seed.hint") }</p>
-                <label>{ t.t("setup.rule") }
+                <p class="quiet small">{ t.t(Key::SetupSeedHint) }</p>
+                <label>{ t.t(Key::SetupRule) }
                     <select ref={rule}>
                         <option value="" selected={spec.broken.is_none() && bug.is_none()}>
-                            { t.t("setup.rule.none") }
+                            { t.t(Key::SetupRuleNone) }
                         </option>
                         { for RULES.iter().map(|(name, rule)| html! {
                             <option value={*name} selected={spec.broken == Some(*rule)}>{ t.t(rule_key(*rule)) }</option>
                         }) }
                         { for PublishedBug::ALL.iter().map(|offered| html! {
                             <option value={offered.name()} selected={*bug == Some(*offered)}>
-                                { t.t(&format!("setup.bug.{}", offered.name().to_ascii_lowercase())) }
+                                { t.named(&format!("setup.bug.{}", offered.name().to_ascii_lowercase())) }
                             </option>
                         }) }
                     </select>
                 </label>
-                <button type="submit" class="btn primary">{ t.t("setup.apply") }</button>
+                <button type="submit" class="btn primary">{ t.t(Key::SetupApply) }</button>
                 <button type="button" class="btn" onclick={search}
-                    title={t.t("see.search.hint")}>{ t.t("see.search") }</button>
+                    title={t.t(Key::SearchHint)}>{ t.t(Key::SearchButton) }</button>
             </form>
         </Frame>
     }

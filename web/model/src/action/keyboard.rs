@@ -3,6 +3,7 @@
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Dialog, TimeAction, View};
 use crate::history::run_until::Goal;
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 
@@ -63,36 +64,35 @@ pub fn alt_action(key: &str, focus: Focus, dialog: Option<Dialog>) -> Option<Act
     ours.then_some(Action::Time(TimeAction::Until(Goal::Reply)))
 }
 
-pub const KEYS: [(&str, &str); 23] = [
-    ("␣", "help.space"),
-    ("→", "help.right"),
-    ("←", "help.left"),
-    ("⇧ →", "help.shiftright"),
-    ("⌥ →", "help.altright"),
-    ("[  ]", "help.speed"),
-    ("u", "help.undo"),
-    ("b", "help.mark"),
-    ("g", "help.lasso"),
-    ("1 … 9", "help.digits"),
-    ("k", "help.kill"),
-    ("f", "help.freeze"),
-    ("h", "help.heal"),
-    ("PgDn . ↵ ↓", "help.next"),
-    ("PgUp ↑", "see.help.back"),
-    ("l", "see.help.legend"),
-    ("t", "see.help.spacetime"),
-    ("r", "see.help.ring"),
-    ("s p", "help.stage"),
-    ("b", "see.help.black"),
-    ("x", "see.help.laser"),
-    ("?", "help.this"),
-    ("Esc", "help.escape"),
+pub const KEYS: [(&str, Key); 23] = [
+    ("␣", Key::HelpSpace),
+    ("→", Key::HelpRight),
+    ("←", Key::HelpLeft),
+    ("⇧ →", Key::HelpShiftright),
+    ("⌥ →", Key::HelpAltright),
+    ("[  ]", Key::HelpSpeed),
+    ("u", Key::HelpUndo),
+    ("b", Key::HelpMark),
+    ("g", Key::HelpLasso),
+    ("1 … 9", Key::HelpDigits),
+    ("k", Key::HelpKill),
+    ("f", Key::HelpFreeze),
+    ("h", Key::HelpHeal),
+    ("PgDn . ↵ ↓", Key::HelpNext),
+    ("PgUp ↑", Key::HelpBack),
+    ("l", Key::HelpLegend),
+    ("t", Key::HelpSpacetime),
+    ("r", Key::HelpRing),
+    ("s p", Key::HelpStage),
+    ("b", Key::HelpBlack),
+    ("x", Key::HelpLaser),
+    ("?", Key::HelpThis),
+    ("Esc", Key::HelpEscape),
 ];
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::texts::{Lang, Texts};
 
     #[test]
     fn keys_depend_on_the_focus() {
@@ -131,13 +131,5 @@ mod tests {
         assert_eq!(alt_action("ArrowRight", Field, None), None);
         assert_eq!(action("Escape", false, Page, Some(Dialog::Setup)), Some(Action::Open(None)));
         assert_eq!(action("?", false, Page, Some(Dialog::Help)), Some(Action::Open(None)));
-    }
-
-    #[test]
-    fn every_key_has_its_words() {
-        let t = Texts::load(Lang::En);
-        for key in KEYS.iter().map(|(_, k)| *k) {
-            assert!(t.has(key), "{key}");
-        }
     }
 }

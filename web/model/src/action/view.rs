@@ -96,7 +96,7 @@ impl View {
 
     /// Its name for people.
     pub fn title(self, texts: &Texts) -> String {
-        texts.t(&format!("view.{}", self.name()))
+        texts.named(&format!("view.{}", self.name()))
     }
 
     /// Whether a protocol has the subject of this view.

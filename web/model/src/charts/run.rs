@@ -2,7 +2,7 @@
 
 use super::chart::{Chart, Series, TimeAxis, Tone, round_step};
 use crate::history::timeline::Timeline;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use std::ops::Range;
 use zebu_core::sim::load::{Measurements, Sample};
 use zebu_core::time::Instant;
@@ -29,8 +29,8 @@ pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
         series.push(run.count("connects", Tone::Neutral, |sample| sample.connects.into()));
     }
 
-    let axis = TimeAxis::new(0..run.end, run.now, &|time| t.fill("time.s", &[("n", &((time + 500) / 1000))]));
-    Some(Chart { name: t.t("chart.name"), axis, series })
+    let axis = TimeAxis::new(0..run.end, run.now, &|time| t.fill(Key::TimeS, &[("n", &((time + 500) / 1000))]));
+    Some(Chart { name: t.t(Key::ChartName), axis, series })
 }
 
 struct Run<'a> {
@@ -46,10 +46,10 @@ impl Run<'_> {
         let mut series = self.rate("writes", Tone::Good, |sample| sample.writes.into());
         series.alarms = outages.iter().map(milliseconds).collect();
         series.totals = [
-            self.t.fill("chart.writes.outage", &[("time", &self.length(&outages))]),
+            self.t.fill(Key::ChartWritesOutage, &[("time", &self.length(&outages))]),
             match outages.iter().map(|(from, to)| to.0 - from.0).max().filter(|_| outages.len() > 1) {
-                Some(longest) => self.t.fill("chart.writes.longest", &[("time", &self.t.duration(longest))]),
-                None => self.total("chart.writes.failed", |sample| sample.failed_writes.into()),
+                Some(longest) => self.t.fill(Key::ChartWritesLongest, &[("time", &self.t.duration(longest))]),
+                None => self.total(Key::ChartWritesFailed, |sample| sample.failed_writes.into()),
             },
         ];
 
@@ -63,7 +63,7 @@ impl Run<'_> {
             }
         }
         if series.alarms.iter().any(|outage| outage.contains(&self.now)) {
-            series.current = self.t.fill("chart.rate", &[("n", &0)]);
+            series.current = self.t.fill(Key::ChartRate, &[("n", &0)]);
         }
         series
     }
@@ -72,7 +72,7 @@ impl Run<'_> {
         let worst = |samples: &[Sample]| Some(highest(samples, |sample| sample.worst_latency_us)).filter(|us| *us > 0);
         let writes = sum(self.samples(), |sample| sample.writes.into());
         let mean = sum(self.samples(), |sample| sample.total_latency_us).checked_div(writes);
-        let totals = [("chart.latency.worst", worst(self.samples())), ("chart.latency.mean", mean)]
+        let totals = [(Key::ChartLatencyWorst, worst(self.samples())), (Key::ChartLatencyMean, mean)]
             .map(|(key, us)| us.map(|us| self.t.fill(key, &[("time", &self.t.duration(us))])).unwrap_or_default());
 
         let value = |samples: &[Sample], _| Some(worst(samples)? as f64);
@@ -84,35 +84,35 @@ impl Run<'_> {
         let since = times.iter().map(milliseconds).find(|time| time.start <= self.now && self.now <= time.end);
         Series {
             key: "leaderless",
-            name: self.t.t("chart.leaderless"),
+            name: self.t.t(Key::ChartLeaderless),
             tone: Tone::Bad,
             columns: times.iter().map(|time| (milliseconds(time), 1.0)).collect(),
             alarms: Vec::new(),
             current: since.map_or_else(|| "–".into(), |time| self.t.duration((self.now - time.start) * 1000)),
             unknown: Vec::new(),
             totals: [
-                self.t.fill("chart.total", &[("n", &self.length(&times))]),
-                self.total("chart.elections", |sample| sample.elections.into()),
+                self.t.fill(Key::ChartTotal, &[("n", &self.length(&times))]),
+                self.total(Key::ChartElections, |sample| sample.elections.into()),
             ],
         }
     }
 
     fn sessions(&self) -> Series {
         let mut series = self.count("expired", Tone::Bad, |sample| sample.expired_sessions.into());
-        series.totals[1] = self.total("chart.connects.total", |sample| sample.connects.into());
+        series.totals[1] = self.total(Key::ChartConnectsTotal, |sample| sample.connects.into());
         series
     }
 
     fn count(&self, key: &'static str, tone: Tone, field: Field) -> Series {
         let series = self.series(key, tone, &|samples, _| Some(sum(samples, field) as f64), &|n| n.to_string());
-        Series { totals: [self.total("chart.total", field), String::new()], ..series }
+        Series { totals: [self.total(Key::ChartTotal, field), String::new()], ..series }
     }
 
     fn rate(&self, key: &'static str, tone: Tone, field: Field) -> Series {
         // The rate of a few milliseconds would be chance.
         let value = |samples: &[Sample], ms| (ms >= SAMPLE_MS).then(|| sum(samples, field) as f64 * 1000.0 / ms as f64);
-        let series = self.series(key, tone, &value, &|n| self.t.fill("chart.rate", &[("n", &n)]));
-        Series { totals: [self.total("chart.total", field), String::new()], ..series }
+        let series = self.series(key, tone, &value, &|n| self.t.fill(Key::ChartRate, &[("n", &n)]));
+        Series { totals: [self.total(Key::ChartTotal, field), String::new()], ..series }
     }
 
     /// A series without totals. `value` gets the samples of a column, and the milliseconds that they cover.
@@ -135,7 +135,7 @@ impl Run<'_> {
         // The newest column may have no value yet.
         let current = columns.iter().rfind(|(time, _)| time.start <= self.now && self.now < time.end + SAMPLE_MS);
         let current = current.map_or_else(|| "–".into(), |(_, value)| words(value.round() as u64));
-        let name = self.t.t(&format!("chart.{key}"));
+        let name = self.t.named(&format!("chart.{key}"));
         Series {
             key,
             name,
@@ -152,13 +152,13 @@ impl Run<'_> {
         self.measurements.map_or(&[], Measurements::samples)
     }
 
-    fn total(&self, key: &str, field: Field) -> String {
+    fn total(&self, key: Key, field: Field) -> String {
         self.t.fill(key, &[("n", &sum(self.samples(), field))])
     }
 
     fn length(&self, times: &[(Instant, Instant)]) -> String {
         match times.iter().map(|(from, to)| to.0 - from.0).sum() {
-            0 => self.t.fill("time.s", &[("n", &0)]),
+            0 => self.t.fill(Key::TimeS, &[("n", &0)]),
             us => self.t.duration(us),
         }
     }

@@ -1,7 +1,7 @@
 //! A lesson while it is written.
 
 use super::recording::Recording;
-use crate::texts::Lang;
+use crate::texts::{Key, Lang};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use zebu_core::scenario::{Extras, Question, Text, Textbook};
@@ -95,24 +95,24 @@ impl Draft {
     }
 
     /// The key of what students would miss first, and the passage that misses it.
-    pub fn first_gap(&self) -> Option<(&'static str, Option<usize>)> {
+    pub fn first_gap(&self) -> Option<(Key, Option<usize>)> {
         if self.passages.is_empty() {
-            return Some(("editor.gap.passage", None));
+            return Some((Key::EditorGapPassage, None));
         }
         let mut passages = self.passages.iter().enumerate();
         let gap = passages.find_map(|(index, passage)| Some((passage.gap()?, Some(index))));
-        gap.or(is_blank(&self.title).then_some(("editor.gap.title", None)))
+        gap.or(is_blank(&self.title).then_some((Key::EditorGapTitle, None)))
     }
 }
 
 impl Passage {
     /// The key of what it lacks.
-    pub fn gap(&self) -> Option<&'static str> {
+    pub fn gap(&self) -> Option<Key> {
         match &self.question {
-            _ if is_blank(&self.caption) => Some("editor.gap.caption"),
-            Some(asked) if is_blank(&asked.question) => Some("editor.gap.question"),
-            Some(asked) if asked.choices.iter().any(is_blank) => Some("editor.gap.choice"),
-            Some(asked) if asked.answer >= asked.choices.len() => Some("editor.gap.answer"),
+            _ if is_blank(&self.caption) => Some(Key::EditorGapCaption),
+            Some(asked) if is_blank(&asked.question) => Some(Key::EditorGapQuestion),
+            Some(asked) if asked.choices.iter().any(is_blank) => Some(Key::EditorGapChoice),
+            Some(asked) if asked.answer >= asked.choices.len() => Some(Key::EditorGapAnswer),
             _ => None,
         }
     }

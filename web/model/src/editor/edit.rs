@@ -2,7 +2,7 @@
 
 use super::draft::{Draft, Field, NO_ANSWER, Passage};
 use crate::action::View;
-use crate::texts::Lang;
+use crate::texts::{Key, Lang};
 use serde_json::Value;
 use zebu_core::scenario::{Question, Text};
 use zebu_core::sim::spec::Protocol;
@@ -51,12 +51,7 @@ pub enum Change {
 
 impl Change {
     /// Returns the passage to select, or the key of the reason why `now` is not the moment for it.
-    pub(super) fn apply(
-        self,
-        draft: &mut Draft,
-        selected: Option<usize>,
-        now: u64,
-    ) -> Result<Option<usize>, &'static str> {
+    pub(super) fn apply(self, draft: &mut Draft, selected: Option<usize>, now: u64) -> Result<Option<usize>, Key> {
         match (self, selected.filter(|index| *index < draft.passages.len())) {
             (Change::Type(field, lang, typed), _) => match (draft.text_mut(field, selected), lang) {
                 (Some(text), Some(Lang::En)) => text.en = typed,
@@ -65,10 +60,10 @@ impl Change {
                 (None, _) => {}
             },
             (Change::ToggleLanguages, _) => draft.is_bilingual = !draft.is_bilingual,
-            (Change::StartHere, _) if draft.ended_at(now) > 0 => return Err("editor.refused.start"),
+            (Change::StartHere, _) if draft.ended_at(now) > 0 => return Err(Key::EditorRefusedStart),
             (Change::StartHere, _) => draft.start = now,
             (Change::AddPassage(view), _) => return add_passage(draft, view, now).map(Some),
-            (Change::EndHere, Some(index)) if !draft.may_end(index, now) => return Err("editor.refused.end"),
+            (Change::EndHere, Some(index)) if !draft.may_end(index, now) => return Err(Key::EditorRefusedEnd),
             (Change::EndHere, Some(index)) => draft.passages[index].end = now,
             (Change::DeletePassage, Some(index)) => {
                 draft.passages.remove(index);
@@ -103,12 +98,12 @@ impl Change {
     }
 }
 
-fn add_passage(draft: &mut Draft, view: View, end: u64) -> Result<usize, &'static str> {
+fn add_passage(draft: &mut Draft, view: View, end: u64) -> Result<usize, Key> {
     if end <= draft.first_moment() {
-        return Err("editor.refused.early");
+        return Err(Key::EditorRefusedEarly);
     }
     if draft.passages.iter().any(|passage| passage.end == end) {
-        return Err("editor.refused.taken");
+        return Err(Key::EditorRefusedTaken);
     }
 
     let index = draft.ended_at(end);

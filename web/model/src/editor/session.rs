@@ -13,6 +13,7 @@ use crate::lessons::storyboard::{Lesson, view_named};
 use crate::lessons::{scenario_file, scenarios};
 use crate::settings::free_world;
 use crate::state::State;
+use crate::texts::Key;
 use zebu_core::edition::Edition;
 use zebu_core::sim::WorldSpec;
 
@@ -44,7 +45,7 @@ pub struct Editor {
     /// The passage whose form is open; without one, it is that of the title.
     pub selected: Option<usize>,
     /// The key of a message, and what its `{what}` stands for.
-    pub message: Option<(&'static str, String)>,
+    pub message: Option<(Key, String)>,
     pub saved: Saved,
     /// Earlier versions with their selections, oldest first.
     pub earlier: Vec<(Draft, Option<usize>)>,
@@ -88,12 +89,12 @@ impl Editor {
             }
             Edit::CopyLesson(name) => match scenarios::lesson(&name) {
                 Some(lesson) => self.import(&lesson, false, state),
-                None => self.tell("editor.refused.lesson"),
+                None => self.tell(Key::EditorRefusedLesson),
             },
             Edit::OpenFile(text) => self.open_file(&text, state),
             Edit::OpenDraft(number) => match self.drafts.open(number) {
                 Some(draft) => self.open(draft, state),
-                None => self.tell("editor.refused.draft"),
+                None => self.tell(Key::EditorRefusedDraft),
             },
             Edit::DeleteDraft(number) => self.delete(number),
             Edit::Select(passage) => self.select(passage, state),
@@ -144,7 +145,7 @@ impl Editor {
         self.message.is_some()
     }
 
-    fn tell(&mut self, key: &'static str) {
+    fn tell(&mut self, key: Key) {
         self.message = Some((key, String::new()));
     }
 
@@ -155,7 +156,7 @@ impl Editor {
             copy.advance().is_some() && copy.trace().iter().any(|record| importance(&record.event) >= Importance::Turn)
         });
 
-        let Some(moves) = found else { return self.tell("editor.refused.idle") };
+        let Some(moves) = found else { return self.tell(Key::EditorRefusedIdle) };
         self.message = None;
         state.reduce(Action::Time(TimeAction::Until(Goal::Moves(moves))));
     }
@@ -163,12 +164,12 @@ impl Editor {
     fn open_file(&mut self, text: &str, state: &mut State) {
         match scenario_file::open(text) {
             Ok((mut lesson, file)) => {
-                self.message = scenario_file::warnings(&file, &state.texts).map(|what| ("file.warning", what));
+                self.message = scenario_file::warnings(&file, &state.texts).map(|what| (Key::FileWarning, what));
                 lesson_file::restore_questions(&mut lesson.scenario, &file.json);
                 let mut notes = lesson.scenario.steps.iter().filter_map(|step| step.note.as_ref());
                 self.import(&lesson, notes.any(|note| note.en != note.zh), state);
             }
-            Err(error) => self.message = Some(("file.refused", error.describe(&state.texts))),
+            Err(error) => self.message = Some((Key::FileRefused, error.describe(&state.texts))),
         }
     }
 
@@ -178,9 +179,9 @@ impl Editor {
                 self.drafts.close();
                 self.open(Draft { is_bilingual, ..draft }, state);
             }
-            Err(ImportError::Puzzle) => self.tell("editor.refused.puzzle"),
-            Err(ImportError::TooLong) => self.tell("editor.refused.long-file"),
-            Err(ImportError::Fails(step)) => self.message = Some(("editor.refused.fails", step.to_string())),
+            Err(ImportError::Puzzle) => self.tell(Key::EditorRefusedPuzzle),
+            Err(ImportError::TooLong) => self.tell(Key::EditorRefusedLongFile),
+            Err(ImportError::Fails(step)) => self.message = Some((Key::EditorRefusedFails, step.to_string())),
         }
     }
 
@@ -235,9 +236,9 @@ impl Editor {
         let mut typing = None;
         match change {
             Change::StartHere | Change::AddPassage(_) | Change::EndHere if now > LONGEST => {
-                return self.tell("editor.refused.long");
+                return self.tell(Key::EditorRefusedLong);
             }
-            Change::StartHere => self.tell("editor.moved.start"),
+            Change::StartHere => self.tell(Key::EditorMovedStart),
             Change::Type(field, ..) => typing = Some(field),
             Change::View(view) => state.view_options.choose(ViewAction::Show(view)),
             _ => {}
@@ -270,7 +271,7 @@ impl Editor {
         let (Some(&(now, _)), Some(old)) = (given.first(), &self.draft) else { return };
         if now > LONGEST {
             self.load(state);
-            return self.tell("editor.refused.long");
+            return self.tell(Key::EditorRefusedLong);
         }
 
         let mut draft = old.clone();
@@ -311,7 +312,7 @@ impl Editor {
 
     fn file(&mut self) -> Option<String> {
         let written = lesson_file::export(self.draft.as_ref()?);
-        written.inspect_err(|error| self.message = Some(("editor.refused.export", error.to_string()))).ok()
+        written.inspect_err(|error| self.message = Some((Key::EditorRefusedExport, error.to_string()))).ok()
     }
 
     fn preview(&mut self, state: &mut State) {

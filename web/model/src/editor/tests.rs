@@ -8,8 +8,8 @@ use crate::history::run_until::Goal;
 use crate::lessons::storyboard::Lesson;
 use crate::lessons::{scenario_file, scenarios};
 use crate::state::State;
-use crate::texts::Lang;
 use crate::texts::protocols::PROTOCOLS;
+use crate::texts::{Key, Lang};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
@@ -142,7 +142,7 @@ fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
         let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
         for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
             let added = Change::AddPassage(View::Servers).apply(&mut draft, None, moment);
-            assert!(matches!(added, Ok(_) | Err("editor.refused.taken")));
+            assert!(matches!(added, Ok(_) | Err(Key::EditorRefusedTaken)));
         }
 
         let copy = scenario_file::read(&export(&draft).unwrap()).unwrap();
@@ -184,7 +184,7 @@ fn a_question_that_lost_its_answer_gets_no_link_but_survives_in_a_file() {
     tab.edit(Edit::Share);
     let Screen::Sharing { file, link: None } = &tab.editor.screen else { panic!("it has a link") };
     tab.edit(Edit::OpenFile(file.clone()));
-    assert_eq!(tab.draft().first_gap(), Some(("editor.gap.answer", Some(2))));
+    assert_eq!(tab.draft().first_gap(), Some((Key::EditorGapAnswer, Some(2))));
 }
 
 #[test]

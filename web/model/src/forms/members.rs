@@ -1,6 +1,6 @@
 //! The members in words, and the change that a form asks for.
 
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::ConfigView;
@@ -8,11 +8,11 @@ use zebu_core::sim::view::ConfigView;
 /// A configuration in words.
 pub fn config(t: &Texts, c: &ConfigView) -> String {
     let list = |ids: &[ServerId]| ids.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ");
-    let votes = t.fill("mc.votes", &[("voters", &list(&c.voters)), ("q", &c.quorum), ("n", &c.voters.len())]);
+    let votes = t.fill(Key::MembersVotes, &[("voters", &list(&c.voters)), ("q", &c.quorum), ("n", &c.voters.len())]);
     if c.observers.is_empty() {
         votes
     } else {
-        format!("{votes} {}", t.fill("mb.observe", &[("servers", &list(&c.observers))]))
+        format!("{votes} {}", t.fill(Key::MembersEventObserve, &[("servers", &list(&c.observers))]))
     }
 }
 

@@ -1,19 +1,21 @@
 //! Makes the lines of requests about a znode.
 
-pub fn child(parent: &str, name: &str) -> Result<String, &'static str> {
+use crate::texts::Key;
+
+pub fn child(parent: &str, name: &str) -> Result<String, Key> {
     if name.is_empty() || name.contains('/') {
-        return Err("znodes.problem.name");
+        return Err(Key::ZnodesProblemName);
     }
     Ok(format!("{}/{name}", parent.trim_end_matches('/')))
 }
 
 /// A text as one word of a request. Requests have no way to escape a quotation mark inside quotation marks.
-pub fn word(text: &str) -> Result<String, &'static str> {
+pub fn word(text: &str) -> Result<String, Key> {
     let needs_quotes = text.is_empty() || text.contains(char::is_whitespace) || text.starts_with(['-', '"']);
     match (needs_quotes, text.contains('"')) {
         (false, _) => Ok(text.into()),
         (true, false) => Ok(format!("\"{text}\"")),
-        (true, true) => Err("znodes.problem.quotes"),
+        (true, true) => Err(Key::ZnodesProblemQuotes),
     }
 }
 

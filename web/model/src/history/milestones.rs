@@ -1,5 +1,6 @@
 //! The eight important events of the protocol at which “Next important event” stops.
 
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
@@ -39,16 +40,16 @@ impl Milestone {
     ];
 
     /// The key of its name.
-    pub fn text_key(self) -> &'static str {
+    pub fn text_key(self) -> Key {
         match self {
-            Milestone::VoteChanged => "tt.turn.vote",
-            Milestone::LeaderDecided => "tt.turn.leader",
-            Milestone::EpochAgreed => "tt.turn.epoch",
-            Milestone::SyncSent => "tt.turn.sync",
-            Milestone::Proposal => "tt.turn.proposal",
-            Milestone::QuorumOfAcks => "tt.turn.acks",
-            Milestone::Commit => "tt.turn.commit",
-            Milestone::Applied => "tt.turn.applied",
+            Milestone::VoteChanged => Key::TimeTravelTurnVote,
+            Milestone::LeaderDecided => Key::TimeTravelTurnLeader,
+            Milestone::EpochAgreed => Key::TimeTravelTurnEpoch,
+            Milestone::SyncSent => Key::TimeTravelTurnSync,
+            Milestone::Proposal => Key::TimeTravelTurnProposal,
+            Milestone::QuorumOfAcks => Key::TimeTravelTurnAcks,
+            Milestone::Commit => Key::TimeTravelTurnCommit,
+            Milestone::Applied => Key::TimeTravelTurnApplied,
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::history::intervention::Intervention;
 use crate::lessons::storyboard::{Lesson, ShowError, Storyboard};
 use crate::settings::setting_out_of_range;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::scenario::{Condition, Extras, Scenario, Step, StepAction, Text};
 use zebu_core::sim::WorldSpec;
 use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
@@ -76,7 +76,7 @@ impl FileError {
     /// The place, the mistake and the remedy.
     pub fn describe(&self, texts: &Texts) -> String {
         match self {
-            FileError::Scenario(problem) => problem.describe(&|key| texts.t(key)),
+            FileError::Scenario(problem) => problem.describe(&|key| texts.named(key)),
             FileError::Show(error) => {
                 let values: Vec<_> = error.values.iter().map(|(name, value)| (*name, value as _)).collect();
                 texts.fill(error.key, &values)
@@ -88,9 +88,9 @@ impl FileError {
 /// The warnings about a file as one message, if there are any.
 pub fn warnings(file: &ScenarioFile, texts: &Texts) -> Option<String> {
     let shown = file.warnings.iter().take(SHOWN_WARNINGS);
-    let mut parts: Vec<String> = shown.map(|warning| warning.describe(&|key| texts.t(key))).collect();
+    let mut parts: Vec<String> = shown.map(|warning| warning.describe(&|key| texts.named(key))).collect();
     if file.warnings.len() > SHOWN_WARNINGS {
-        parts.push(texts.fill("file.more", &[("value", &(file.warnings.len() - SHOWN_WARNINGS))]));
+        parts.push(texts.fill(Key::FileMore, &[("value", &(file.warnings.len() - SHOWN_WARNINGS))]));
     }
     (!parts.is_empty()).then(|| parts.join(" "))
 }

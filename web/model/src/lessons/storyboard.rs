@@ -2,6 +2,7 @@
 //! [`Scenario`] leaves it out, and the lab reads it from the same JSON.
 
 use crate::action::{Highlight, View};
+use crate::texts::Key;
 use serde_json::Value;
 use zebu_core::edition::Edition;
 use zebu_core::id::{Epoch, ServerId, Zxid};
@@ -55,7 +56,7 @@ pub struct Show {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShowError {
     /// The key of the text.
-    pub key: &'static str,
+    pub key: Key,
     /// What the text's placeholders stand for.
     pub values: Vec<(&'static str, String)>,
 }
@@ -78,7 +79,7 @@ impl Storyboard {
                 let result = if step.note.is_some() || index == 0 {
                     show.read(written, &scenario.world, extras)
                 } else {
-                    Err(ShowError::new("storyboard.no-passage", written))
+                    Err(ShowError::new(Key::StoryboardNoPassage, written))
                 };
                 result.map_err(|error| error.with("step", (index + 1).to_string()))?;
                 storyboard.written.push((index, written.clone()));
@@ -120,14 +121,14 @@ impl Storyboard {
 
 impl Show {
     fn read(&mut self, written: &Value, world: &WorldSpec, extras: &Extras) -> Result<(), ShowError> {
-        let wrong_form = |found: &Value| ShowError::new("storyboard.wrong-form", found);
+        let wrong_form = |found: &Value| ShowError::new(Key::StoryboardWrongForm, found);
         for (field, value) in written.as_object().ok_or_else(|| wrong_form(written))? {
             match field.as_str() {
                 "view" => self.view = read_view(value, world)?,
                 "highlight" => {
                     for thing in value.as_array().ok_or_else(|| wrong_form(value))? {
                         let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, world, extras));
-                        added.ok_or_else(|| ShowError::new("storyboard.wrong-highlight", thing))?;
+                        added.ok_or_else(|| ShowError::new(Key::StoryboardWrongHighlight, thing))?;
                     }
                 }
                 unknown => return Err(wrong_form(&unknown.into())),
@@ -138,7 +139,7 @@ impl Show {
 }
 
 impl ShowError {
-    fn new(key: &'static str, found: &Value) -> ShowError {
+    fn new(key: Key, found: &Value) -> ShowError {
         ShowError { key, values: vec![("found", found.to_string().chars().take(LONGEST_QUOTE).collect())] }
     }
 
@@ -161,7 +162,7 @@ fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
     let views = || views_of_files().filter(|view| view.suits(world.protocol));
     views().find(|view| name.as_str() == Some(view.name())).ok_or_else(|| {
         let names: Vec<&str> = views().map(View::name).collect();
-        ShowError::new("storyboard.wrong-view", name).with("views", names.join(", "))
+        ShowError::new(Key::StoryboardWrongView, name).with("views", names.join(", "))
     })
 }
 

@@ -1,6 +1,6 @@
 //! Words what a simulation of real servers has measured and what it assumes.
 
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::origin::Assumption;
@@ -9,26 +9,28 @@ use zebu_core::sim::origin::Assumption;
 pub fn describe(t: &Texts, assumption: &Assumption, deployment: &Deployment) -> String {
     let nothing = String::new();
     let (key, about) = match assumption {
-        Assumption::Majority => ("assumed.majority", nothing),
-        Assumption::WrongQuorum => ("assumed.wrong-quorum", nothing),
-        Assumption::OtherTimeouts => ("assumed.other-timeouts", nothing),
-        Assumption::AllTimeouts => ("assumed.all-timeouts", nothing),
-        Assumption::ConnectTimeout => ("assumed.connect-timeout", deployment.timeouts.connect_ms.to_string()),
-        Assumption::Election => ("assumed.election", nothing),
-        Assumption::Looking(ids) => ("assumed.looking", t.servers(ids)),
-        Assumption::Copied(ids) => ("assumed.copied", t.servers(ids)),
-        Assumption::Missing(ids) => ("assumed.missing", t.servers(ids)),
-        Assumption::Down(ids) => ("assumed.down", t.servers(ids)),
-        Assumption::Paused(ids) => ("assumed.paused", t.servers(ids)),
-        Assumption::Cut(links) => ("assumed.cut", pairs(t, links, "→")),
-        Assumption::AllRoundTrips => ("assumed.all-round-trips", t.duration(deployment.local_round_trip_us.into())),
-        Assumption::RoundTrips(links) => ("assumed.round-trips", pairs(t, links, "–")),
-        Assumption::SyncTimes(ids) => ("assumed.sync-times", t.servers(ids)),
-        Assumption::Filter => ("assumed.filter", nothing),
-        Assumption::OlderLogs => ("assumed.older-logs", nothing),
-        Assumption::Load => ("assumed.load", deployment.sites.iter().map(|site| site.clients).sum::<u32>().to_string()),
-        Assumption::OneSite => ("assumed.one-site", nothing),
-        Assumption::Machines => ("assumed.machines", nothing),
+        Assumption::Majority => (Key::AssumedMajority, nothing),
+        Assumption::WrongQuorum => (Key::AssumedWrongQuorum, nothing),
+        Assumption::OtherTimeouts => (Key::AssumedOtherTimeouts, nothing),
+        Assumption::AllTimeouts => (Key::AssumedAllTimeouts, nothing),
+        Assumption::ConnectTimeout => (Key::AssumedConnectTimeout, deployment.timeouts.connect_ms.to_string()),
+        Assumption::Election => (Key::AssumedElection, nothing),
+        Assumption::Looking(ids) => (Key::AssumedLooking, t.servers(ids)),
+        Assumption::Copied(ids) => (Key::AssumedCopied, t.servers(ids)),
+        Assumption::Missing(ids) => (Key::AssumedMissing, t.servers(ids)),
+        Assumption::Down(ids) => (Key::AssumedDown, t.servers(ids)),
+        Assumption::Paused(ids) => (Key::AssumedPaused, t.servers(ids)),
+        Assumption::Cut(links) => (Key::AssumedCut, pairs(t, links, "→")),
+        Assumption::AllRoundTrips => (Key::AssumedAllRoundTrips, t.duration(deployment.local_round_trip_us.into())),
+        Assumption::RoundTrips(links) => (Key::AssumedRoundTrips, pairs(t, links, "–")),
+        Assumption::SyncTimes(ids) => (Key::AssumedSyncTimes, t.servers(ids)),
+        Assumption::Filter => (Key::AssumedFilter, nothing),
+        Assumption::OlderLogs => (Key::AssumedOlderLogs, nothing),
+        Assumption::Load => {
+            (Key::AssumedLoad, deployment.sites.iter().map(|site| site.clients).sum::<u32>().to_string())
+        }
+        Assumption::OneSite => (Key::AssumedOneSite, nothing),
+        Assumption::Machines => (Key::AssumedMachines, nothing),
     };
 
     let sync = t.duration(deployment.sync_us.into());
@@ -44,7 +46,7 @@ pub fn measured(t: &Texts, assumptions: &[Assumption], deployment: &Deployment) 
     let is_assumed =
         |pair| assumptions.iter().any(|assumed| matches!(assumed, Assumption::RoundTrips(all) if all.contains(&pair)));
     let entry =
-        |of: String, us: u32| t.fill("measured.entry", &[("of", &of.trim_end()), ("time", &t.duration(us.into()))]);
+        |of: String, us: u32| t.fill(Key::MeasuredEntry, &[("of", &of.trim_end()), ("time", &t.duration(us.into()))]);
 
     let trips = deployment.round_trips.iter().filter_map(|trip| match trip.between {
         [Location::Server(a), Location::Server(b)] if !is_assumed((a, b)) => Some(entry(format!("{a}–{b}"), trip.us)),
@@ -52,11 +54,12 @@ pub fn measured(t: &Texts, assumptions: &[Assumption], deployment: &Deployment) 
     });
     let syncs = deployment.servers.iter().filter_map(|server| Some(entry(t.servers(&[server.id]), server.sync_us?)));
 
-    let lists: [(_, Vec<String>); 2] = [("measured.round-trips", trips.collect()), ("measured.syncs", syncs.collect())];
+    let lists: [(_, Vec<String>); 2] =
+        [(Key::MeasuredRoundTrips, trips.collect()), (Key::MeasuredSyncs, syncs.collect())];
     let known = lists.iter().filter(|(_, list)| !list.is_empty());
-    known.map(|(key, list)| t.fill(key, &[("list", &list.join(&t.t("list.comma")))])).collect()
+    known.map(|(key, list)| t.fill(*key, &[("list", &list.join(&t.t(Key::ListComma)))])).collect()
 }
 
 fn pairs(t: &Texts, links: &[(ServerId, ServerId)], sign: &str) -> String {
-    links.iter().map(|(from, to)| format!("{from}{sign}{to}")).collect::<Vec<_>>().join(&t.t("list.comma"))
+    links.iter().map(|(from, to)| format!("{from}{sign}{to}")).collect::<Vec<_>>().join(&t.t(Key::ListComma))
 }

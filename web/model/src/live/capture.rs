@@ -1,5 +1,6 @@
 //! The steps that the page has received, or has read from a file.
 
+use crate::texts::Key;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::slice::Chunks;
@@ -32,7 +33,7 @@ pub struct Capture {
     /// The incidents of a file or of recordings, as JSON.
     pub incidents: Option<Vec<u8>>,
     /// The key of a text that says what could not be read.
-    pub flaw: Option<&'static str>,
+    pub flaw: Option<Key>,
     /// The records of each response as they were received. One buffer would take twice their size as it grows.
     responses: Vec<Bytes>,
     /// The size of those after the first.
@@ -76,9 +77,9 @@ impl Capture {
             next = next_record(&mut decoder, &mut pieces).unwrap_or_default();
         }
         for (applies, flaw) in [
-            (decoder.is_truncated() || decoder.skipped() > 0, "live.damaged"),
-            (next.is_some(), "live.long"),
-            (decoder.other_version().is_some(), "live.version"),
+            (decoder.is_truncated() || decoder.skipped() > 0, Key::LiveDamaged),
+            (next.is_some(), Key::LiveLong),
+            (decoder.other_version().is_some(), Key::LiveVersion),
         ] {
             if applies {
                 self.flaw = Some(flaw);
@@ -195,10 +196,10 @@ mod tests {
         };
         let mut three = file(3);
         assert_eq!(read(&three), Ok((3, None)));
-        assert_eq!(read(&three[..three.len() - 1]), Ok((2, Some("live.damaged"))));
+        assert_eq!(read(&three[..three.len() - 1]), Ok((2, Some(Key::LiveDamaged))));
         three[stream::begin().len() - 1] += 1;
-        assert_eq!(read(&three), Ok((3, Some("live.version"))));
-        assert_eq!(read(&file(1_000_000)), Ok((MAX_STEPS, Some("live.long"))));
+        assert_eq!(read(&three), Ok((3, Some(Key::LiveVersion))));
+        assert_eq!(read(&file(1_000_000)), Ok((MAX_STEPS, Some(Key::LiveLong))));
         assert_eq!([read(b""), read(b"<!doctype html>")], [Err(FormatError::NoStream); 2]);
     }
 }

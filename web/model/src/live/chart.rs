@@ -1,7 +1,7 @@
 //! The chart of a real ensemble's past: its load, and a row for each kind of incident.
 
 use crate::charts::{Chart, Series, TimeAxis, Tone};
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use std::ops::Range;
 use zebu_live::incidents::{Chronicle, Incident, Kind, Load, Writes};
 
@@ -36,7 +36,7 @@ impl Past<'_> {
             self.incidents("changes", Tone::Neutral, journaled(), &|one| is_change(one).into()),
         ];
         let axis = TimeAxis::new(unsigned(self.span.clone()), self.cursor.max(0).unsigned_abs(), clock);
-        Chart { name: self.t.t("past.chart"), axis, series }
+        Chart { name: self.t.t(Key::PastChart), axis, series }
     }
 
     /// The time of an incident, as far as it is known.
@@ -98,8 +98,10 @@ impl Past<'_> {
         let current =
             columns.iter().find(|(time, _)| (time.start..=time.end).contains(&self.cursor.max(0).unsigned_abs()));
         let highest = columns.iter().map(|(_, value)| *value).reduce(f64::max);
-        let total = highest
-            .map_or_else(|| self.t.t("past.unknown"), |highest| self.t.fill("past.highest", &[("n", &words(highest))]));
+        let total = highest.map_or_else(
+            || self.t.t(Key::PastUnknown),
+            |highest| self.t.fill(Key::PastHighest, &[("n", &words(highest))]),
+        );
         Series {
             current: current.map_or_else(|| "?".into(), |(_, value)| words(*value)),
             unknown: self.outside(columns.iter().map(|(time, _)| time.clone()).collect()),
@@ -126,15 +128,15 @@ impl Past<'_> {
 
         let is_all_unknown = found.is_empty() && unknown.first() == Some(&unsigned(self.span.clone()));
         let total = if is_all_unknown {
-            self.t.t("past.unknown")
+            self.t.t(Key::PastUnknown)
         } else {
-            self.t.fill("past.seen", &[("n", &found.iter().map(|one| count(one)).sum::<usize>())])
+            self.t.fill(Key::PastSeen, &[("n", &found.iter().map(|one| count(one)).sum::<usize>())])
         };
         Series { columns: found.iter().map(column).collect(), unknown, ..self.series(key, tone, total) }
     }
 
     fn series(&self, key: &'static str, tone: Tone, total: String) -> Series {
-        let (name, totals) = (self.t.t(&format!("past.{key}")), [total, String::new()]);
+        let (name, totals) = (self.t.named(&format!("past.{key}")), [total, String::new()]);
         Series {
             key,
             name,

@@ -1,7 +1,7 @@
 //! Words for what is known about real servers and their clients, and for what is not.
 
 use crate::live::knowledge;
-use crate::texts::{Texts, capital};
+use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence, Unread};
 use zebu_live::applications::Client;
@@ -13,9 +13,9 @@ pub fn figures(t: &Texts, mirror: &Mirror, has_controls: bool) -> String {
     let unknown = knowledge::unknown(Some(mirror));
     let Some((leader, _)) = mirror.known_leader() else {
         return if unknown.is_empty() {
-            t.t("live.leaderless")
+            t.t(Key::LiveLeaderless)
         } else {
-            t.fill("live.leader.unknown", &[("servers", &t.servers(&unknown))])
+            t.fill(Key::LiveLeaderUnknown, &[("servers", &t.servers(&unknown))])
         };
     };
 
@@ -25,7 +25,7 @@ pub fn figures(t: &Texts, mirror: &Mirror, has_controls: bool) -> String {
     let streamed = serving.max_by_key(|(server, summary)| (summary.status.epoch, server.id == leader));
     let traffic = streamed.filter(|(server, _)| server.has_traffic()).map(|(server, _)| &server.traffic);
     if has_controls && traffic.is_none_or(|traffic| traffic.commit_us.is_none()) {
-        return t.t("live.hint");
+        return t.t(Key::LiveHint);
     }
 
     let sample = mirror.server(leader).and_then(|server| server.sample());
@@ -33,23 +33,23 @@ pub fn figures(t: &Texts, mirror: &Mirror, has_controls: bool) -> String {
         streamed.map(|(_, summary)| summary.status.sessions as u64).or(sample.and_then(|sample| sample.sessions));
     let znodes = knowledge::znode_count(mirror, streamed.map_or(leader, |(server, _)| server.id));
     let figures = [
-        ("live.figure.writes", traffic.map(|traffic| traffic.commits.to_string())),
-        ("live.figure.commit", traffic.and_then(|traffic| traffic.commit_us).map(|us| t.duration(us))),
-        ("live.figure.sync", traffic.and_then(|traffic| traffic.sync_us).map(|us| t.duration(us))),
-        ("live.figure.sessions", sessions.map(|sessions| sessions.to_string())),
-        ("live.figure.znodes", znodes.map(|znodes| znodes.to_string())),
+        (Key::LiveFigureWrites, traffic.map(|traffic| traffic.commits.to_string())),
+        (Key::LiveFigureCommit, traffic.and_then(|traffic| traffic.commit_us).map(|us| t.duration(us))),
+        (Key::LiveFigureSync, traffic.and_then(|traffic| traffic.sync_us).map(|us| t.duration(us))),
+        (Key::LiveFigureSessions, sessions.map(|sessions| sessions.to_string())),
+        (Key::LiveFigureZnodes, znodes.map(|znodes| znodes.to_string())),
     ];
     let known = figures.into_iter().filter_map(|(key, value)| Some(t.fill(key, &[("n", &value?)])));
     known.collect::<Vec<_>>().join(" · ")
 }
 
 /// Why a server is unknown, in a few words. `KEY.help` says what to do.
-pub fn unread_key(why: Unread) -> &'static str {
+pub fn unread_key(why: Unread) -> Key {
     match why {
-        Unread::NotReached => "live.unread.not-reached",
-        Unread::NoAnswer => "live.unread.no-answer",
-        Unread::Disabled => "live.unread.disabled",
-        Unread::NotRecorded => "live.unread.not-recorded",
+        Unread::NotReached => Key::LiveUnreadNotReached,
+        Unread::NoAnswer => Key::LiveUnreadNoAnswer,
+        Unread::Disabled => Key::LiveUnreadDisabled,
+        Unread::NotRecorded => Key::LiveUnreadNotRecorded,
     }
 }
 
@@ -57,11 +57,11 @@ pub fn unread_key(why: Unread) -> &'static str {
 pub fn hearsay(t: &Texts, mirror: &Mirror, id: ServerId) -> Option<String> {
     let leader = mirror.known_leader().map(|(leader, _)| leader);
     match (mirror.witness(id), mirror.leader()) {
-        (Some(witness), _) => {
-            Some(t.fill(if Some(id) == leader { "live.says.leads" } else { "live.says.follows" }, &[("id", &witness)]))
-        }
+        (Some(witness), _) => Some(
+            t.fill(if Some(id) == leader { Key::LiveSaysLeads } else { Key::LiveSaysFollows }, &[("id", &witness)]),
+        ),
         (None, Some((server, status))) if !status.learners.contains(&id) => {
-            Some(t.fill("live.says.lost", &[("id", &server.id)]))
+            Some(t.fill(Key::LiveSaysLost, &[("id", &server.id)]))
         }
         (None, _) => None,
     }
@@ -70,13 +70,13 @@ pub fn hearsay(t: &Texts, mirror: &Mirror, id: ServerId) -> Option<String> {
 /// The reason for the answer to "Can I stop this server now?".
 pub fn verdict(t: &Texts, verdict: &Verdict) -> String {
     let (key, servers) = match verdict {
-        Verdict::Observer => ("stop.observer", &[][..]),
-        Verdict::QuorumRemains(ids) => ("stop.remains", &ids[..]),
-        Verdict::Election(ids) => ("stop.election", &ids[..]),
-        Verdict::Indispensable => ("stop.indispensable", &[][..]),
-        Verdict::TooFew(ids) => ("stop.too-few", &ids[..]),
-        Verdict::Unread(ids) => ("stop.unread", &ids[..]),
-        Verdict::NoMembers => ("stop.no-members", &[][..]),
+        Verdict::Observer => (Key::StopObserver, &[][..]),
+        Verdict::QuorumRemains(ids) => (Key::StopRemains, &ids[..]),
+        Verdict::Election(ids) => (Key::StopElection, &ids[..]),
+        Verdict::Indispensable => (Key::StopIndispensable, &[][..]),
+        Verdict::TooFew(ids) => (Key::StopTooFew, &ids[..]),
+        Verdict::Unread(ids) => (Key::StopUnread, &ids[..]),
+        Verdict::NoMembers => (Key::StopNoMembers, &[][..]),
     };
     t.fill(key, &[("servers", &t.servers(servers))])
 }
@@ -84,24 +84,24 @@ pub fn verdict(t: &Texts, verdict: &Verdict) -> String {
 /// Why something can't be known, and how to change that.
 pub fn unknown(t: &Texts, why: &Unknown) -> String {
     match why {
-        Unknown::NoAddress => t.t("unknown.no-address"),
-        Unknown::NotServing => t.t("unknown.not-serving"),
-        Unknown::Failed(why) if why.is_empty() => t.t("live.lost"),
-        Unknown::Failed(why) => t.fill("unknown.failed", &[("why", why)]),
-        Unknown::Disabled(word) => t.fill("unknown.disabled", &[("word", word)]),
-        Unknown::Denied => t.t("unknown.denied"),
-        Unknown::NeedsZebu => t.t("unknown.needs-zebu"),
-        Unknown::Filtered(option) => t.fill("unknown.filtered", &[("option", option)]),
+        Unknown::NoAddress => t.t(Key::UnknownNoAddress),
+        Unknown::NotServing => t.t(Key::UnknownNotServing),
+        Unknown::Failed(why) if why.is_empty() => t.t(Key::LiveLost),
+        Unknown::Failed(why) => t.fill(Key::UnknownFailed, &[("why", why)]),
+        Unknown::Disabled(word) => t.fill(Key::UnknownDisabled, &[("word", word)]),
+        Unknown::Denied => t.t(Key::UnknownDenied),
+        Unknown::NeedsZebu => t.t(Key::UnknownNeedsZebu),
+        Unknown::Filtered(option) => t.fill(Key::UnknownFiltered, &[("option", option)]),
     }
 }
 
 /// One sentence for each reason why the entries of some servers are missing. `partly` is the key of the text for
 /// servers that can tell only a part.
-pub fn gaps(t: &Texts, gaps: &[(ServerId, Unknown)], partly: &str) -> Vec<String> {
+pub fn gaps(t: &Texts, gaps: &[(ServerId, Unknown)], partly: Key) -> Vec<String> {
     let firsts = gaps.iter().enumerate().filter(|(at, (_, why))| gaps[..*at].iter().all(|(_, other)| other != why));
     let sentence = |(_, (_, why)): (usize, &(ServerId, Unknown))| {
         let ids: Vec<ServerId> = gaps.iter().filter(|(_, other)| other == why).map(|(id, _)| *id).collect();
-        let key = if *why == Unknown::NeedsZebu { partly } else { "unknown.gap" };
+        let key = if *why == Unknown::NeedsZebu { partly } else { Key::UnknownGap };
         capital(&t.fill(key, &[("servers", &t.servers(&ids)), ("why", &unknown(t, why))]))
     };
     firsts.map(sentence).collect()
@@ -111,9 +111,9 @@ pub fn gaps(t: &Texts, gaps: &[(ServerId, Unknown)], partly: &str) -> Vec<String
 pub fn client(t: &Texts, client: &Client) -> (String, String) {
     match &client.connection {
         Some(connection) => {
-            let key = if connection.is_open { "live.client.at" } else { "live.client.was-at" };
+            let key = if connection.is_open { Key::LiveClientAt } else { Key::LiveClientWasAt };
             (connection.address.clone(), t.fill(key, &[("session", &client.session), ("id", &connection.server)]))
         }
-        None => (client.session.to_string(), t.t("live.client.no-address")),
+        None => (client.session.to_string(), t.t(Key::LiveClientNoAddress)),
     }
 }

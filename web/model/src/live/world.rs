@@ -1,6 +1,7 @@
 //! Plays a capture step by step.
 
 use crate::live::capture::Capture;
+use crate::texts::Key;
 use crate::world::{RealWorld, World};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -56,7 +57,7 @@ impl CapturedWorld {
     fn event(&self, server: ServerId, item: &Item, message: Option<u64>) -> Option<TraceEvent> {
         let here = Place::Server(server);
         // See `texts::captions`.
-        let about_stream = |key: &str| TraceEvent::Failure { what: format!("{key} {server}") };
+        let about_stream = |key: Key| TraceEvent::Failure { what: format!("{key} {server}") };
         let is_paused = self.mirror.server(server).is_some_and(|server| server.is_paused);
         Some(match item {
             Item::Started => TraceEvent::Started { server },
@@ -64,10 +65,10 @@ impl CapturedWorld {
             Item::Halted(why) => TraceEvent::Halted { server, why: why.clone() },
             Item::Paused(true) => TraceEvent::Paused { server },
             Item::Paused(false) | Item::Silent(false) if is_paused => TraceEvent::Resumed { server },
-            Item::Silent(true) if !is_paused => about_stream("live.ev.silent"),
-            Item::Summarising(true) => about_stream("live.ev.flow"),
-            Item::Summarising(false) => about_stream("live.ev.calm"),
-            Item::Gap => about_stream("live.ev.gap"),
+            Item::Silent(true) if !is_paused => about_stream(Key::LiveEvSilent),
+            Item::Summarising(true) => about_stream(Key::LiveEvFlow),
+            Item::Summarising(false) => about_stream(Key::LiveEvCalm),
+            Item::Gap => about_stream(Key::LiveEvGap),
             Item::Event(what) => TraceEvent::Note { server, what: what.clone() },
             Item::Serving(epoch) => TraceEvent::Serving { server, epoch: *epoch },
             Item::Sent(Message { peer, kind, label, .. }) => TraceEvent::Sent {

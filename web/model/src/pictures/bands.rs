@@ -2,7 +2,7 @@
 
 use crate::history::event_index::{Activity, Band, History};
 use crate::pictures::epoch::epoch_class;
-use crate::texts::protocols;
+use crate::texts::{Key, protocols};
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::protocol::Stage;
 
@@ -14,7 +14,7 @@ pub struct Stretch {
     pub class: &'static str,
     pub colour: &'static str,
     /// The key of the phase's name, where there is a chance that it fits.
-    pub word: Option<&'static str>,
+    pub word: Option<Key>,
 }
 
 /// What is drawn.
@@ -69,13 +69,13 @@ pub fn model(
 }
 
 /// A stretch's look, and the key of its name.
-pub fn dress(band: &Band, zookeeper: bool) -> (&'static str, Option<&'static str>) {
+pub fn dress(band: &Band, zookeeper: bool) -> (&'static str, Option<Key>) {
     match band.doing {
         Activity::Down => ("gone", None),
-        Activity::Looking => ("looking", zookeeper.then_some("lk.band.looking")),
-        Activity::Joining => ("joining", Some("lk.band.joining")),
-        Activity::Syncing => ("syncing", Some("lk.band.syncing")),
-        Activity::Broadcast => (if band.leads { "leads" } else { "follows" }, Some("lk.band.broadcast")),
+        Activity::Looking => ("looking", zookeeper.then_some(Key::TimelineBandLooking)),
+        Activity::Joining => ("joining", Some(Key::TimelineBandJoining)),
+        Activity::Syncing => ("syncing", Some(Key::TimelineBandSyncing)),
+        Activity::Broadcast => (if band.leads { "leads" } else { "follows" }, Some(Key::TimelineBandBroadcast)),
         Activity::Model(stage) => {
             let class = match stage {
                 Stage::Idle | Stage::Electing | Stage::BackingOff | Stage::Aborted => "looking",
@@ -115,6 +115,6 @@ mod tests {
         assert!(m.bands[1].1.is_empty());
         assert_eq!(m.head, 500.0);
         let words: Vec<_> = m.bands[0].1.iter().map(|s| s.word).collect();
-        assert_eq!(words, [Some("lk.band.looking"), Some("lk.band.broadcast")]);
+        assert_eq!(words, [Some(Key::TimelineBandLooking), Some(Key::TimelineBandBroadcast)]);
     }
 }

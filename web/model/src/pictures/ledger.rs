@@ -2,6 +2,7 @@
 
 use crate::history::messages::last_name;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::protocol::Role;
@@ -39,21 +40,21 @@ impl Stamp {
     pub const MODELS: [Stamp; 4] = [Stamp::Acked, Stamp::Committed, Stamp::Applied, Stamp::Void];
 
     /// The key of its text.
-    pub fn key(self) -> &'static str {
+    pub fn key(self) -> Key {
         match self {
-            Stamp::Logged => "stamp.logged",
-            Stamp::Synced => "stamp.synced",
-            Stamp::Acked => "stamp.acked",
-            Stamp::Committed => "stamp.committed",
-            Stamp::Applied => "stamp.applied",
-            Stamp::Folded => "stamp.folded",
-            Stamp::Void => "stamp.void",
+            Stamp::Logged => Key::StampLogged,
+            Stamp::Synced => Key::StampSynced,
+            Stamp::Acked => Key::StampAcked,
+            Stamp::Committed => Key::StampCommitted,
+            Stamp::Applied => Key::StampApplied,
+            Stamp::Folded => Key::StampFolded,
+            Stamp::Void => Key::StampVoid,
         }
     }
 
     /// Its style class.
     pub fn class(self) -> &'static str {
-        self.key().trim_start_matches("stamp.")
+        self.key().name().trim_start_matches("stamp.")
     }
 }
 
@@ -121,7 +122,7 @@ pub struct Ledger {
     /// Older transactions that are not drawn.
     pub older: usize,
     /// What its columns are called.
-    pub title: &'static str,
+    pub title: Key,
     /// Some of them may only open and close sessions.
     pub sessions: bool,
     /// How far a transaction may come here, for a legend.
@@ -187,7 +188,7 @@ impl Ledger {
             .collect();
         let models: Vec<&ProtocolView> = view.servers.iter().filter_map(|s| s.protocol.as_ref()).collect();
         let numbered = models.iter().any(|m| m.badge.is_some());
-        let title = if numbered { "md.logs" } else { "ledger.title" };
+        let title = if numbered { Key::LedgerNumbered } else { Key::LedgerTitle };
         let stamps = if models.is_empty() { &Stamp::ALL[..] } else { &Stamp::MODELS[..] };
         Ledger { columns, rows, older, title, sessions: models.is_empty(), stamps }
     }

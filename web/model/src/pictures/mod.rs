@@ -22,7 +22,7 @@ use crate::history::event_index::Entry;
 use crate::live::branches::Branches;
 use crate::live::knowledge;
 use crate::pictures::quorum_rule::QuorumRule;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use crate::world::World;
 use std::rc::Rc;
 use zebu_core::id::ServerId;
@@ -81,7 +81,7 @@ impl Scene<'_> {
         let needs_all = matches!(view, View::Majorities | View::Votes);
         let detailed = knowledge::detailed(self.mirror, self.view);
         if needs_all || detailed.servers.is_empty() {
-            let words = self.texts.fill("live.needs-stream", &[("servers", &self.texts.servers(&left_out))]);
+            let words = self.texts.fill(Key::LiveNeedsStream, &[("servers", &self.texts.servers(&left_out))]);
             return Drawing { size: self.size, root: Rc::new(self.sentence(view, &words).label(words)) };
         }
         Scene { view: &detailed, ..*self }.draw_all(view)

@@ -7,6 +7,7 @@ use crate::history::run_until::FARTHEST;
 use crate::lessons::storyboard::{Lesson, ShowError, Storyboard};
 use crate::route::{base64url, from_base64url, shorten};
 use crate::settings::setting_out_of_range;
+use crate::texts::Key;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use zebu_core::id::ServerId;
@@ -80,12 +81,12 @@ pub enum Excess {
 
 impl Excess {
     /// The key of the message.
-    pub fn key(self) -> &'static str {
+    pub fn key(self) -> Key {
         match self {
-            Excess::Characters => "sh.toomuch.characters",
-            Excess::Commands => "sh.toomuch.commands",
-            Excess::Bookmarks => "sh.toomuch.bookmarks",
-            Excess::Moments => "sh.toomuch.moments",
+            Excess::Characters => Key::ShareToomuchCharacters,
+            Excess::Commands => Key::ShareToomuchCommands,
+            Excess::Bookmarks => Key::ShareToomuchBookmarks,
+            Excess::Moments => Key::ShareToomuchMoments,
         }
     }
 }

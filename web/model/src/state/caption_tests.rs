@@ -97,8 +97,7 @@ fn every_lesson_speaks_its_language_and_its_protocol() {
 
         let wrong = english.iter().filter(|text| has_wrong_number(text) || has_foreign_term(en.field, text));
         let untranslated = chinese.iter().filter(|text| has_english(text, &typed));
-        let raw =
-            english.union(&chinese).filter(|text| ["{", "ev.", "cmp.", "check."].iter().any(|raw| text.contains(raw)));
+        let raw = english.union(&chinese).filter(|text| text.contains('{') || has_key(text));
         faults.extend(wrong.chain(untranslated).chain(raw).map(|text| format!("{name}: {text}")));
     }
     assert!(faults.is_empty(), "{faults:#?}");
@@ -153,4 +152,10 @@ fn an_observer_casts_no_vote() {
     let said = captions_of(&state, &state.texts);
     let own: Vec<_> = said.iter().filter(|text| text.starts_with("Server 4 ")).collect();
     assert!(!own.is_empty() && own.iter().all(|text| !text.contains("votes")), "{own:?}");
+}
+
+/// A missing text is shown as its key.
+fn has_key(text: &str) -> bool {
+    let goes_on = |rest: &str| rest.starts_with(char::is_alphabetic);
+    ["event.", "protocol.", "check."].iter().any(|group| text.split(group).skip(1).any(goes_on))
 }

@@ -2,6 +2,7 @@
 
 use crate::forms::groups::{self, GroupsError};
 use crate::state::State;
+use crate::texts::Key;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;
@@ -45,7 +46,7 @@ impl State {
     /// The request goes through the first usable client, or else through a new one.
     pub(super) fn change_members(&mut self, join: Vec<(ServerId, MemberKind)>, leave: Vec<ServerId>) {
         if join.is_empty() && leave.is_empty() {
-            self.notify("mc.same", Vec::new());
+            self.notify(Key::MembersSame, Vec::new());
             return;
         }
         let asks = self.view.clients.iter().find(|c| !c.ended && !c.paused && !c.cut).map(|c| c.id);
@@ -62,9 +63,9 @@ impl State {
             Ok(groups) => {
                 self.command(Command::Partition { groups });
             }
-            Err(GroupsError::NoServer(what)) => self.notify("err.groups", vec![("what", what)]),
-            Err(GroupsError::Twice(id)) => self.notify("err.groups.twice", vec![("id", id.to_string())]),
-            Err(GroupsError::TooFew) => self.notify("err.groups.few", Vec::new()),
+            Err(GroupsError::NoServer(what)) => self.notify(Key::ErrorGroups, vec![("what", what)]),
+            Err(GroupsError::Twice(id)) => self.notify(Key::ErrorGroupsTwice, vec![("id", id.to_string())]),
+            Err(GroupsError::TooFew) => self.notify(Key::ErrorGroupsFew, Vec::new()),
         }
     }
 }

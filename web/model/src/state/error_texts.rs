@@ -1,66 +1,64 @@
 //! The texts of refused commands.
 
-use crate::texts::recipes;
+use crate::texts::{Key, recipes};
 
 /// The key of the text for an error's stable name.
-pub(super) fn text_key(code: &str) -> &'static str {
+pub(super) fn text_key(code: &str) -> Key {
     match code {
-        "no-such-server" => "err.no-such-server",
-        "fixed-members" => "mb.err.fixed",
-        "too-many-servers" => "mb.err.many",
-        "server-runs" => "err.server-runs",
-        "server-down" => "err.server-down",
-        "server-frozen" => "err.server-frozen",
-        "server-not-frozen" => "err.server-not-frozen",
-        "link-to-itself" => "err.link-to-itself",
-        "in-two-groups" => "err.in-two-groups",
-        "no-such-client" => "err.no-such-client",
-        "client-ended" => "err.client-ended",
-        "client-exists" => "err.client-exists",
-        "nothing-to-damage" => "err.nothing-to-damage",
-        "no-such-message" => "err.no-such-message",
-        "message-not-held" => "err.message-not-held",
-        "message-held" => "err.message-held",
-        "message-behind-cut" => "err.message-behind-cut",
-        "message-not-first" => "err.message-not-first",
-        "rule-act" => "err.rule-act",
-        "rules-too-many" => "err.rules-too-many",
-        "no-timer" => "err.no-timer",
-        "too-much" => "err.too-much",
-        "too-little" => "err.too-little",
-        "not-in-this-protocol" => "err.not-in-this-protocol",
-        "only-writes" => "err.only-writes",
-        "line-empty" => "err.line-empty",
-        "line-unknown-operation" => "err.line-unknown-operation",
-        "line-path-missing" => "err.line-path-missing",
-        "line-not-a-path" => "err.line-not-a-path",
-        "line-data-missing" => "err.line-data-missing",
-        "line-unknown-option" => "err.line-unknown-option",
-        "line-version-missing" => "err.line-version-missing",
-        "line-too-much" => "err.line-too-much",
-        "line-not-in-multi" => "err.line-not-in-multi",
-        "line-empty-multi" => "err.line-empty-multi",
-        "line-life-missing" => "err.line-life-missing",
-        "line-no-such-kind" => "err.line-no-such-kind",
-        "line-scheme-missing" => "err.line-scheme-missing",
-        "line-list-missing" => "err.line-list-missing",
-        "line-not-a-list" => "err.line-not-a-list",
-        "line-open-quote" => "err.line-open-quote",
-        code => recipes::error_key(code).unwrap_or("err.command"),
+        "no-such-server" => Key::ErrorNoSuchServer,
+        "fixed-members" => Key::ErrorMembersFixed,
+        "too-many-servers" => Key::ErrorMembersMany,
+        "server-runs" => Key::ErrorServerRuns,
+        "server-down" => Key::ErrorServerDown,
+        "server-frozen" => Key::ErrorServerFrozen,
+        "server-not-frozen" => Key::ErrorServerNotFrozen,
+        "link-to-itself" => Key::ErrorLinkToItself,
+        "in-two-groups" => Key::ErrorInTwoGroups,
+        "no-such-client" => Key::ErrorNoSuchClient,
+        "client-ended" => Key::ErrorClientEnded,
+        "client-exists" => Key::ErrorClientExists,
+        "nothing-to-damage" => Key::ErrorNothingToDamage,
+        "no-such-message" => Key::ErrorNoSuchMessage,
+        "message-not-held" => Key::ErrorMessageNotHeld,
+        "message-held" => Key::ErrorMessageHeld,
+        "message-behind-cut" => Key::ErrorMessageBehindCut,
+        "message-not-first" => Key::ErrorMessageNotFirst,
+        "rule-act" => Key::ErrorRuleAct,
+        "rules-too-many" => Key::ErrorRulesTooMany,
+        "no-timer" => Key::ErrorNoTimer,
+        "too-much" => Key::ErrorTooMuch,
+        "too-little" => Key::ErrorTooLittle,
+        "not-in-this-protocol" => Key::ErrorNotInThisProtocol,
+        "only-writes" => Key::ErrorOnlyWrites,
+        "line-empty" => Key::ErrorLineEmpty,
+        "line-unknown-operation" => Key::ErrorLineUnknownOperation,
+        "line-path-missing" => Key::ErrorLinePathMissing,
+        "line-not-a-path" => Key::ErrorLineNotAPath,
+        "line-data-missing" => Key::ErrorLineDataMissing,
+        "line-unknown-option" => Key::ErrorLineUnknownOption,
+        "line-version-missing" => Key::ErrorLineVersionMissing,
+        "line-too-much" => Key::ErrorLineTooMuch,
+        "line-not-in-multi" => Key::ErrorLineNotInMulti,
+        "line-empty-multi" => Key::ErrorLineEmptyMulti,
+        "line-life-missing" => Key::ErrorLineLifeMissing,
+        "line-no-such-kind" => Key::ErrorLineNoSuchKind,
+        "line-scheme-missing" => Key::ErrorLineSchemeMissing,
+        "line-list-missing" => Key::ErrorLineListMissing,
+        "line-not-a-list" => Key::ErrorLineNotAList,
+        "line-open-quote" => Key::ErrorLineOpenQuote,
+        code => recipes::error_key(code).unwrap_or(Key::ErrorCommand),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::texts::{Lang, Texts};
     use zebu_core::id::ServerId;
     use zebu_core::sim::CommandError;
     use zebu_core::sim::fault::MessageAct;
 
     #[test]
     fn every_refusal_of_a_fault_has_a_text_of_its_own() {
-        let t = Texts::load(Lang::En);
         for error in [
             CommandError::NoSuchMessage(1),
             CommandError::NotHeld(1),
@@ -74,7 +72,7 @@ mod tests {
             CommandError::TooLittle { least: 1 },
         ] {
             let key = text_key(error.code());
-            assert!(key != "err.command" && t.has(key), "{error:?}");
+            assert!(key != Key::ErrorCommand, "{error:?}");
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::route::{FURTHEST, shorten, take_option};
 use crate::settings::new_world;
 use crate::sharing::experiment;
 use crate::state::{PendingRun, Return, State};
-use crate::texts::deployments;
+use crate::texts::{Key, deployments};
 use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
 use zebu_core::scenario::Extras;
@@ -41,7 +41,7 @@ impl State {
             (Ok((experiment, edition)), Ok(step)) => self.begin_experiment(experiment, edition, step),
             (Err(what), _) | (_, Err(what)) => {
                 self.begin(new_world(), None);
-                self.notify("err.link", vec![("what", shorten(what))]);
+                self.notify(Key::ErrorLink, vec![("what", shorten(what))]);
             }
         }
         if paused.is_some() {
@@ -58,7 +58,7 @@ impl State {
             Err(error) => {
                 self.begin(new_world(), None);
                 return self
-                    .notify("timed.refused.deployment", vec![("why", deployments::refusal(&self.texts, &error))]);
+                    .notify(Key::TimedRefusedDeployment, vec![("why", deployments::refusal(&self.texts, &error))]);
             }
         }
 

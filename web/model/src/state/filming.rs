@@ -2,6 +2,7 @@
 
 use crate::action::Filming;
 use crate::state::State;
+use crate::texts::Key;
 
 impl State {
     /// The page makes the film; this only starts and stops playback and shows notices.
@@ -16,11 +17,11 @@ impl State {
             Filming::Saved(tenths, bytes) => {
                 self.pause();
                 let seconds = format!("{}.{}", tenths / 10, tenths % 10);
-                self.notify("film.saved", vec![("s", seconds), ("kb", (bytes / 1000).to_string())]);
+                self.notify(Key::FilmSaved, vec![("s", seconds), ("kb", (bytes / 1000).to_string())]);
             }
             Filming::Failed(what) => {
                 self.pause();
-                self.notify("film.failed", vec![("what", what)]);
+                self.notify(Key::FilmFailed, vec![("what", what)]);
             }
         }
     }

@@ -9,7 +9,7 @@ use crate::lessons::scenarios;
 use crate::lessons::storyboard::Lesson;
 use crate::settings::new_world;
 use crate::state::State;
-use crate::texts::Lang;
+use crate::texts::{Key, Lang};
 use zebu_core::scenario::{Question, Step, StepAction, Text};
 use zebu_core::time::Instant;
 
@@ -109,11 +109,11 @@ impl State {
                 self.begin(lesson.scenario.world.clone(), Some(lesson));
                 self.lead_in();
                 if let Some(what) = scenario_file::warnings(&file, &self.texts) {
-                    self.notify("file.warning", vec![("what", what)]);
+                    self.notify(Key::FileWarning, vec![("what", what)]);
                 }
             }
             Err(FileError::Show(error)) => self.notify(error.key, error.values),
-            Err(error) => self.notify("file.refused", vec![("what", error.describe(&self.texts))]),
+            Err(error) => self.notify(Key::FileRefused, vec![("what", error.describe(&self.texts))]),
         }
     }
 

@@ -4,6 +4,7 @@ use crate::history::driver::Outcome;
 use crate::history::playback::pace::seconds_of_lesson;
 use crate::state::question::{Answer, Challenge, Question, current_answer, current_challenge, current_question};
 use crate::state::{Onward, State};
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::{DisplayState, ServerView};
 
@@ -67,9 +68,9 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
     };
     let question = current_question(state);
     let hint = match question {
-        Some(_) => Some("lesson.hint.answer"),
-        None if begins && state.pause_to_read().is_some() => Some("lesson.hint.soon"),
-        None => begins.then_some("lesson.hint.next"),
+        Some(_) => Some(Key::LessonHintAnswer),
+        None if begins && state.pause_to_read().is_some() => Some(Key::LessonHintSoon),
+        None => begins.then_some(Key::LessonHintNext),
     };
     let textbook = passage.seen.and_then(|(_, step)| step.textbook.as_ref());
     let share_left = (passage.count + 1 - passage.number.max(1)) as f64 / passage.count.max(1) as f64;
@@ -112,16 +113,16 @@ pub fn situation(state: &State) -> String {
     if state.spec().protocol.is_zookeeper() && !t.is_about_seat {
         let leaders = servers(|server| server.state == DisplayState::Leading);
         let key = match leaders.len() {
-            0 => "interruption.no-leader",
-            1 => "interruption.leader",
-            _ => "interruption.leaders",
+            0 => Key::InterruptionNoLeader,
+            1 => Key::InterruptionLeader,
+            _ => Key::InterruptionLeaders,
         };
         sentences.push(t.fill(key, &[("ids", &t.ids(&leaders))]));
     }
 
     let stopped = servers(|server| server.state == DisplayState::Down);
     if !stopped.is_empty() {
-        sentences.push(t.fill("interruption.stopped", &[("servers", &t.servers(&stopped).trim())]));
+        sentences.push(t.fill(Key::InterruptionStopped, &[("servers", &t.servers(&stopped).trim())]));
     }
     sentences.join(" ")
 }

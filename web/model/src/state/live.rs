@@ -8,7 +8,7 @@ use crate::live::capture::Capture;
 use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
 use crate::state::State;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use bytes::Bytes;
 use std::cell::RefCell;
 use std::ops::Range;
@@ -179,14 +179,14 @@ impl State {
                 let has_none = why.is_empty() && live.connection == Connection::Opening;
                 live.connection = if has_none { Connection::Unavailable } else { Connection::Lost(why) };
             }
-            LiveAction::Refused(what) => self.notify("live.refused", vec![("what", what)]),
+            LiveAction::Refused(what) => self.notify(Key::LiveRefused, vec![("what", what)]),
             LiveAction::OpenFile(bytes) => {
                 let mut live = Live { connection: Connection::Complete, is_opened_file: true, ..Live::default() };
                 let result = live.capture.borrow_mut().read(&bytes.into());
                 live.take_incidents_of_file();
                 match result {
                     Ok(_) => self.enter(live, None),
-                    Err(_) => self.notify("live.file.wrong", Vec::new()),
+                    Err(_) => self.notify(Key::LiveFileWrong, Vec::new()),
                 }
             }
             LiveAction::Answered(topic, response) => return self.take_answer(topic, response),
@@ -320,8 +320,8 @@ impl State {
     pub(super) fn command_real_servers(&mut self, command: Command) {
         match &mut self.live {
             Some(live) if live.has_controls() && live.follows => live.commands.push(command),
-            Some(live) if live.has_controls() => self.notify("live.past", Vec::new()),
-            _ => self.notify("live.only.watch", Vec::new()),
+            Some(live) if live.has_controls() => self.notify(Key::LivePast, Vec::new()),
+            _ => self.notify(Key::LiveOnlyWatch, Vec::new()),
         }
         self.menu = None;
     }
@@ -330,11 +330,11 @@ impl State {
         let Some(moment) = self.mirror().map(Mirror::moment) else { return };
         let valid = |moment: Moment| moment.deployment().validate().map(|_| moment).map_err(MomentError::Deployment);
         match (moment.and_then(valid), &mut self.live) {
-            (Err(error), _) => self.notify("live.whatif.failed", vec![("what", error.to_string())]),
+            (Err(error), _) => self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
             (Ok(moment), Some(live)) if !moment.assumptions().contains(&Assumption::WrongQuorum) => {
                 live.to_explore = Some(moment.deployment().clone());
             }
-            (Ok(_), _) => self.notify("assumed.wrong-quorum", Vec::new()),
+            (Ok(_), _) => self.notify(Key::AssumedWrongQuorum, Vec::new()),
         }
     }
 
@@ -342,7 +342,7 @@ impl State {
         let start = |moment| Ok((World::from_moment(&moment, WorldSpec::default().seed)?, moment.assumptions()));
         let (world, assumptions) = match moment.and_then(start) {
             Ok(started) => started,
-            Err(error) => return self.notify("live.whatif.failed", vec![("what", error.to_string())]),
+            Err(error) => return self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
         };
 
         let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));

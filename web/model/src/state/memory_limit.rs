@@ -1,6 +1,7 @@
 //! The memory limit of a run. A run grows while it is played. Before it takes too much memory, it stops with a notice.
 
 use crate::state::State;
+use crate::texts::Key;
 use zebu_core::sim::view::WorldView;
 
 /// About how many bytes a clone of this world takes: logs in memory and on disk, znodes, and what every server has.
@@ -27,15 +28,14 @@ impl State {
         }
         self.stop_run();
         let mb = (self.memory_limit / 1_000_000).to_string();
-        self.notify("room.full", vec![("mb", mb), ("n", self.timeline.frontier().to_string())]);
+        self.notify(Key::RoomFull, vec![("mb", mb), ("n", self.timeline.frontier().to_string())]);
         true
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::action::Action;
-    use crate::action::TimeAction;
+    use crate::action::{Action, TimeAction};
     use crate::history::run_until::Goal;
     use crate::state::State;
     use crate::texts::Lang;

@@ -39,6 +39,7 @@ mod wording_tests;
 use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction, View};
 use crate::history::importance::importance;
 use crate::settings::{free_world, lesson_world, new_world};
+use crate::texts::Key;
 use lesson::Guide;
 pub use lesson::Pause;
 pub use navigation::{Onward, Position, Screen};
@@ -443,7 +444,7 @@ impl State {
             Ok(route) => self.go(route),
             Err(what) => {
                 self.begin(new_world(), None);
-                self.notify("err.link", vec![("what", what)]);
+                self.notify(Key::ErrorLink, vec![("what", what)]);
             }
         }
     }
@@ -468,7 +469,7 @@ impl State {
                 }
                 None => {
                     self.begin(new_world(), None);
-                    self.notify("err.scenario", vec![("name", name)]);
+                    self.notify(Key::ErrorScenario, vec![("name", name)]);
                     return;
                 }
             },
@@ -493,11 +494,11 @@ impl State {
         }
     }
 
-    fn check_number(&mut self, what: &str, n: u32, (low, high): (u32, u32)) -> bool {
+    fn check_number(&mut self, what: Key, n: u32, (low, high): (u32, u32)) -> bool {
         let fine = (low..=high).contains(&n);
         if !fine {
             let what = self.texts.t(what);
-            self.notify("err.number", vec![("what", what), ("from", low.to_string()), ("to", high.to_string())]);
+            self.notify(Key::ErrorNumber, vec![("what", what), ("from", low.to_string()), ("to", high.to_string())]);
         }
         fine
     }

@@ -5,7 +5,7 @@ use crate::history::event_index::Entry;
 use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Told;
 use crate::state::State;
-use crate::texts::{Caption, Lang, Texts, captions, obstacles, seat};
+use crate::texts::{Caption, Key, Lang, Texts, captions, obstacles, seat};
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::stream::Presence;
@@ -40,13 +40,13 @@ impl State {
         });
 
         if caption.is_none() && self.what_if.is_some() {
-            return Caption { text: self.texts.t("live.continued"), why: self.texts.t("live.continued.why") };
+            return Caption { text: self.texts.t(Key::LiveContinued), why: self.texts.t(Key::LiveContinuedWhy) };
         }
 
         let text = match self.told() {
             Told::Explained(_) => return caption.unwrap_or_else(|| captions::before_all(&self.texts)),
             Told::Event(_) | Told::Nothing => caption.map(|caption| caption.text).unwrap_or_default(),
-            Told::Idle => self.texts.t("cap.idle"),
+            Told::Idle => self.texts.t(Key::CaptionIdle),
         };
         Caption { text, why: String::new() }
     }
@@ -59,9 +59,9 @@ impl State {
             return None;
         }
 
-        let leads = |(id, epoch)| t.fill("live.cap.leads", &[("id", &id), ("epoch", &epoch)]);
-        let text = mirror.known_leader().map_or_else(|| t.t("live.cap.no-leader"), leads);
-        Some(Caption { text, why: t.t("live.cap.sampled") })
+        let leads = |(id, epoch)| t.fill(Key::LiveCapLeads, &[("id", &id), ("epoch", &epoch)]);
+        let text = mirror.known_leader().map_or_else(|| t.t(Key::LiveCapNoLeader), leads);
+        Some(Caption { text, why: t.t(Key::LiveCapSampled) })
     }
 
     /// The event that the caption is about.

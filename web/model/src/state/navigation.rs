@@ -12,6 +12,7 @@ use crate::route::{percent_encoded, take_option, with_option};
 use crate::sharing::links;
 use crate::sharing::run_text::Run;
 use crate::state::State;
+use crate::texts::Key;
 use zebu_core::sim::WorldSpec;
 
 /// The address of a run or file that is too large for a link.
@@ -73,7 +74,7 @@ impl State {
         if hash == UNSAVED {
             self.open_welcome();
             self.dialog = None;
-            return self.notify("course.unsaved", Vec::new());
+            return self.notify(Key::CourseUnsaved, Vec::new());
         }
 
         let (hash, path) = take_option(hash, "path");
@@ -83,7 +84,7 @@ impl State {
 
         self.navigation.path = path.and_then(Path::named);
         if let Some(unknown) = path.filter(|_| self.navigation.path.is_none()) {
-            self.notify("course.unknown-path", vec![("name", unknown.chars().take(40).collect())]);
+            self.notify(Key::CourseUnknownPath, vec![("name", unknown.chars().take(40).collect())]);
         }
         if question.is_some() {
             self.read = Some(self.destination());

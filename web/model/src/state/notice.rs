@@ -2,16 +2,22 @@
 
 use crate::history::playback::pace::reading;
 use crate::state::State;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 
 /// Notices that only confirm what somebody has done. They disappear; errors stay until they are closed.
-const CONFIRMATIONS: [&str; 6] =
-    ["tt.marked", "tt.undone", "tt.undo.nothing", "tt.rests", "film.saved", "see.record.free"];
+const CONFIRMATIONS: [Key; 6] = [
+    Key::TimeTravelMarked,
+    Key::TimeTravelUndone,
+    Key::TimeTravelUndoNothing,
+    Key::TimeTravelRests,
+    Key::FilmSaved,
+    Key::RecordFree,
+];
 
 /// A message to the viewer, such as an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    key: &'static str,
+    key: Key,
     values: Vec<(&'static str, String)>,
 }
 
@@ -25,8 +31,8 @@ impl Notice {
 
     /// Whether a link could not be opened: then there are lessons to go on with.
     pub fn offers_lessons(&self) -> bool {
-        matches!(self.key, "err.link" | "err.scenario" | "sh.version" | "sh.broken")
-            || self.key.starts_with("sh.toomuch")
+        matches!(self.key, Key::ErrorLink | Key::ErrorScenario | Key::ShareVersion | Key::ShareBroken)
+            || self.key.name().starts_with("share.toomuch")
     }
 
     /// Seconds after which it disappears, if it does.
@@ -36,7 +42,7 @@ impl Notice {
 }
 
 impl State {
-    pub(super) fn notify(&mut self, key: &'static str, values: Vec<(&'static str, String)>) {
+    pub(super) fn notify(&mut self, key: Key, values: Vec<(&'static str, String)>) {
         self.notice = Some(Notice { key, values });
     }
 }

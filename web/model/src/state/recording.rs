@@ -4,7 +4,7 @@ use crate::history::driver::Driver;
 use crate::history::timeline::Timeline;
 use crate::lessons::scenario_file;
 use crate::state::State;
-use crate::texts::{Lang, Texts};
+use crate::texts::{Key, Lang, Texts};
 use zebu_core::scenario::{Player, Text};
 
 impl State {
@@ -31,23 +31,23 @@ impl State {
 
     pub(super) fn record(&mut self) {
         if self.scenario.is_some() {
-            return self.notify("see.record.free", Vec::new());
+            return self.notify(Key::RecordFree, Vec::new());
         }
         let now = self.timeline.moment();
         let Some(from) = self.view_options.recording.take() else {
             self.view_options.recording = Some(now);
             return;
         };
-        let both = |key: &str| {
+        let both = |key: Key| {
             let text = |lang| Texts::load(lang).t(key);
             Text { en: text(Lang::En), zh: text(Lang::Zh) }
         };
         let (commands, mut extras) = (self.timeline.commands(), self.extras.clone());
-        let (title, note) = (both("see.record.title"), both("see.record.note"));
+        let (title, note) = (both(Key::RecordTitle), both(Key::RecordNote));
         let scenario = scenario_file::scenario(&self.spec, &mut extras, commands, from, now, title, note);
         match scenario_file::to_json(&scenario, &extras).and_then(|json| serde_json::to_string_pretty(&json)) {
             Ok(text) => self.file = Some(("my-run.json".into(), text)),
-            Err(e) => self.notify("see.file.wrong", vec![("what", e.to_string())]),
+            Err(e) => self.notify(Key::RecordFailed, vec![("what", e.to_string())]),
         }
     }
 }

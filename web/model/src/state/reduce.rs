@@ -9,7 +9,7 @@ use crate::route as address;
 use crate::route::Route;
 use crate::settings::{OBSERVERS, SERVERS, free_world, new_world};
 use crate::sharing::experiment::planned_faults;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Extras;
@@ -32,7 +32,7 @@ impl State {
             Action::Live(action) => return self.reduce_live(action),
             Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
             Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
-                self.notify("live.no.link", Vec::new())
+                self.notify(Key::LiveNoLink, Vec::new())
             }
             Action::Ask { client, via, line } if self.live().is_some() => {
                 self.command_real_servers(Command::Ask { client, line, via })
@@ -254,8 +254,8 @@ impl State {
     }
 
     fn set_up(&mut self, mut spec: WorldSpec, mut bug: Option<PublishedBug>) {
-        let is_valid = self.check_number("setup.servers", spec.servers, SERVERS)
-            && self.check_number("setup.observers", spec.observers, (0, OBSERVERS));
+        let is_valid = self.check_number(Key::SetupServers, spec.servers, SERVERS)
+            && self.check_number(Key::SetupObservers, spec.observers, (0, OBSERVERS));
         if !is_valid {
             return;
         }

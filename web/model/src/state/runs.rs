@@ -2,6 +2,7 @@
 
 use crate::lessons::scenario_file;
 use crate::state::State;
+use crate::texts::Key;
 use zebu_core::config::BrokenRule;
 use zebu_core::shrink::Search;
 use zebu_core::sim::PublishedBug;
@@ -32,15 +33,15 @@ impl State {
     /// Opens the result as a scenario file, so that it can be shared, saved and edited like one.
     fn open_found(&mut self, search: &Search) {
         let tried = search.tried().to_string();
-        let Some(found) = search.best() else { return self.notify("see.search.none", vec![("n", tried)]) };
+        let Some(found) = search.best() else { return self.notify(Key::SearchNone, vec![("n", tried)]) };
 
         match scenario_file::to_json(&found.scenario(), &found.extras()) {
             Ok(json) => self.open_file(&json.to_string()),
-            Err(error) => return self.notify("see.file.wrong", vec![("what", error.to_string())]),
+            Err(error) => return self.notify(Key::RecordFailed, vec![("what", error.to_string())]),
         }
         if self.notice.is_none() {
             let (faults, removed) = (found.faults().to_string(), found.removed_faults().to_string());
-            self.notify("see.search.found", vec![("n", faults), ("removed", removed), ("tried", tried)]);
+            self.notify(Key::SearchFound, vec![("n", faults), ("removed", removed), ("tried", tried)]);
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::settings::new_world;
 use crate::sharing::export;
 use crate::sharing::run_text::{Bookmark, Run, RunError};
 use crate::state::{PendingRun, Return, State, TimeState};
-use crate::texts::captions;
+use crate::texts::{Key, captions};
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::scenario::{self, Extras, Scenario};
@@ -63,9 +63,9 @@ impl State {
                 self.pause();
                 if self.timeline.undo().is_some() {
                     self.arrived();
-                    self.notify("tt.undone", Vec::new());
+                    self.notify(Key::TimeTravelUndone, Vec::new());
                 } else {
-                    self.notify("tt.undo.nothing", Vec::new());
+                    self.notify(Key::TimeTravelUndoNothing, Vec::new());
                 }
             }
             TimeAction::Mark => self.mark(),
@@ -102,9 +102,9 @@ impl State {
             },
             TimeAction::NoZxid(what) => {
                 let what = what.chars().take(24).collect();
-                self.notify("tt.until.badzxid", vec![("what", what)]);
+                self.notify(Key::TimeTravelUntilBadzxid, vec![("what", what)]);
             }
-            TimeAction::PictureFailed(what) => self.notify("sh.picture.failed", vec![("what", what)]),
+            TimeAction::PictureFailed(what) => self.notify(Key::SharePictureFailed, vec![("what", what)]),
         }
     }
 
@@ -167,11 +167,10 @@ impl State {
                 return;
             }
             RunResult::Reached(milestones) => self.time.stopped = Some((self.timeline.moment(), milestones)),
-            RunResult::NotFound if pending.returns_to.is_some() => {
-                self.notify("timed.partly-computed", vec![("time", self.texts.duration(self.timeline.world().now().0))])
-            }
-            RunResult::NotFound => self.notify("tt.toofar", Vec::new()),
-            RunResult::Idle => self.notify("tt.rests", Vec::new()),
+            RunResult::NotFound if pending.returns_to.is_some() => self
+                .notify(Key::TimedPartlyComputed, vec![("time", self.texts.duration(self.timeline.world().now().0))]),
+            RunResult::NotFound => self.notify(Key::TimeTravelToofar, Vec::new()),
+            RunResult::Idle => self.notify(Key::TimeTravelRests, Vec::new()),
         }
         match pending.returns_to {
             Some(Return::Moment(moment)) if moment > self.timeline.frontier() => {
@@ -185,7 +184,7 @@ impl State {
         if let Some(digest) = pending.digest
             && digest != self.timeline.world().view().digest()
         {
-            self.notify("sh.differs", Vec::new());
+            self.notify(Key::ShareDiffers, Vec::new());
         }
     }
 
@@ -204,17 +203,17 @@ impl State {
 
     fn mark(&mut self) {
         if self.time.bookmarks.len() >= 50 {
-            self.notify("tt.marks.full", Vec::new());
+            self.notify(Key::TimeTravelMarksFull, Vec::new());
             return;
         }
         let (moment, line) = (self.timeline.moment(), self.timeline.branch());
         let need = self.view.servers.first().map_or(1, |s| s.quorum);
         let entry = self.timeline.history().caption_at(moment);
         let words = entry.and_then(|e| captions::caption(&self.texts, &e.what, need)).map(|c| c.text);
-        let name = words.unwrap_or_else(|| self.texts.t("tt.mark.start"));
+        let name = words.unwrap_or_else(|| self.texts.t(Key::TimeTravelMarkStart));
         let name = name.chars().take(60).collect();
         self.time.bookmarks.push(Bookmark { name, line, moment });
-        self.notify("tt.marked", vec![("n", moment.to_string())]);
+        self.notify(Key::TimeTravelMarked, vec![("n", moment.to_string())]);
     }
 
     fn hover(&mut self, place: Option<f32>) {
@@ -322,7 +321,7 @@ impl State {
                 Some(scenario) => Some(scenario),
                 None => {
                     self.begin(WorldSpec { ..run.spec }, None);
-                    self.notify("err.scenario", vec![("name", name.clone())]);
+                    self.notify(Key::ErrorScenario, vec![("name", name.clone())]);
                     return;
                 }
             },
@@ -355,11 +354,11 @@ impl State {
                 let spec = scenario.as_ref().map_or_else(new_world, |lesson| lesson.scenario.world.clone());
                 self.begin(WorldSpec { seed, ..spec }, scenario);
                 self.pause();
-                self.notify("sh.version", vec![("theirs", theirs)]);
+                self.notify(Key::ShareVersion, vec![("theirs", theirs)]);
             }
             RunError::Show(error) => self.notify(error.key, error.values),
             RunError::TooMuch(what) => self.notify(what.key(), Vec::new()),
-            RunError::Broken(what) => self.notify("sh.broken", vec![("what", what)]),
+            RunError::Broken(what) => self.notify(Key::ShareBroken, vec![("what", what)]),
         }
     }
 

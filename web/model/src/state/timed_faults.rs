@@ -3,7 +3,7 @@
 use crate::history::event_index::Entry;
 use crate::history::intervention::Intervention;
 use crate::state::State;
-use crate::texts::{Caption, failures};
+use crate::texts::{Caption, Key, failures};
 use std::time::Duration;
 use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
 use zebu_core::sim::trace::TraceEvent;
@@ -31,7 +31,7 @@ impl State {
                 (self.notice, self.menu) = (None, None);
                 self.intervened(records);
             }
-            Err(error) => self.notify("timed.refused", vec![("why", failures::refusal(&self.texts, error))]),
+            Err(error) => self.notify(Key::TimedRefused, vec![("why", failures::refusal(&self.texts, error))]),
         }
         result.is_ok()
     }
@@ -45,8 +45,8 @@ impl State {
         }
 
         let (time, what) = (self.texts.duration(first.begins.0 - now.0), failures::describe(&self.texts, &first.what));
-        let text = self.texts.fill("timed.coming", &[("time", &time), ("what", &what)]);
-        Some(Caption { text, why: self.texts.t("timed.coming.why") })
+        let text = self.texts.fill(Key::TimedComing, &[("time", &time), ("what", &what)]);
+        Some(Caption { text, why: self.texts.t(Key::TimedComingWhy) })
     }
 
     /// Names the timed faults that begin with this entry. The entry is about only one of their servers or links.
@@ -62,6 +62,6 @@ impl State {
 
         let begun = self.timed_faults().iter().filter(|fault| is_fault && !is_by_hand && fault.begins == entry.at);
         let names: Vec<String> = begun.map(|fault| failures::describe(&self.texts, &fault.what)).collect();
-        (!names.is_empty()).then(|| self.texts.fill("timed.begins", &[("what", &names.join(" · "))]))
+        (!names.is_empty()).then(|| self.texts.fill(Key::TimedBegins, &[("what", &names.join(" · "))]))
     }
 }

@@ -3,7 +3,7 @@
 use crate::action::{Action, Highlight, View};
 use crate::settings::new_world;
 use crate::state::State;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::{ClientView, DisplayState, ServerView};
@@ -233,12 +233,12 @@ impl State {
 /// The one sentence above the picture.
 pub fn sentence(texts: &Texts, situation: Situation) -> String {
     match situation {
-        Situation::Healthy => texts.t("welcome.healthy"),
-        Situation::Reduced(count) => texts.fill("welcome.reduced", &[("n", &count)]),
-        Situation::LeaderCutOff => texts.t("welcome.cut-off"),
-        Situation::Electing => texts.t("welcome.electing"),
-        Situation::NewLeader(id) => texts.fill("welcome.new-leader", &[("id", &id)]),
-        Situation::NoQuorum => texts.t("welcome.no-quorum"),
+        Situation::Healthy => texts.t(Key::WelcomeHealthy),
+        Situation::Reduced(count) => texts.fill(Key::WelcomeReduced, &[("n", &count)]),
+        Situation::LeaderCutOff => texts.t(Key::WelcomeCutOff),
+        Situation::Electing => texts.t(Key::WelcomeElecting),
+        Situation::NewLeader(id) => texts.fill(Key::WelcomeNewLeader, &[("id", &id)]),
+        Situation::NoQuorum => texts.t(Key::WelcomeNoQuorum),
     }
 }
 

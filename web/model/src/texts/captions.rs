@@ -1,10 +1,7 @@
 //! Captions: what happened and why, in the reader's language.
 
-use crate::texts::faults;
 use crate::texts::next_event::place;
-use crate::texts::protocols;
-use crate::texts::{Caption, Lang, Texts, capital};
-use crate::texts::{members, recipes, responses};
+use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, protocols, recipes, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
 use zebu_core::sim::command::{Command, DiskDamage};
@@ -32,7 +29,7 @@ pub fn subject(event: &TraceEvent) -> Option<ServerId> {
 
 /// The caption before anything has happened.
 pub fn before_all(t: &Texts) -> Caption {
-    Caption { text: t.t("cap.start"), why: t.t("cap.start.why") }
+    Caption { text: t.t(Key::CaptionStart), why: t.t(Key::CaptionStartWhy) }
 }
 
 /// The caption of `event`; `None` if it has none.
@@ -49,81 +46,82 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         | TraceEvent::Expected { .. } => return None,
         TraceEvent::Command { command } => return command_caption(t, command, need),
         TraceEvent::Note { server, what } => return Some(note_caption(t, *server, what)),
-        TraceEvent::Started { server: s } => (t.fill("ev.started", &[("s", s)]), String::new()),
+        TraceEvent::Started { server: s } => (t.fill(Key::EventStarted, &[("s", s)]), String::new()),
         TraceEvent::Stopped { server: s, unsynced: 0, .. } => {
-            (t.fill("ev.stopped", &[("s", s)]), t.t("ev.stopped.all"))
+            (t.fill(Key::EventStopped, &[("s", s)]), t.t(Key::EventStoppedAll))
         }
-        TraceEvent::Stopped { server: s, unsynced, kept } => {
-            (t.fill("ev.stopped", &[("s", s)]), t.fill("ev.stopped.lost", &[("unsynced", unsynced), ("kept", kept)]))
-        }
-        TraceEvent::SnapshotRefused { server: s, refused, used, .. } => (
-            t.fill("ev.snapshot-refused", &[("s", s), ("refused", refused), ("used", used)]),
-            t.t("ev.snapshot-refused.why"),
+        TraceEvent::Stopped { server: s, unsynced, kept } => (
+            t.fill(Key::EventStopped, &[("s", s)]),
+            t.fill(Key::EventStoppedLost, &[("unsynced", unsynced), ("kept", kept)]),
         ),
-        TraceEvent::Halted { server: s, why } => (t.fill("ev.halted", &[("s", s)]), diagnosis(t, why)),
-        TraceEvent::Paused { server: s } => (t.fill("ev.paused", &[("s", s)]), t.t("ev.paused.why")),
-        TraceEvent::Resumed { server: s } => (t.fill("ev.resumed", &[("s", s)]), t.t("ev.resumed.why")),
+        TraceEvent::SnapshotRefused { server: s, refused, used, .. } => (
+            t.fill(Key::EventSnapshotRefused, &[("s", s), ("refused", refused), ("used", used)]),
+            t.t(Key::EventSnapshotRefusedWhy),
+        ),
+        TraceEvent::Halted { server: s, why } => (t.fill(Key::EventHalted, &[("s", s)]), diagnosis(t, why)),
+        TraceEvent::Paused { server: s } => (t.fill(Key::EventPaused, &[("s", s)]), t.t(Key::EventPausedWhy)),
+        TraceEvent::Resumed { server: s } => (t.fill(Key::EventResumed, &[("s", s)]), t.t(Key::EventResumedWhy)),
         TraceEvent::Synced { server: s, upto, .. } => {
-            (t.fill("ev.synced", &[("s", s), ("zxid", upto)]), t.t("ev.synced.why"))
+            (t.fill(Key::EventSynced, &[("s", s), ("zxid", upto)]), t.t(Key::EventSyncedWhy))
         }
         TraceEvent::Compacted { server: s, upto } => {
-            (t.fill("ev.compacted", &[("s", s), ("zxid", upto)]), String::new())
+            (t.fill(Key::EventCompacted, &[("s", s), ("zxid", upto)]), String::new())
         }
         TraceEvent::Asked { client: c, server: Some(s), line } => {
-            (t.fill("ev.asked", &[("c", c), ("s", s), ("line", &brief(line))]), String::new())
+            (t.fill(Key::EventAsked, &[("c", c), ("s", s), ("line", &brief(line))]), String::new())
         }
         TraceEvent::Asked { client: c, server: None, line } => {
-            (t.fill("ev.asked.nowhere", &[("c", c), ("line", &brief(line))]), String::new())
+            (t.fill(Key::EventAskedNowhere, &[("c", c), ("line", &brief(line))]), String::new())
         }
         TraceEvent::Answered { client: c, line, error: Some(e), .. } => (
-            t.fill("ev.refused", &[("c", c), ("answer", &responses::error(t, *e))]),
-            t.fill("ev.refused.why", &[("line", &brief(line))]),
+            t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::error(t, *e))]),
+            t.fill(Key::EventRefusedWhy, &[("line", &brief(line))]),
         ),
         TraceEvent::Answered { client: c, line, answer, zxid, .. } => (
-            t.fill("ev.answered", &[("c", c), ("answer", &responses::response(t, answer))]),
+            t.fill(Key::EventAnswered, &[("c", c), ("answer", &responses::response(t, answer))]),
             match zxid {
-                Some(z) => t.fill("ev.answered.why", &[("line", &brief(line)), ("zxid", z)]),
+                Some(z) => t.fill(Key::EventAnsweredWhy, &[("line", &brief(line)), ("zxid", z)]),
                 None => brief(line),
             },
         ),
         TraceEvent::WatchFired { client: c, kind, path } => {
             let what = t.t(match kind {
-                EventKind::Created => "ev.watch.Created",
-                EventKind::Deleted => "ev.watch.Deleted",
-                EventKind::DataChanged => "ev.watch.DataChanged",
-                EventKind::ChildrenChanged => "ev.watch.ChildrenChanged",
+                EventKind::Created => Key::EventWatchCreated,
+                EventKind::Deleted => Key::EventWatchDeleted,
+                EventKind::DataChanged => Key::EventWatchDataChanged,
+                EventKind::ChildrenChanged => Key::EventWatchChildrenChanged,
             });
-            (t.fill("ev.watch", &[("c", c), ("path", path), ("what", &what)]), t.t("ev.watch.why"))
+            (t.fill(Key::EventWatch, &[("c", c), ("path", path), ("what", &what)]), t.t(Key::EventWatchWhy))
         }
         TraceEvent::Session { client: c, session, what } => match what {
             SessionChange::Opened => {
-                (t.fill("ev.client.opened", &[("c", c)]), t.fill("client.session", &[("id", session)]))
+                (t.fill(Key::EventClientOpened, &[("c", c)]), t.fill(Key::ClientSession, &[("id", session)]))
             }
             SessionChange::Resumed { server } => {
-                (t.fill("ev.client.resumed", &[("c", c), ("s", server)]), t.t("ev.client.resumed.why"))
+                (t.fill(Key::EventClientResumed, &[("c", c), ("s", server)]), t.t(Key::EventClientResumedWhy))
             }
             SessionChange::Disconnected => {
-                (t.fill("ev.client.disconnected", &[("c", c)]), t.t("ev.client.disconnected.why"))
+                (t.fill(Key::EventClientDisconnected, &[("c", c)]), t.t(Key::EventClientDisconnectedWhy))
             }
-            SessionChange::Expired => (t.fill("ev.client.expired", &[("c", c)]), t.t("ev.session.expired.why")),
-            SessionChange::Closed => (t.fill("ev.client.closed", &[("c", c)]), t.t("ev.session.closed.why")),
+            SessionChange::Expired => (t.fill(Key::EventClientExpired, &[("c", c)]), t.t(Key::EventSessionExpiredWhy)),
+            SessionChange::Closed => (t.fill(Key::EventClientClosed, &[("c", c)]), t.t(Key::EventSessionClosedWhy)),
         },
         TraceEvent::Serving { server: s, epoch: Some(epoch) } => {
-            (t.fill("ev.serving", &[("s", s), ("epoch", epoch)]), String::new())
+            (t.fill(Key::EventServing, &[("s", s), ("epoch", epoch)]), String::new())
         }
         TraceEvent::Serving { server: s, epoch: None } => {
-            (t.fill("ev.serving.no", &[("s", s)]), t.t("ev.serving.no.why"))
+            (t.fill(Key::EventServingNo, &[("s", s)]), t.t(Key::EventServingNoWhy))
         }
         TraceEvent::Recipe { client, recipe, what, .. } => recipes::told(t, *client, *recipe, what),
         TraceEvent::Caught { from, to, kind, act, .. } => (
-            t.fill("tr.caught", &[("kind", kind), ("from", &place(t, *from)), ("to", &place(t, *to))]),
+            t.fill(Key::FaultEventCaught, &[("kind", kind), ("from", &place(t, *from)), ("to", &place(t, *to))]),
             faults::act_why(t, *act),
         ),
         TraceEvent::ProtocolStep { server, what } => return Some(protocols::caption(t, *server, what)),
         TraceEvent::ProtocolViolation { rule, detail } => violation(t, rule, detail),
         // About the stream of a real server, `what` is the key of a text and the server's id.
         TraceEvent::Failure { what } => match what.split_once(' ').filter(|_| t.is_real) {
-            Some((key, s)) => (t.fill(key, &[("s", &s)]), t.t(&format!("{key}.why"))),
+            Some((key, s)) => (t.fill_named(key, &[("s", &s)]), t.named(&format!("{key}.why"))),
             None => (what.clone(), String::new()),
         },
         TraceEvent::Violation { rule, detail } => violation(t, rule.name(), detail),
@@ -133,8 +131,8 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
 
 fn violation(t: &Texts, rule: &str, detail: &str) -> (String, String) {
     let meaning = format!("violated.{rule}");
-    let why = if t.has(&meaning) { t.t(&meaning) } else { diagnosis(t, detail) };
-    (t.fill("ev.violation", &[("rule", &t.t(&format!("check.{rule}")))]), why)
+    let why = if t.has(&meaning) { t.named(&meaning) } else { diagnosis(t, detail) };
+    (t.fill(Key::EventViolation, &[("rule", &t.named(&format!("check.{rule}")))]), why)
 }
 
 /// The core's own words, which are English. Operators of real servers need them in any language.
@@ -150,41 +148,54 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         | Command::Resume { .. }
         | Command::Ask { .. }
         | Command::CloseSession { .. } => return None,
-        Command::Cut { from: a, to: b, both: true } => (t.fill("ev.cut", &[("a", a), ("b", b)]), String::new()),
-        Command::Cut { from: a, to: b, both: false } => (t.fill("ev.cut.one", &[("a", a), ("b", b)]), String::new()),
-        Command::Heal { from: a, to: b, both: true } => (t.fill("ev.heal", &[("a", a), ("b", b)]), String::new()),
-        Command::Heal { from: a, to: b, both: false } => (t.fill("ev.heal.one", &[("a", a), ("b", b)]), String::new()),
+        Command::Cut { from: a, to: b, both: true } => (t.fill(Key::EventCut, &[("a", a), ("b", b)]), String::new()),
+        Command::Cut { from: a, to: b, both: false } => {
+            (t.fill(Key::EventCutOne, &[("a", a), ("b", b)]), String::new())
+        }
+        Command::Heal { from: a, to: b, both: true } => (t.fill(Key::EventHeal, &[("a", a), ("b", b)]), String::new()),
+        Command::Heal { from: a, to: b, both: false } => {
+            (t.fill(Key::EventHealOne, &[("a", a), ("b", b)]), String::new())
+        }
         Command::Partition { groups } => {
             let groups: Vec<String> =
                 groups.iter().map(|g| g.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ")).collect();
-            (t.fill("ev.partition", &[("groups", &groups.join(" | "))]), t.fill("ev.partition.why", &[("need", &need)]))
+            (
+                t.fill(Key::EventPartition, &[("groups", &groups.join(" | "))]),
+                t.fill(Key::EventPartitionWhy, &[("need", &need)]),
+            )
         }
-        Command::HealAll => (t.t("ev.healall"), String::new()),
+        Command::HealAll => (t.t(Key::EventHealall), String::new()),
         Command::Delay { from: a, to: b, millis: 0 } => {
-            (t.fill("timed.normal-link", &[("a", a), ("b", b)]), String::new())
+            (t.fill(Key::TimedNormalLink, &[("a", a), ("b", b)]), String::new())
         }
         Command::Delay { from: a, to: b, millis } => {
-            (t.fill("ev.delay", &[("a", a), ("b", b), ("ms", millis)]), String::new())
+            (t.fill(Key::EventDelay, &[("a", a), ("b", b), ("ms", millis)]), String::new())
         }
-        Command::Reset { a, b } => (t.fill("ev.reset", &[("a", a), ("b", b)]), String::new()),
-        Command::DiskDelay { server, millis: 0 } => (t.fill("timed.normal-disk", &[("id", server)]), String::new()),
+        Command::Reset { a, b } => (t.fill(Key::EventReset, &[("a", a), ("b", b)]), String::new()),
+        Command::DiskDelay { server, millis: 0 } => (t.fill(Key::TimedNormalDisk, &[("id", server)]), String::new()),
         Command::DiskDelay { server, millis } => {
-            (t.fill("ev.diskdelay", &[("s", server), ("ms", millis)]), String::new())
+            (t.fill(Key::EventDiskdelay, &[("s", server), ("ms", millis)]), String::new())
         }
-        Command::DiskFail { server } => (t.fill("ev.diskfail", &[("s", server)]), String::new()),
+        Command::DiskFail { server } => (t.fill(Key::EventDiskfail, &[("s", server)]), String::new()),
         Command::Damage { server, what: DiskDamage::NewestSnapshot } => {
-            (t.fill("ev.damage.snapshot", &[("s", server)]), String::new())
+            (t.fill(Key::EventDamageSnapshot, &[("s", server)]), String::new())
         }
         Command::Damage { server, what: DiskDamage::MiddleOfLog } => {
-            (t.fill("ev.damage.log", &[("s", server)]), String::new())
+            (t.fill(Key::EventDamageLog, &[("s", server)]), String::new())
         }
         Command::Damage { server, what: DiskDamage::Everything } => {
-            (t.fill("ev.damage.all", &[("s", server)]), String::new())
+            (t.fill(Key::EventDamageAll, &[("s", server)]), String::new())
         }
-        Command::Connect { client, server } => (t.fill("ev.connect", &[("c", client), ("s", server)]), String::new()),
-        Command::KillClient { client } => (t.fill("ev.killclient", &[("c", client)]), t.t("ev.killclient.why")),
-        Command::Break { rule: Some(rule) } => (t.fill("ev.break", &[("rule", &t.t(rule_key(*rule)))]), String::new()),
-        Command::Break { rule: None } => (t.t("ev.mend"), String::new()),
+        Command::Connect { client, server } => {
+            (t.fill(Key::EventConnect, &[("c", client), ("s", server)]), String::new())
+        }
+        Command::KillClient { client } => {
+            (t.fill(Key::EventKillclient, &[("c", client)]), t.t(Key::EventKillclientWhy))
+        }
+        Command::Break { rule: Some(rule) } => {
+            (t.fill(Key::EventBreak, &[("rule", &t.t(rule_key(*rule)))]), String::new())
+        }
+        Command::Break { rule: None } => (t.t(Key::EventMend), String::new()),
         Command::RunRecipe { .. }
         | Command::ControlRecipe { .. }
         | Command::CutClient { .. }
@@ -192,109 +203,111 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         | Command::PauseClient { .. }
         | Command::ResumeClient { .. } => recipes::command(t, command)?,
         Command::NewServer | Command::Reconfig { .. } | Command::ReplaceMembers { .. } => members::command(t, command)?,
-        Command::Operate { server, what } => (t.fill("ev.operate", &[("s", server)]), diagnosis(t, &what.to_string())),
+        Command::Operate { server, what } => {
+            (t.fill(Key::EventOperate, &[("s", server)]), diagnosis(t, &what.to_string()))
+        }
         Command::Fault(fault) => faults::words(t, fault),
     };
     Some(Caption { text, why })
 }
 
 /// The key of a broken rule's name.
-pub fn rule_key(rule: zebu_core::config::BrokenRule) -> &'static str {
+pub fn rule_key(rule: zebu_core::config::BrokenRule) -> Key {
     use zebu_core::config::BrokenRule;
     match rule {
-        BrokenRule::CommitWithoutQuorum => "setup.rule.commit-without-quorum",
-        BrokenRule::AckBeforeSync => "setup.rule.ack-before-sync",
-        BrokenRule::IgnoreEpoch => "setup.rule.ignore-epoch",
-        BrokenRule::OldQuorumOnly => "setup.rule.old-quorum-only",
+        BrokenRule::CommitWithoutQuorum => Key::SetupRuleCommitWithoutQuorum,
+        BrokenRule::AckBeforeSync => Key::SetupRuleAckBeforeSync,
+        BrokenRule::IgnoreEpoch => Key::SetupRuleIgnoreEpoch,
+        BrokenRule::OldQuorumOnly => Key::SetupRuleOldQuorumOnly,
     }
 }
 
 fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
     let (text, why) = match note {
         ProtocolEvent::Recovered { last, snapshot, current, accepted } => (
-            t.fill("ev.recovered", &[("s", &s), ("last", last), ("current", current)]),
-            t.fill("ev.recovered.why", &[("accepted", accepted), ("snapshot", snapshot)]),
+            t.fill(Key::EventRecovered, &[("s", &s), ("last", last), ("current", current)]),
+            t.fill(Key::EventRecoveredWhy, &[("accepted", accepted), ("snapshot", snapshot)]),
         ),
         ProtocolEvent::IntegrityLost { integrity: DiskIntegrity::Damaged { last } } => {
-            (t.fill("ev.mem.damaged", &[("s", &s), ("last", last)]), t.t("ev.mem.damaged.why"))
+            (t.fill(Key::EventMemDamaged, &[("s", &s), ("last", last)]), t.t(Key::EventMemDamagedWhy))
         }
-        ProtocolEvent::IntegrityLost { .. } => (t.fill("ev.mem.lost", &[("s", &s)]), t.t("ev.mem.lost.why")),
+        ProtocolEvent::IntegrityLost { .. } => (t.fill(Key::EventMemLost, &[("s", &s)]), t.t(Key::EventMemLostWhy)),
         ProtocolEvent::IntegrityRestored { .. } => {
-            (t.fill("ev.mem.restored", &[("s", &s)]), t.t("ev.mem.restored.why"))
+            (t.fill(Key::EventMemRestored, &[("s", &s)]), t.t(Key::EventMemRestoredWhy))
         }
         ProtocolEvent::Phase { state, phase, epoch } => {
             let phase = t.t(phase_key(*phase));
             let key = match state {
-                ServerState::Leading => "ev.phase.leading",
-                ServerState::Following => "ev.phase.following",
-                ServerState::Observing => "ev.phase.observing",
-                ServerState::Looking => "ev.phase.looking",
+                ServerState::Leading => Key::EventPhaseLeading,
+                ServerState::Following => Key::EventPhaseFollowing,
+                ServerState::Observing => Key::EventPhaseObserving,
+                ServerState::Looking => Key::EventPhaseLooking,
             };
-            (t.fill(key, &[("s", &s), ("phase", &phase)]), t.fill("ev.phase.why", &[("epoch", epoch)]))
+            (t.fill(key, &[("s", &s), ("phase", &phase)]), t.fill(Key::EventPhaseWhy, &[("epoch", epoch)]))
         }
         ProtocolEvent::ElectionStarted { round, vote } if vote.leader == ServerId::NONE => {
-            (t.fill("ev.election.observer", &[("s", &s), ("round", round)]), t.t("ev.election.observer.why"))
+            (t.fill(Key::EventElectionObserver, &[("s", &s), ("round", round)]), t.t(Key::EventElectionObserverWhy))
         }
         ProtocolEvent::ElectionStarted { round, vote } => (
-            t.fill("ev.election", &[("s", &s), ("round", round)]),
-            t.fill("ev.election.why", &[("epoch", &vote.epoch), ("zxid", &vote.zxid), ("leader", &vote.leader)]),
+            t.fill(Key::EventElection, &[("s", &s), ("round", round)]),
+            t.fill(Key::EventElectionWhy, &[("epoch", &vote.epoch), ("zxid", &vote.zxid), ("leader", &vote.leader)]),
         ),
         ProtocolEvent::VoteAdopted { from, vote, over, by } => (
-            t.fill("ev.adopted", &[("s", &s), ("leader", &vote.leader)]),
-            t.fill("ev.adopted.why", &[("from", from), ("why", &decided(t, *by, vote, over))]),
+            t.fill(Key::EventAdopted, &[("s", &s), ("leader", &vote.leader)]),
+            t.fill(Key::EventAdoptedWhy, &[("from", from), ("why", &decided(t, *by, vote, over))]),
         ),
         ProtocolEvent::CandidateGivenUp { over, vote } => {
             let values: [(&str, &dyn std::fmt::Display); 3] =
                 [("s", &s), ("over", &over.leader), ("leader", &vote.leader)];
-            (t.fill("ev.givenup", &values), t.fill("ev.givenup.why", &values))
+            (t.fill(Key::EventGivenup, &values), t.fill(Key::EventGivenupWhy, &values))
         }
         ProtocolEvent::RoundJoined { from, round } => {
-            (t.fill("ev.round", &[("s", &s), ("from", from), ("round", round)]), t.t("ev.round.why"))
+            (t.fill(Key::EventRound, &[("s", &s), ("from", from), ("round", round)]), t.t(Key::EventRoundWhy))
         }
         ProtocolEvent::QuorumOfVotes { vote, voters } => (
-            capital(&t.fill("ev.quorum", &[("voters", &t.servers(voters)), ("leader", &vote.leader)])),
-            t.fill("ev.quorum.why", &[("s", &s)]),
+            capital(&t.fill(Key::EventQuorum, &[("voters", &t.servers(voters)), ("leader", &vote.leader)])),
+            t.fill(Key::EventQuorumWhy, &[("s", &s)]),
         ),
         ProtocolEvent::Elected { leader, vote, voters, runner_up } => {
             let text = if *leader == s {
-                t.fill("ev.elected", &[("leader", leader)])
+                t.fill(Key::EventElected, &[("leader", leader)])
             } else {
-                t.fill("ev.elected.other", &[("s", &s), ("leader", leader)])
+                t.fill(Key::EventElectedOther, &[("s", &s), ("leader", leader)])
             };
             let voters = t.servers(voters);
             let why = match runner_up {
                 Some((other, by)) => t.fill(
-                    "ev.elected.why",
+                    Key::EventElectedWhy,
                     &[("leader", leader), ("why", &decided(t, *by, vote, other)), ("voters", &voters.trim())],
                 ),
-                None => t.fill("ev.elected.alone", &[("voters", &voters.trim())]),
+                None => t.fill(Key::EventElectedAlone, &[("voters", &voters.trim())]),
             };
             (text, capital(&why))
         }
         ProtocolEvent::JoinsLeader { leader, voters } => (
-            t.fill("ev.joins", &[("s", &s), ("leader", leader)]),
-            capital(&t.fill("ev.joins.why", &[("voters", &t.servers(voters))])),
+            t.fill(Key::EventJoins, &[("s", &s), ("leader", leader)]),
+            capital(&t.fill(Key::EventJoinsWhy, &[("voters", &t.servers(voters))])),
         ),
         ProtocolEvent::EpochProposed { epoch, heard } => (
-            t.fill("ev.epoch.proposed", &[("s", &s), ("epoch", epoch)]),
-            t.fill("ev.epoch.proposed.why", &[("heard", &t.servers(heard))]),
+            t.fill(Key::EventEpochProposed, &[("s", &s), ("epoch", epoch)]),
+            t.fill(Key::EventEpochProposedWhy, &[("heard", &t.servers(heard))]),
         ),
         ProtocolEvent::EpochAccepted { epoch } => {
-            (t.fill("ev.epoch.accepted", &[("s", &s), ("epoch", epoch)]), t.t("ev.epoch.accepted.why"))
+            (t.fill(Key::EventEpochAccepted, &[("s", &s), ("epoch", epoch)]), t.t(Key::EventEpochAcceptedWhy))
         }
         ProtocolEvent::EpochAgreed { epoch, by } => (
-            t.fill("ev.epoch.agreed", &[("epoch", epoch)]),
-            capital(&t.fill("ev.epoch.agreed.why", &[("by", &t.servers(by))])),
+            t.fill(Key::EventEpochAgreed, &[("epoch", epoch)]),
+            capital(&t.fill(Key::EventEpochAgreedWhy, &[("by", &t.servers(by))])),
         ),
         ProtocolEvent::SyncPlanned { learner, kind, learner_last, oldest, committed, sent } => {
             let key = match kind {
-                SyncKind::Diff if *sent == 0 => "ev.sync.same",
-                SyncKind::Diff => "ev.sync.diff",
-                SyncKind::Trunc => "ev.sync.trunc",
-                SyncKind::Snap => "ev.sync.snap",
+                SyncKind::Diff if *sent == 0 => Key::EventSyncSame,
+                SyncKind::Diff => Key::EventSyncDiff,
+                SyncKind::Trunc => Key::EventSyncTrunc,
+                SyncKind::Snap => Key::EventSyncSnap,
             };
             (
-                t.fill("ev.sync", &[("s", &s), ("learner", learner), ("kind", &sync_name(*kind))]),
+                t.fill(Key::EventSync, &[("s", &s), ("learner", learner), ("kind", &sync_name(*kind))]),
                 t.fill(
                     key,
                     &[
@@ -308,54 +321,57 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
             )
         }
         ProtocolEvent::SyncsFromDisk { learner, kind, learner_last, oldest } => (
-            t.fill("ev.sync", &[("s", &s), ("learner", learner), ("kind", &sync_name(*kind))]),
-            t.fill("ev.sync.disk", &[("last", learner_last), ("oldest", oldest)]),
+            t.fill(Key::EventSync, &[("s", &s), ("learner", learner), ("kind", &sync_name(*kind))]),
+            t.fill(Key::EventSyncDisk, &[("last", learner_last), ("oldest", oldest)]),
         ),
-        ProtocolEvent::Syncing { kind, zxid } => {
-            (t.fill("ev.syncing", &[("s", &s), ("kind", &sync_name(*kind)), ("zxid", zxid)]), t.t("ev.syncing.why"))
-        }
+        ProtocolEvent::Syncing { kind, zxid } => (
+            t.fill(Key::EventSyncing, &[("s", &s), ("kind", &sync_name(*kind)), ("zxid", zxid)]),
+            t.t(Key::EventSyncingWhy),
+        ),
         ProtocolEvent::Truncated { to, dropped } => {
-            (t.fill("ev.truncated", &[("s", &s), ("n", dropped), ("to", to)]), t.t("ev.truncated.why"))
+            (t.fill(Key::EventTruncated, &[("s", &s), ("n", dropped), ("to", to)]), t.t(Key::EventTruncatedWhy))
         }
         ProtocolEvent::Established { epoch, by } => (
-            t.fill("ev.established", &[("s", &s), ("epoch", epoch)]),
-            capital(&t.fill("ev.established.why", &[("by", &t.servers(by))])),
+            t.fill(Key::EventEstablished, &[("s", &s), ("epoch", epoch)]),
+            capital(&t.fill(Key::EventEstablishedWhy, &[("by", &t.servers(by))])),
         ),
         ProtocolEvent::Proposed { zxid } => {
-            (t.fill("ev.proposed", &[("s", &s), ("zxid", zxid)]), t.t("ev.proposed.why"))
+            (t.fill(Key::EventProposed, &[("s", &s), ("zxid", zxid)]), t.t(Key::EventProposedWhy))
         }
         ProtocolEvent::Acked { zxid, by, have, need } => (
-            t.fill("ev.acked", &[("zxid", zxid), ("have", have), ("need", need)]),
-            t.fill("ev.acked.why", &[("by", by)]),
+            t.fill(Key::EventAcked, &[("zxid", zxid), ("have", have), ("need", need)]),
+            t.fill(Key::EventAckedWhy, &[("by", by)]),
         ),
         ProtocolEvent::Committed { zxid } => {
-            (t.fill("ev.committed", &[("s", &s), ("zxid", zxid)]), t.t("ev.committed.why"))
+            (t.fill(Key::EventCommitted, &[("s", &s), ("zxid", zxid)]), t.t(Key::EventCommittedWhy))
         }
         ProtocolEvent::StoodDown { why } => {
-            (t.fill("ev.down", &[("s", &s), ("why", &t.t(stand_down_key(*why)))]), t.t("ev.down.why"))
+            (t.fill(Key::EventDown, &[("s", &s), ("why", &t.t(stand_down_key(*why)))]), t.t(Key::EventDownWhy))
         }
-        ProtocolEvent::SessionOpened { session, timeout_ms } => {
-            (t.fill("ev.session.opened", &[("id", session)]), t.fill("ev.session.opened.why", &[("ms", timeout_ms)]))
-        }
+        ProtocolEvent::SessionOpened { session, timeout_ms } => (
+            t.fill(Key::EventSessionOpened, &[("id", session)]),
+            t.fill(Key::EventSessionOpenedWhy, &[("ms", timeout_ms)]),
+        ),
         ProtocolEvent::SessionExpired { session } => {
-            (t.fill("ev.session.expired", &[("id", session)]), t.t("ev.session.expired.why"))
+            (t.fill(Key::EventSessionExpired, &[("id", session)]), t.t(Key::EventSessionExpiredWhy))
         }
         ProtocolEvent::SessionClosed { session } => {
-            (t.fill("ev.session.closed", &[("id", session)]), t.t("ev.session.closed.why"))
+            (t.fill(Key::EventSessionClosed, &[("id", session)]), t.t(Key::EventSessionClosedWhy))
         }
         ProtocolEvent::ContainerRemoved { path } => {
-            (t.fill("ev.container.removed", &[("path", path)]), t.t("ev.container.removed.why"))
+            (t.fill(Key::EventContainerRemoved, &[("path", path)]), t.t(Key::EventContainerRemovedWhy))
         }
         ProtocolEvent::QuotaExceeded { path, refused, .. } => {
-            let key = if *refused { "ev.quota.refused.why" } else { "ev.quota.allowed.why" };
-            (t.fill("ev.quota", &[("path", path)]), t.t(key))
+            let key = if *refused { Key::EventQuotaRefusedWhy } else { Key::EventQuotaAllowedWhy };
+            (t.fill(Key::EventQuota, &[("path", path)]), t.t(key))
         }
         ProtocolEvent::DigestMismatchExplained { zxid } => {
-            (t.fill("ev.wrong-digest", &[("zxid", zxid)]), t.t("ev.wrong-digest.why"))
+            (t.fill(Key::EventWrongDigest, &[("zxid", zxid)]), t.t(Key::EventWrongDigestWhy))
         }
-        ProtocolEvent::ConfigRejected { from, version } => {
-            (t.fill("ev.config-rejected", &[("from", from), ("version", version)]), t.t("ev.config-rejected.why"))
-        }
+        ProtocolEvent::ConfigRejected { from, version } => (
+            t.fill(Key::EventConfigRejected, &[("from", from), ("version", version)]),
+            t.t(Key::EventConfigRejectedWhy),
+        ),
         ProtocolEvent::ConfigProposed { .. }
         | ProtocolEvent::ConfigActivated { .. }
         | ProtocolEvent::LeadershipTransferred { .. } => members::note(t, s, note).unwrap_or_default(),
@@ -367,20 +383,20 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
 pub fn decided(t: &Texts, by: VoteCriterion, winner: &Vote, other: &Vote) -> String {
     match by {
         // The fields of a vote for nobody are only placeholders.
-        _ if other.leader == ServerId::NONE => t.t("why.only-candidate"),
-        VoteCriterion::Epoch => t.fill("why.epoch", &[("x", &winner.epoch), ("y", &other.epoch)]),
-        VoteCriterion::Zxid => t.fill("why.zxid", &[("x", &winner.zxid), ("y", &other.zxid)]),
-        VoteCriterion::ServerId => t.fill("why.server-id", &[("x", &winner.leader), ("y", &other.leader)]),
+        _ if other.leader == ServerId::NONE => t.t(Key::CaptionWhyOnlyCandidate),
+        VoteCriterion::Epoch => t.fill(Key::CaptionWhyEpoch, &[("x", &winner.epoch), ("y", &other.epoch)]),
+        VoteCriterion::Zxid => t.fill(Key::CaptionWhyZxid, &[("x", &winner.zxid), ("y", &other.zxid)]),
+        VoteCriterion::ServerId => t.fill(Key::CaptionWhyServerId, &[("x", &winner.leader), ("y", &other.leader)]),
     }
 }
 
 /// The key of a phase's name.
-pub fn phase_key(phase: PhaseName) -> &'static str {
+pub fn phase_key(phase: PhaseName) -> Key {
     match phase {
-        PhaseName::Election => "phase.election",
-        PhaseName::Discovery => "phase.discovery",
-        PhaseName::Synchronization => "phase.synchronization",
-        PhaseName::Broadcast => "phase.broadcast",
+        PhaseName::Election => Key::PhaseElection,
+        PhaseName::Discovery => Key::PhaseDiscovery,
+        PhaseName::Synchronization => Key::PhaseSynchronization,
+        PhaseName::Broadcast => Key::PhaseBroadcast,
     }
 }
 
@@ -392,21 +408,21 @@ fn sync_name(kind: SyncKind) -> &'static str {
     }
 }
 
-fn stand_down_key(why: StandDown) -> &'static str {
+fn stand_down_key(why: StandDown) -> Key {
     match why {
-        StandDown::NoQuorumInTime => "ev.down.no-quorum-in-time",
-        StandDown::LostQuorum => "ev.down.lost-quorum",
-        StandDown::DiskHangs => "ev.down.disk-hangs",
-        StandDown::LeaderSilent => "ev.down.leader-silent",
-        StandDown::LeaderGone => "ev.down.leader-gone",
-        StandDown::LeaderUnreachable => "ev.down.leader-unreachable",
-        StandDown::LeaderViolation => "ev.down.leader-violation",
-        StandDown::StaleLeader => "ev.down.stale-leader",
-        StandDown::CannotTruncate => "ev.down.cannot-truncate",
-        StandDown::CounterUsedUp => "ev.down.counter-used-up",
-        StandDown::LeaderNotEstablished => "ev.down.not-in-office",
-        StandDown::Reconfigured => "ev.down.reconfigured",
-        StandDown::NotLeading => "ev.down.not-leading",
-        StandDown::OtherLeader => "ev.down.other-leader",
+        StandDown::NoQuorumInTime => Key::EventDownNoQuorumInTime,
+        StandDown::LostQuorum => Key::EventDownLostQuorum,
+        StandDown::DiskHangs => Key::EventDownDiskHangs,
+        StandDown::LeaderSilent => Key::EventDownLeaderSilent,
+        StandDown::LeaderGone => Key::EventDownLeaderGone,
+        StandDown::LeaderUnreachable => Key::EventDownLeaderUnreachable,
+        StandDown::LeaderViolation => Key::EventDownLeaderViolation,
+        StandDown::StaleLeader => Key::EventDownStaleLeader,
+        StandDown::CannotTruncate => Key::EventDownCannotTruncate,
+        StandDown::CounterUsedUp => Key::EventDownCounterUsedUp,
+        StandDown::LeaderNotEstablished => Key::EventDownNotInOffice,
+        StandDown::Reconfigured => Key::EventDownReconfigured,
+        StandDown::NotLeading => Key::EventDownNotLeading,
+        StandDown::OtherLeader => Key::EventDownOtherLeader,
     }
 }

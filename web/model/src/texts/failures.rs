@@ -1,6 +1,6 @@
 //! Texts of timed faults.
 
-use crate::texts::{Texts, capital};
+use crate::texts::{Key, Texts, capital};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFaultError};
@@ -13,7 +13,7 @@ pub fn describe(texts: &Texts, failure: &Failure) -> String {
     let [first, second] = [0, 1].map(|index| numbers.get(index).copied().unwrap_or(0));
     let [time, second_time] = [first, second].map(|ms| texts.duration(u64::from(ms) * 1000));
 
-    capital(&texts.fill(
+    capital(&texts.fill_named(
         &format!("failure.{name}"),
         &[
             ("one", &one),
@@ -29,8 +29,8 @@ pub fn describe(texts: &Texts, failure: &Failure) -> String {
 /// `server 3`, `site A`.
 pub fn location(texts: &Texts, location: &Location) -> String {
     match location {
-        Location::Server(id) => texts.fill("failure.server", &[("id", id)]),
-        Location::Site(name) => texts.fill("failure.site", &[("name", name)]),
+        Location::Server(id) => texts.fill(Key::FailureServer, &[("id", id)]),
+        Location::Site(name) => texts.fill(Key::FailureSite, &[("name", name)]),
     }
 }
 
@@ -38,7 +38,7 @@ pub fn location(texts: &Texts, location: &Location) -> String {
 pub fn command(texts: &Texts, command: &FaultCommand) -> String {
     match command {
         FaultCommand::Inject(fault) => describe(texts, &fault.what),
-        FaultCommand::EndFault(_) => texts.t("timed.ended"),
+        FaultCommand::EndFault(_) => texts.t(Key::TimedEnded),
     }
 }
 
@@ -46,15 +46,15 @@ pub fn command(texts: &Texts, command: &FaultCommand) -> String {
 pub fn refusal(texts: &Texts, error: &TimedFaultError) -> String {
     match error {
         TimedFaultError::Unknown(unknown) => {
-            texts.fill("timed.refused.unknown", &[("what", &location(texts, unknown))])
+            texts.fill(Key::TimedRefusedUnknown, &[("what", &location(texts, unknown))])
         }
-        TimedFaultError::UnknownClient(client) => texts.fill("timed.refused.client", &[("id", client)]),
-        TimedFaultError::NoEffect => texts.t("timed.refused.no-effect"),
+        TimedFaultError::UnknownClient(client) => texts.fill(Key::TimedRefusedClient, &[("id", client)]),
+        TimedFaultError::NoEffect => texts.t(Key::TimedRefusedNoEffect),
         TimedFaultError::OutOfRange { field, allowed } => {
-            texts.fill("timed.refused.range", &[("field", field), ("from", allowed.start()), ("to", allowed.end())])
+            texts.fill(Key::TimedRefusedRange, &[("field", field), ("from", allowed.start()), ("to", allowed.end())])
         }
-        TimedFaultError::TooMany(count) => texts.fill("timed.refused.too-many", &[("n", count)]),
-        TimedFaultError::NotScheduled(_) => texts.t("timed.refused.over"),
-        TimedFaultError::NoDeployment | TimedFaultError::OtherProtocol => texts.t("timed.refused.unavailable"),
+        TimedFaultError::TooMany(count) => texts.fill(Key::TimedRefusedTooMany, &[("n", count)]),
+        TimedFaultError::NotScheduled(_) => texts.t(Key::TimedRefusedOver),
+        TimedFaultError::NoDeployment | TimedFaultError::OtherProtocol => texts.t(Key::TimedRefusedUnavailable),
     }
 }

@@ -68,7 +68,7 @@ const OTHER_MEANINGS: [&str; 12] = [
     "Watch ",
 ];
 
-/// All terms. The explanation is `gl.<key>` in Zab, and `gl.<field>.<key>` elsewhere.
+/// All terms. The explanation is `glossary.<key>` in Zab, and `glossary.<field>.<key>` elsewhere.
 const TERMS: &[Term] = &[
     term("ensemble", &["ensemble"], &["集群"]),
     term("leader", &["leader", "leads", "leading"], &["领导者", "领导"]),
@@ -197,10 +197,10 @@ fn longest(lang: Lang, text: &str) -> Option<(&'static str, usize)> {
 /// A term's explanation; `None` if this protocol has no such term.
 pub fn explanation(t: &Texts, term: &str) -> Option<String> {
     let key = match t.field.name() {
-        Some(field) if !COMMON.contains(&term) => format!("gl.{field}.{term}"),
-        Some(_) | None => format!("gl.{term}"),
+        Some(field) if !COMMON.contains(&term) => format!("glossary.{field}.{term}"),
+        Some(_) | None => format!("glossary.{term}"),
     };
-    t.has(&key).then(|| t.t(&key))
+    t.has(&key).then(|| t.named(&key))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Texts of reconfigurations.
 
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
@@ -13,7 +13,7 @@ fn list(servers: &[ServerId]) -> String {
 fn with_roles(t: &Texts, servers: &[(ServerId, MemberKind)]) -> String {
     let one = |(server, kind): &(ServerId, MemberKind)| match kind {
         MemberKind::Participant => server.to_string(),
-        MemberKind::Observer => t.fill("mb.observer", &[("s", server)]),
+        MemberKind::Observer => t.fill(Key::MembersEventObserver, &[("s", server)]),
     };
     servers.iter().map(one).collect::<Vec<_>>().join(", ")
 }
@@ -27,52 +27,54 @@ pub fn brief(t: &Texts, text: &str) -> Option<String> {
     if let Some(change) = text.strip_prefix("reconfig ") {
         let join = ids(change);
         let leave: Vec<ServerId> = change.split([' ', ',']).filter_map(|id| id.parse().ok().map(ServerId)).collect();
-        let part = |key: &str, servers: &[ServerId]| {
-            (!servers.is_empty()).then(|| t.fill(key, &[("servers", &list(servers))]))
-        };
-        let parts: Vec<String> = part("mb.ask.join", &join).into_iter().chain(part("mb.ask.leave", &leave)).collect();
+        let part =
+            |key: Key, servers: &[ServerId]| (!servers.is_empty()).then(|| t.fill(key, &[("servers", &list(servers))]));
+        let parts: Vec<String> =
+            part(Key::MembersEventAskJoin, &join).into_iter().chain(part(Key::MembersEventAskLeave, &leave)).collect();
         return (!parts.is_empty()).then(|| format!("reconfig {}", parts.join(" ").trim_end_matches(['.', '。'])));
     }
     let members = ids(text.strip_prefix('"').filter(|text| text.starts_with("server."))?);
-    Some(t.fill("mc.now", &[("servers", &list(&members))]))
+    Some(t.fill(Key::MembersNow, &[("servers", &list(&members))]))
 }
 
 /// The caption of a reconfiguration command; `None` for other commands.
 pub fn command(t: &Texts, command: &Command) -> Option<(String, String)> {
     Some(match command {
-        Command::NewServer => (t.t("mb.new"), t.t("mb.new.why")),
+        Command::NewServer => (t.t(Key::MembersEventNew), t.t(Key::MembersEventNewWhy)),
         Command::Reconfig { client: c, join, leave } => {
-            let join = (!join.is_empty()).then(|| t.fill("mb.ask.join", &[("servers", &with_roles(t, join))]));
-            let leave = (!leave.is_empty()).then(|| t.fill("mb.ask.leave", &[("servers", &list(leave))]));
+            let join =
+                (!join.is_empty()).then(|| t.fill(Key::MembersEventAskJoin, &[("servers", &with_roles(t, join))]));
+            let leave = (!leave.is_empty()).then(|| t.fill(Key::MembersEventAskLeave, &[("servers", &list(leave))]));
             let what = join.into_iter().chain(leave).collect::<Vec<_>>().join(" ");
-            (t.fill("mb.ask", &[("c", c), ("what", &what)]), t.t("mb.ask.why"))
+            (t.fill(Key::MembersEventAsk, &[("c", c), ("what", &what)]), t.t(Key::MembersEventAskWhy))
         }
-        Command::ReplaceMembers { client: c, members } => {
-            (t.fill("mb.ask.all", &[("c", c), ("servers", &with_roles(t, members))]), t.t("mb.ask.why"))
-        }
+        Command::ReplaceMembers { client: c, members } => (
+            t.fill(Key::MembersEventAskAll, &[("c", c), ("servers", &with_roles(t, members))]),
+            t.t(Key::MembersEventAskWhy),
+        ),
         _ => return None,
     })
 }
 
 /// The caption of a note of this kind; nothing for other notes.
 pub fn note(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Option<(String, String)> {
-    let of = |key: &str, voters: &[ServerId], observers: &[ServerId]| {
+    let of = |key: Key, voters: &[ServerId], observers: &[ServerId]| {
         let text = t.fill(key, &[("s", &s), ("voters", &list(voters))]);
         if observers.is_empty() {
             text
         } else {
-            format!("{text} {}", t.fill("mb.observe", &[("servers", &list(observers))]))
+            format!("{text} {}", t.fill(Key::MembersEventObserve, &[("servers", &list(observers))]))
         }
     };
     Some(match note {
         ProtocolEvent::ConfigProposed { voters, observers, .. } => {
-            (of("mb.proposed", voters, observers), t.t("mb.proposed.why"))
+            (of(Key::MembersEventProposed, voters, observers), t.t(Key::MembersEventProposedWhy))
         }
         ProtocolEvent::ConfigActivated { voters, observers, .. } => {
-            (of("mb.changed", voters, observers), t.t("mb.changed.why"))
+            (of(Key::MembersEventChanged, voters, observers), t.t(Key::MembersEventChangedWhy))
         }
         ProtocolEvent::LeadershipTransferred { to } => {
-            (t.fill("mb.hands-over", &[("s", &s), ("to", to)]), t.t("mb.hands-over.why"))
+            (t.fill(Key::MembersEventHandsOver, &[("s", &s), ("to", to)]), t.t(Key::MembersEventHandsOverWhy))
         }
         _ => return None,
     })

@@ -6,6 +6,7 @@ pub mod deployments;
 pub mod failures;
 pub mod faults;
 pub mod glossary;
+mod key;
 pub mod members;
 pub mod next_event;
 pub mod obstacles;
@@ -16,9 +17,11 @@ pub mod responses;
 pub mod seat;
 pub mod states;
 
+pub use key::Key;
+
 use crate::texts::glossary::Field;
+use std::fmt::Display;
 use std::rc::Rc;
-use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Text;
 use zebu_core::sim::spec::Protocol;
@@ -63,7 +66,7 @@ impl Lang {
         }
     }
 
-    /// Its texts, in the order of [`KEYS`].
+    /// Its texts, in the order of their keys.
     fn source(self) -> &'static str {
         match self {
             Lang::En => include_str!(concat!(env!("OUT_DIR"), "/en.txt")),
@@ -71,9 +74,6 @@ impl Lang {
         }
     }
 }
-
-/// The keys of all texts, each a line.
-static KEYS: &str = include_str!(concat!(env!("OUT_DIR"), "/keys.txt"));
 
 /// All texts of one language.
 #[derive(Debug)]
@@ -88,7 +88,8 @@ pub struct Texts {
     pub is_about_seat: bool,
     /// Groups and weights decide what a quorum is, so no text or meter says how many servers it needs.
     pub is_weighted: bool,
-    table: BTreeMap<&'static str, &'static str>,
+    /// In the order of the keys.
+    table: Vec<&'static str>,
 }
 
 impl PartialEq for Texts {
@@ -107,7 +108,7 @@ impl Texts {
 
     /// The texts of `lang`, with the terms of a protocol: in Raft, `in-raft.KEY` replaces `KEY`.
     pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
-        let mut table: BTreeMap<_, _> = KEYS.split('\n').zip(lang.source().split('\n')).collect();
+        let mut table: Vec<_> = lang.source().split('\n').collect();
         let field = Field::of(protocol);
         if let Some(name) = field.name() {
             prefer(&mut table, &format!("in-{name}."));
@@ -136,31 +137,29 @@ impl Texts {
         Rc::new(Texts { is_weighted: true, table, ..*self })
     }
 
-    /// Whether there is a text `key`.
+    pub fn t(&self, key: Key) -> String {
+        self.table[key as usize].into()
+    }
+
+    /// A text with `{name}` replaced by a value, and `{name|byte|bytes}` by the form that suits the value.
+    pub fn fill(&self, key: Key, values: &[(&str, &dyn Display)]) -> String {
+        filled(self.table[key as usize], values)
+    }
+
+    /// Whether there is a text with this key.
     pub fn has(&self, key: &str) -> bool {
-        self.table.contains_key(key)
+        key::position(key).is_some()
     }
 
-    /// The text `key`; the key itself if it is missing, so that the gap can be seen.
-    pub fn t(&self, key: &str) -> String {
-        self.table.get(key).map_or(key, |text| text).to_string()
+    /// Like [`Texts::t`], for a key that contains a name from elsewhere, such as that of an invariant. The compiler
+    /// can't check such a key. If it is missing, the key itself is shown.
+    pub fn named(&self, key: &str) -> String {
+        key::position(key).map_or(key, |position| self.table[position]).into()
     }
 
-    /// The text `key` with `{name}` replaced by a value, and `{name|byte|bytes}` by the form that suits the value.
-    pub fn fill(&self, key: &str, values: &[(&str, &dyn std::fmt::Display)]) -> String {
-        let mut pieces = self.table.get(key).map_or(key, |text| text).split('{');
-        let mut text = pieces.next().unwrap_or_default().to_string();
-        for piece in pieces {
-            match piece.split_once('}').and_then(|(inside, rest)| Some((placeholder(inside, values)?, rest))) {
-                // A Chinese list ends with a space, which only belongs before a word.
-                Some((value, rest)) if rest.starts_with(['。', '，', '：', '；']) => {
-                    text.extend([value.trim_end(), rest])
-                }
-                Some((value, rest)) => text.extend([&value, rest]),
-                None => text.extend(["{", piece]),
-            }
-        }
-        text
+    /// Like [`Texts::fill`], with a key as for [`Texts::named`].
+    pub fn fill_named(&self, key: &str, values: &[(&str, &dyn Display)]) -> String {
+        filled(&self.named(key), values)
     }
 
     /// A text of a scenario in this language.
@@ -173,7 +172,7 @@ impl Texts {
 
     /// `servers 1, 2 and 3`.
     pub fn servers(&self, list: &[ServerId]) -> String {
-        let key = if list.len() == 1 { "list.server" } else { "list.servers" };
+        let key = if list.len() == 1 { Key::ListServer } else { Key::ListServers };
         self.fill(key, &[("list", &self.ids(list))])
     }
 
@@ -184,7 +183,7 @@ impl Texts {
             None => "–".to_string(),
             Some((only, [])) => only.clone(),
             Some((last, before)) => {
-                format!("{}{}{last}", before.join(&self.t("list.comma")), self.t("list.and"))
+                format!("{}{}{last}", before.join(&self.t(Key::ListComma)), self.t(Key::ListAnd))
             }
         }
     }
@@ -194,23 +193,40 @@ impl Texts {
         if micros < 999_500 {
             let ms = micros as f64 / 1000.0;
             let n = if (0.05..10.0).contains(&ms) { format!("{ms:.1}") } else { format!("{ms:.0}") };
-            self.fill("time.ms", &[("n", &n)])
+            self.fill(Key::TimeMs, &[("n", &n)])
         } else {
-            self.fill("time.s", &[("n", &format!("{:.1}", micros as f64 / 1e6))])
+            self.fill(Key::TimeS, &[("n", &format!("{:.1}", micros as f64 / 1e6))])
         }
     }
 }
 
 /// Lets each text whose key begins with `prefix` replace the text whose key is the rest.
-fn prefer(table: &mut BTreeMap<&'static str, &'static str>, prefix: &str) {
-    let preferred: Vec<_> = table.iter().filter_map(|(key, text)| Some((key.strip_prefix(prefix)?, *text))).collect();
-    for (key, text) in preferred {
-        table.insert(key, text);
+fn prefer(table: &mut [&'static str], prefix: &str) {
+    for (position, name) in key::names().iter().enumerate() {
+        if let Some(replaced) = name.strip_prefix(prefix).and_then(key::position) {
+            table[replaced] = table[position];
+        }
     }
 }
 
+fn filled(text: &str, values: &[(&str, &dyn Display)]) -> String {
+    let mut pieces = text.split('{');
+    let mut text = pieces.next().unwrap_or_default().to_string();
+    for piece in pieces {
+        match piece.split_once('}').and_then(|(inside, rest)| Some((placeholder(inside, values)?, rest))) {
+            // A Chinese list ends with a space, which only belongs before a word.
+            Some((value, rest)) if rest.starts_with(['。', '，', '：', '；']) => {
+                text.extend([value.trim_end(), rest])
+            }
+            Some((value, rest)) => text.extend([&value, rest]),
+            None => text.extend(["{", piece]),
+        }
+    }
+    text
+}
+
 /// What stands for `name` or `name|one|many`.
-fn placeholder(inside: &str, values: &[(&str, &dyn std::fmt::Display)]) -> Option<String> {
+fn placeholder(inside: &str, values: &[(&str, &dyn Display)]) -> Option<String> {
     let (name, forms) = inside.split_once('|').unwrap_or((inside, ""));
     let value = values.iter().find(|(known, _)| *known == name)?.1.to_string();
     Some(match forms.split_once('|') {
@@ -240,52 +256,30 @@ mod tests {
     }
 
     #[test]
-    fn both_languages_have_the_same_keys_and_holes() {
+    fn both_languages_have_the_same_holes() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-        let keys = |t: &Texts| t.table.keys().copied().collect::<Vec<_>>();
-        assert_eq!(keys(&en), keys(&zh));
-        for (key, text) in &en.table {
-            assert!(!text.trim().is_empty(), "{key} is empty");
-            assert_eq!(holes(text), holes(zh.table[key]), "{key}");
+        for (key, (en, zh)) in key::names().iter().zip(en.table.iter().zip(&zh.table)) {
+            assert!(!en.trim().is_empty(), "{key} is empty");
+            assert_eq!(holes(en), holes(zh), "{key}");
         }
-    }
-
-    #[test]
-    fn every_key_in_the_sources_exists() {
-        let en = Texts::load(Lang::En);
-        let mut seen = 0;
-        let mut stack = vec![std::path::PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
-        while let Some(path) = stack.pop() {
-            if path.is_dir() {
-                stack.extend(std::fs::read_dir(&path).unwrap().map(|e| e.unwrap().path()));
-                continue;
-            }
-            let source = std::fs::read_to_string(&path).unwrap();
-            let source = source.split("#[cfg(test)]").next().unwrap_or("");
-            for call in [".t(\"", ".fill(\"", "key(\""] {
-                for part in source.split(call).skip(1) {
-                    let key = part.split('"').next().unwrap();
-                    assert!(en.has(key), "{} uses {key}", path.display());
-                    seen += 1;
-                }
-            }
-        }
-        assert!(seen > 100, "the search found only {seen} keys");
     }
 
     #[test]
     fn raft_replicates_where_zab_broadcasts() {
         let [zab, raft] = [Protocol::PaperZab, Protocol::RAFT].map(|protocol| Texts::about(Lang::En, protocol));
-        assert_eq!([&zab, &raft].map(|texts| texts.t("cmp.stage.broadcast")), ["broadcast", "replication"]);
+        assert_eq!([&zab, &raft].map(|texts| texts.t(Key::ProtocolStageBroadcast)), ["broadcast", "replication"]);
         assert_ne!(zab, raft, "components are drawn again when the protocol changes");
     }
 
     #[test]
     fn words_agree_with_numbers_and_values_stay_text() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-        assert_eq!([1, 2].map(|n| en.fill("request.more-clients", &[("n", &n)])), ["+1 client", "+2 clients"]);
-        assert_eq!(en.fill("ev.answered.why", &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
-        assert_eq!(zh.fill("mb.observe", &[("servers", &zh.servers(&[ServerId(1)]))]), "观察者：服务器 1。");
+        assert_eq!([1, 2].map(|n| en.fill(Key::RequestMoreClients, &[("n", &n)])), ["+1 client", "+2 clients"]);
+        assert_eq!(en.fill(Key::EventAnsweredWhy, &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
+        assert_eq!(
+            zh.fill(Key::MembersEventObserve, &[("servers", &zh.servers(&[ServerId(1)]))]),
+            "观察者：服务器 1。"
+        );
         assert_eq!([0, 40_000, 999_900].map(|micros| en.duration(micros)), ["0 ms", "40 ms", "1.0 s"]);
     }
 
@@ -299,7 +293,7 @@ mod tests {
         assert_eq!(en.duration(2_140_000), "2.1 s");
         assert_eq!(en.duration(8_300), "8.3 ms");
         assert_eq!(zh.duration(240_000), "240 毫秒");
-        assert_eq!(en.t("no.such.key"), "no.such.key");
+        assert_eq!(en.named("no.such.key"), "no.such.key");
     }
 
     #[test]

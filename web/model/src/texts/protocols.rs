@@ -1,6 +1,6 @@
 //! Texts of the compared protocols.
 
-use crate::texts::{Caption, Texts, capital};
+use crate::texts::{Caption, Key, Texts, capital};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{Protocol, Retry};
@@ -14,8 +14,8 @@ pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
     let by = t.servers(&by);
 
     let (key, id) = match note.raft() {
-        Some((step, about)) => (format!("cmp.raft.{}", step.name()), about),
-        None => (format!("cmp.turn.{}", note.kind.name()), &*note.id),
+        Some((step, about)) => (format!("protocol.raft.{}", step.name()), about),
+        None => (format!("protocol.turn.{}", note.kind.name()), &*note.id),
     };
     let values: [(&str, &dyn std::fmt::Display); 4] =
         [("s", &server), ("id", &id), ("value", &note.value), ("by", &by)];
@@ -26,12 +26,15 @@ pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
         (StepKind::Promises, "") if note.raft().is_none() => "first",
         _ => "why",
     };
-    Caption { text: capital(&t.fill(&key, &values)), why: capital(&t.fill(&format!("{key}.{reason}"), &values)) }
+    Caption {
+        text: capital(&t.fill_named(&key, &values)),
+        why: capital(&t.fill_named(&format!("{key}.{reason}"), &values)),
+    }
 }
 
 /// The role of a server, in a word.
 pub fn role(t: &Texts, model: &ProtocolView) -> String {
-    t.t(&format!("cmp.role.{}", model.role.name()))
+    t.named(&format!("protocol.role.{}", model.role.name()))
 }
 
 /// How far it is, in a word or two.
@@ -40,34 +43,34 @@ pub fn stage(t: &Texts, model: &ProtocolView) -> String {
 }
 
 /// The key of a stage's name.
-pub fn stage_key(stage: Stage) -> &'static str {
+pub fn stage_key(stage: Stage) -> Key {
     match stage {
-        Stage::Idle => "cmp.stage.idle",
-        Stage::Collecting => "cmp.stage.collecting",
-        Stage::PreCommitting => "cmp.stage.pre-committing",
-        Stage::Prepared => "cmp.stage.prepared",
-        Stage::PreCommitted => "cmp.stage.pre-committed",
-        Stage::Blocked => "cmp.stage.blocked",
-        Stage::Committed => "cmp.stage.committed",
-        Stage::Aborted => "cmp.stage.aborted",
-        Stage::Preparing => "cmp.stage.preparing",
-        Stage::Proposing => "cmp.stage.proposing",
-        Stage::BackingOff => "cmp.stage.backing-off",
-        Stage::HandedOver => "cmp.stage.handed-over",
-        Stage::Promised => "cmp.stage.promised",
-        Stage::Accepted => "cmp.stage.accepted",
-        Stage::Chosen => "cmp.stage.chosen",
-        Stage::Electing => "cmp.stage.electing",
-        Stage::Discovery => "cmp.stage.discovery",
-        Stage::Synchronising => "cmp.stage.synchronising",
-        Stage::Broadcast => "cmp.stage.broadcast",
+        Stage::Idle => Key::ProtocolStageIdle,
+        Stage::Collecting => Key::ProtocolStageCollecting,
+        Stage::PreCommitting => Key::ProtocolStagePreCommitting,
+        Stage::Prepared => Key::ProtocolStagePrepared,
+        Stage::PreCommitted => Key::ProtocolStagePreCommitted,
+        Stage::Blocked => Key::ProtocolStageBlocked,
+        Stage::Committed => Key::ProtocolStageCommitted,
+        Stage::Aborted => Key::ProtocolStageAborted,
+        Stage::Preparing => Key::ProtocolStagePreparing,
+        Stage::Proposing => Key::ProtocolStageProposing,
+        Stage::BackingOff => Key::ProtocolStageBackingOff,
+        Stage::HandedOver => Key::ProtocolStageHandedOver,
+        Stage::Promised => Key::ProtocolStagePromised,
+        Stage::Accepted => Key::ProtocolStageAccepted,
+        Stage::Chosen => Key::ProtocolStageChosen,
+        Stage::Electing => Key::ProtocolStageElecting,
+        Stage::Discovery => Key::ProtocolStageDiscovery,
+        Stage::Synchronising => Key::ProtocolStageSynchronising,
+        Stage::Broadcast => Key::ProtocolStageBroadcast,
     }
 }
 
 /// The inspector's rows.
-pub fn rows(t: &Texts, model: &ProtocolView) -> Vec<(&'static str, String)> {
+pub fn rows(t: &Texts, model: &ProtocolView) -> Vec<(Key, String)> {
     let about = format!("{} {}", stage(t, model), model.about);
-    let mut rows = vec![("cmp.role", role(t, model)), ("cmp.state", about.trim_end().to_string())];
+    let mut rows = vec![(Key::ProtocolRole, role(t, model)), (Key::ProtocolState, about.trim_end().to_string())];
     rows.extend(model.facts.iter().map(|(fact, value)| (fact_key(*fact), value.clone())));
     rows
 }
@@ -78,33 +81,33 @@ pub fn fact(t: &Texts, (fact, value): &(Fact, String)) -> String {
 }
 
 /// The key of a fact's name.
-pub fn fact_key(fact: Fact) -> &'static str {
+pub fn fact_key(fact: Fact) -> Key {
     match fact {
-        Fact::Transaction => "cmp.fact.transaction",
-        Fact::Locks => "cmp.fact.locks",
-        Fact::Waiting => "cmp.fact.waiting",
-        Fact::Number => "cmp.fact.number",
-        Fact::Promised => "cmp.fact.promised",
-        Fact::Accepted => "cmp.fact.accepted",
-        Fact::Chosen => "cmp.fact.chosen",
-        Fact::OwnValue => "cmp.fact.own-value",
-        Fact::Heard => "cmp.fact.heard",
-        Fact::Attempts => "cmp.fact.attempts",
-        Fact::PromisedEpoch => "cmp.fact.promised-epoch",
-        Fact::CurrentEpoch => "cmp.fact.current-epoch",
-        Fact::Term => "cmp.fact.term",
-        Fact::VotedFor => "cmp.fact.voted-for",
-        Fact::Votes => "cmp.fact.votes",
-        Fact::LastEntry => "cmp.fact.last-entry",
-        Fact::CommitIndex => "cmp.fact.commit-index",
-        Fact::ElectionTimeout => "cmp.fact.election-timeout",
+        Fact::Transaction => Key::ProtocolFactTransaction,
+        Fact::Locks => Key::ProtocolFactLocks,
+        Fact::Waiting => Key::ProtocolFactWaiting,
+        Fact::Number => Key::ProtocolFactNumber,
+        Fact::Promised => Key::ProtocolFactPromised,
+        Fact::Accepted => Key::ProtocolFactAccepted,
+        Fact::Chosen => Key::ProtocolFactChosen,
+        Fact::OwnValue => Key::ProtocolFactOwnValue,
+        Fact::Heard => Key::ProtocolFactHeard,
+        Fact::Attempts => Key::ProtocolFactAttempts,
+        Fact::PromisedEpoch => Key::ProtocolFactPromisedEpoch,
+        Fact::CurrentEpoch => Key::ProtocolFactCurrentEpoch,
+        Fact::Term => Key::ProtocolFactTerm,
+        Fact::VotedFor => Key::ProtocolFactVotedFor,
+        Fact::Votes => Key::ProtocolFactVotes,
+        Fact::LastEntry => Key::ProtocolFactLastEntry,
+        Fact::CommitIndex => Key::ProtocolFactCommitIndex,
+        Fact::ElectionTimeout => Key::ProtocolFactElectionTimeout,
     }
 }
 
 /// A server for a screen reader.
 pub fn label(t: &Texts, id: ServerId, model: &ProtocolView, role: &str) -> String {
     let stage = stage(t, model);
-    t.fill("cmp.stage.label", &[("id", &id), ("role", &role), ("stage", &stage), ("about", &model.about)])
+    t.fill(Key::ProtocolStageLabel, &[("id", &id), ("role", &role), ("stage", &stage), ("about", &model.about)])
 }
 
 /// The protocols that can be chosen, with the ends of their texts' keys.
@@ -128,7 +131,7 @@ pub fn protocol_key(protocol: Protocol) -> &'static str {
 
 /// A protocol's name.
 pub fn protocol(t: &Texts, protocol: Protocol) -> String {
-    t.t(&format!("cmp.protocol.{}", protocol_key(protocol)))
+    t.named(&format!("protocol.name.{}", protocol_key(protocol)))
 }
 
 #[cfg(test)]
@@ -141,19 +144,23 @@ mod tests {
     #[test]
     fn every_role_stage_fact_and_turn_has_words_in_both_languages() {
         let mut keys: Vec<String> = Vec::new();
-        keys.extend(Role::ALL.iter().map(|r| format!("cmp.role.{}", r.name())));
+        keys.extend(Role::ALL.iter().map(|r| format!("protocol.role.{}", r.name())));
         keys.extend(Stage::ALL.iter().map(|s| stage_key(*s).to_string()));
-        keys.extend(Fact::ALL.iter().map(|f| format!("cmp.fact.{}", f.name())));
+        keys.extend(Fact::ALL.iter().map(|f| format!("protocol.fact.{}", f.name())));
         keys.extend(
-            StepKind::ALL.iter().flat_map(|t| [format!("cmp.turn.{}", t.name()), format!("cmp.turn.{}.why", t.name())]),
+            StepKind::ALL
+                .iter()
+                .flat_map(|t| [format!("protocol.turn.{}", t.name()), format!("protocol.turn.{}.why", t.name())]),
         );
         keys.extend(
-            RaftStep::ALL.iter().flat_map(|s| [format!("cmp.raft.{}", s.name()), format!("cmp.raft.{}.why", s.name())]),
+            RaftStep::ALL
+                .iter()
+                .flat_map(|s| [format!("protocol.raft.{}", s.name()), format!("protocol.raft.{}.why", s.name())]),
         );
-        keys.extend(PROTOCOLS.iter().map(|(name, _)| format!("cmp.protocol.{name}")));
+        keys.extend(PROTOCOLS.iter().map(|(name, _)| format!("protocol.name.{name}")));
         for lang in [Lang::En, Lang::Zh] {
             let t = Texts::load(lang);
-            let missing: Vec<&String> = keys.iter().filter(|k| t.t(k) == **k).collect();
+            let missing: Vec<&String> = keys.iter().filter(|k| !t.has(k)).collect();
             assert!(missing.is_empty(), "{lang:?}: {missing:?}");
         }
     }

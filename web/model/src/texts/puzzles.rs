@@ -1,22 +1,22 @@
 //! The words for the rules and moves of a puzzle.
 
-use crate::texts::{Lang, Texts};
+use crate::texts::{Key, Lang, Texts};
 use zebu_core::scenario::AllowedFault;
 use zebu_core::sim::command::Command;
 
 /// The names of these faults, in the reader's language.
 pub fn fault_names(t: &Texts, faults: &[AllowedFault]) -> String {
     let key = |fault: &AllowedFault| match fault {
-        AllowedFault::Kill => "exercise.fault.kill",
-        AllowedFault::Pause => "exercise.fault.pause",
-        AllowedFault::Cut => "exercise.fault.cut",
-        AllowedFault::Delay => "exercise.fault.delay",
-        AllowedFault::Message => "exercise.fault.message",
-        AllowedFault::Disk => "exercise.fault.disk",
-        AllowedFault::Clock => "exercise.fault.clock",
-        AllowedFault::Client => "exercise.fault.client",
-        AllowedFault::Random => "exercise.fault.random",
-        AllowedFault::Rule => "exercise.fault.rule",
+        AllowedFault::Kill => Key::ExerciseFaultKill,
+        AllowedFault::Pause => Key::ExerciseFaultPause,
+        AllowedFault::Cut => Key::ExerciseFaultCut,
+        AllowedFault::Delay => Key::ExerciseFaultDelay,
+        AllowedFault::Message => Key::ExerciseFaultMessage,
+        AllowedFault::Disk => Key::ExerciseFaultDisk,
+        AllowedFault::Clock => Key::ExerciseFaultClock,
+        AllowedFault::Client => Key::ExerciseFaultClient,
+        AllowedFault::Random => Key::ExerciseFaultRandom,
+        AllowedFault::Rule => Key::ExerciseFaultRule,
     };
     let names: Vec<String> = faults.iter().map(|fault| t.t(key(fault))).collect();
     names.join(match t.lang {
@@ -28,17 +28,17 @@ pub fn fault_names(t: &Texts, faults: &[AllowedFault]) -> String {
 /// The name of a move in menus and lists; `None` for those that only the tools offer.
 pub fn move_name(t: &Texts, command: &Command) -> Option<String> {
     Some(match command {
-        Command::Kill { server } => t.fill("do.kill", &[("id", server)]),
-        Command::Restart { server } => t.fill("do.restart", &[("id", server)]),
-        Command::Cut { from, to, both: true } => t.fill("do.cut", &[("a", from), ("b", to)]),
-        Command::Cut { from, to, both: false } => t.fill("do.cut.one", &[("a", from), ("b", to)]),
-        Command::Heal { from, to, both: true } => t.fill("do.heal", &[("a", from), ("b", to)]),
-        Command::CutClient { client } => t.fill("rc.ui.cut", &[("id", client)]),
-        Command::HealClient { client } => t.fill("rc.ui.heal", &[("id", client)]),
-        Command::PauseClient { client } => t.fill("rc.ui.freeze", &[("id", client)]),
-        Command::ResumeClient { client } => t.fill("rc.ui.thaw", &[("id", client)]),
-        Command::KillClient { client } => t.fill("client.kill", &[("id", client)]),
-        Command::Ask { line, .. } => t.fill("puzzle.request", &[("line", line)]),
+        Command::Kill { server } => t.fill(Key::CommandKill, &[("id", server)]),
+        Command::Restart { server } => t.fill(Key::CommandRestart, &[("id", server)]),
+        Command::Cut { from, to, both: true } => t.fill(Key::CommandCut, &[("a", from), ("b", to)]),
+        Command::Cut { from, to, both: false } => t.fill(Key::CommandCutOne, &[("a", from), ("b", to)]),
+        Command::Heal { from, to, both: true } => t.fill(Key::CommandHeal, &[("a", from), ("b", to)]),
+        Command::CutClient { client } => t.fill(Key::RecipePanelCut, &[("id", client)]),
+        Command::HealClient { client } => t.fill(Key::RecipePanelHeal, &[("id", client)]),
+        Command::PauseClient { client } => t.fill(Key::RecipePanelFreeze, &[("id", client)]),
+        Command::ResumeClient { client } => t.fill(Key::RecipePanelThaw, &[("id", client)]),
+        Command::KillClient { client } => t.fill(Key::ClientKill, &[("id", client)]),
+        Command::Ask { line, .. } => t.fill(Key::PuzzleRequest, &[("line", line)]),
         _ => return None,
     })
 }

@@ -1,43 +1,43 @@
 //! Texts of recipes: their events, their states, and the faults of their clients.
 
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::recipe::{Event, Kind, Loss, State};
 use zebu_core::sim::command::{ClientId, Command};
 
 /// A recipe's name.
 pub fn kind(t: &Texts, kind: Kind) -> String {
     t.t(match kind {
-        Kind::Config => "rc.config",
-        Kind::Naming => "rc.naming",
-        Kind::Member => "rc.member",
-        Kind::Members => "rc.members",
-        Kind::Election => "rc.election",
-        Kind::Lock => "rc.lock",
-        Kind::QueueLock => "rc.queue-lock",
-        Kind::ReadLock => "rc.read-lock",
-        Kind::WriteLock => "rc.write-lock",
-        Kind::Producer => "rc.producer",
-        Kind::Consumer => "rc.consumer",
-        Kind::Barrier => "rc.barrier",
-        Kind::DoubleBarrier => "rc.double-barrier",
-        Kind::Collector => "rc.collector",
-        Kind::Assigner => "rc.assigner",
+        Kind::Config => Key::RecipeConfig,
+        Kind::Naming => Key::RecipeNaming,
+        Kind::Member => Key::RecipeMember,
+        Kind::Members => Key::RecipeMembers,
+        Kind::Election => Key::RecipeElection,
+        Kind::Lock => Key::RecipeLock,
+        Kind::QueueLock => Key::RecipeQueueLock,
+        Kind::ReadLock => Key::RecipeReadLock,
+        Kind::WriteLock => Key::RecipeWriteLock,
+        Kind::Producer => Key::RecipeProducer,
+        Kind::Consumer => Key::RecipeConsumer,
+        Kind::Barrier => Key::RecipeBarrier,
+        Kind::DoubleBarrier => Key::RecipeDoubleBarrier,
+        Kind::Collector => Key::RecipeCollector,
+        Kind::Assigner => Key::RecipeAssigner,
     })
 }
 
 /// The state of a recipe.
 pub fn state(t: &Texts, state: State) -> String {
     t.t(match state {
-        State::Away => "rc.state.away",
-        State::Trying => "rc.state.trying",
-        State::Waiting => "rc.state.waiting",
-        State::Holding => "rc.state.holding",
-        State::Unsure => "rc.state.unsure",
-        State::Watching => "rc.state.watching",
-        State::Idle => "rc.state.idle",
-        State::Leaving => "rc.state.leaving",
-        State::Over => "rc.state.over",
-        State::Failed => "rc.state.failed",
+        State::Away => Key::RecipeStateAway,
+        State::Trying => Key::RecipeStateTrying,
+        State::Waiting => Key::RecipeStateWaiting,
+        State::Holding => Key::RecipeStateHolding,
+        State::Unsure => Key::RecipeStateUnsure,
+        State::Watching => Key::RecipeStateWatching,
+        State::Idle => Key::RecipeStateIdle,
+        State::Leaving => Key::RecipeStateLeaving,
+        State::Over => Key::RecipeStateOver,
+        State::Failed => Key::RecipeStateFailed,
     })
 }
 
@@ -54,95 +54,100 @@ pub fn short(name: &str) -> String {
 }
 
 fn list(t: &Texts, names: &[String]) -> String {
-    if names.is_empty() { t.t("rc.nobody") } else { names.join(&t.t("list.comma")) }
+    if names.is_empty() { t.t(Key::RecipeNobody) } else { names.join(&t.t(Key::ListComma)) }
 }
 
 /// The caption of a recipe's event, and what it means.
 pub fn told(t: &Texts, c: ClientId, recipe: Kind, event: &Event) -> (String, String) {
     let name = kind(t, recipe);
-    let says = |key: &str, why: &str| (t.fill(key, &[("c", &c), ("recipe", &name)]), t.t(why));
+    let says = |key: Key, why: Key| (t.fill(key, &[("c", &c), ("recipe", &name)]), t.t(why));
     match event {
         Event::Waiting { on } => {
             let why = match recipe {
-                Kind::Lock | Kind::Election => "rc.ev.waiting.herd",
-                Kind::ReadLock => "rc.ev.waiting.reader",
-                Kind::QueueLock | Kind::WriteLock => "rc.ev.waiting.queue",
-                _ => "rc.ev.waiting.why",
+                Kind::Lock | Kind::Election => Key::RecipeEvWaitingHerd,
+                Kind::ReadLock => Key::RecipeEvWaitingReader,
+                Kind::QueueLock | Kind::WriteLock => Key::RecipeEvWaitingQueue,
+                _ => Key::RecipeEvWaitingWhy,
             };
-            let key = if recipe == Kind::DoubleBarrier { "rc.ev.waiting.count" } else { "rc.ev.waiting" };
+            let key = if recipe == Kind::DoubleBarrier { Key::RecipeEvWaitingCount } else { Key::RecipeEvWaiting };
             (t.fill(key, &[("c", &c), ("recipe", &name), ("znode", &short(on))]), t.t(why))
         }
         Event::Acquired { token, .. } => (
-            t.fill("rc.ev.acquired", &[("c", &c), ("recipe", &name)]),
-            t.fill("rc.ev.acquired.why", &[("token", token)]),
+            t.fill(Key::RecipeEvAcquired, &[("c", &c), ("recipe", &name)]),
+            t.fill(Key::RecipeEvAcquiredWhy, &[("token", token)]),
         ),
-        Event::Released => says("rc.ev.released", "rc.ev.released.why"),
-        Event::Lost(Loss::Expired) => says("rc.ev.lost", "rc.ev.lost.expired"),
-        Event::Lost(Loss::Silence) => says("rc.ev.lost", "rc.ev.lost.silence"),
-        Event::Lost(Loss::Deleted) => says("rc.ev.lost", "rc.ev.lost.deleted"),
-        Event::Lost(Loss::Closed) => says("rc.ev.lost", "rc.ev.lost.closed"),
-        Event::Suspended => says("rc.ev.suspended", "rc.ev.suspended.why"),
-        Event::Resumed => says("rc.ev.resumed", "rc.ev.resumed.why"),
+        Event::Released => says(Key::RecipeEvReleased, Key::RecipeEvReleasedWhy),
+        Event::Lost(Loss::Expired) => says(Key::RecipeEvLost, Key::RecipeEvLostExpired),
+        Event::Lost(Loss::Silence) => says(Key::RecipeEvLost, Key::RecipeEvLostSilence),
+        Event::Lost(Loss::Deleted) => says(Key::RecipeEvLost, Key::RecipeEvLostDeleted),
+        Event::Lost(Loss::Closed) => says(Key::RecipeEvLost, Key::RecipeEvLostClosed),
+        Event::Suspended => says(Key::RecipeEvSuspended, Key::RecipeEvSuspendedWhy),
+        Event::Resumed => says(Key::RecipeEvResumed, Key::RecipeEvResumedWhy),
         Event::Value { data: Some(data), version } => (
-            t.fill("rc.ev.value", &[("c", &c), ("value", &String::from_utf8_lossy(data))]),
-            t.fill("rc.ev.value.why", &[("version", version)]),
+            t.fill(Key::RecipeEvValue, &[("c", &c), ("value", &String::from_utf8_lossy(data))]),
+            t.fill(Key::RecipeEvValueWhy, &[("version", version)]),
         ),
-        Event::Value { data: None, .. } => says("rc.ev.novalue", "rc.ev.novalue.why"),
-        Event::Named { id } => (t.fill("rc.ev.named", &[("c", &c), ("id", id)]), t.t("rc.ev.named.why")),
+        Event::Value { data: None, .. } => says(Key::RecipeEvNovalue, Key::RecipeEvNovalueWhy),
+        Event::Named { id } => (t.fill(Key::RecipeEvNamed, &[("c", &c), ("id", id)]), t.t(Key::RecipeEvNamedWhy)),
         Event::Members { names } => {
-            (t.fill("rc.ev.members", &[("c", &c), ("names", &list(t, names))]), t.t("rc.ev.members.why"))
+            (t.fill(Key::RecipeEvMembers, &[("c", &c), ("names", &list(t, names))]), t.t(Key::RecipeEvMembersWhy))
         }
-        Event::ItemAdded { item } => (t.fill("rc.ev.put", &[("c", &c), ("item", item)]), t.t("rc.ev.put.why")),
+        Event::ItemAdded { item } => (t.fill(Key::RecipeEvPut, &[("c", &c), ("item", item)]), t.t(Key::RecipeEvPutWhy)),
         Event::ItemTaken { item, data } => (
-            t.fill("rc.ev.item", &[("c", &c), ("item", item), ("data", &String::from_utf8_lossy(data))]),
-            t.t("rc.ev.item.why"),
+            t.fill(Key::RecipeEvItem, &[("c", &c), ("item", item), ("data", &String::from_utf8_lossy(data))]),
+            t.t(Key::RecipeEvItemWhy),
         ),
-        Event::ItemRemoved { item } => (t.fill("rc.ev.done", &[("c", &c), ("item", item)]), t.t("rc.ev.done.why")),
-        Event::Entered => says("rc.ev.entered", "rc.ev.entered.why"),
-        Event::Exited => says("rc.ev.left", "rc.ev.left.why"),
+        Event::ItemRemoved { item } => {
+            (t.fill(Key::RecipeEvDone, &[("c", &c), ("item", item)]), t.t(Key::RecipeEvDoneWhy))
+        }
+        Event::Entered => says(Key::RecipeEvEntered, Key::RecipeEvEnteredWhy),
+        Event::Exited => says(Key::RecipeEvLeft, Key::RecipeEvLeftWhy),
         Event::Assigned { sources } => {
-            (t.fill("rc.ev.assigned", &[("c", &c), ("sources", &list(t, sources))]), t.t("rc.ev.assigned.why"))
+            (t.fill(Key::RecipeEvAssigned, &[("c", &c), ("sources", &list(t, sources))]), t.t(Key::RecipeEvAssignedWhy))
         }
         Event::AssignedTo { collector, sources } => (
-            t.fill("rc.ev.given", &[("c", &c), ("collector", collector), ("sources", &list(t, sources))]),
-            t.t("rc.ev.given.why"),
+            t.fill(Key::RecipeEvGiven, &[("c", &c), ("collector", collector), ("sources", &list(t, sources))]),
+            t.t(Key::RecipeEvGivenWhy),
         ),
-        Event::Failed { error } => {
-            (t.fill("rc.ev.failed", &[("c", &c), ("recipe", &name)]), t.t(&format!("zk.{error:?}")))
-        }
+        Event::Failed { error } => (
+            t.fill(Key::RecipeEvFailed, &[("c", &c), ("recipe", &name)]),
+            t.named(&format!("response.error.{error:?}")),
+        ),
     }
 }
 
 /// The caption of a recipe command; `None` for other commands.
 pub fn command(t: &Texts, command: &Command) -> Option<(String, String)> {
     Some(match command {
-        Command::RunRecipe { client: c, line } => (t.fill("rc.run", &[("c", c), ("line", line)]), String::new()),
-        Command::ControlRecipe { client: c, line } => (t.fill("rc.tell", &[("c", c), ("line", line)]), String::new()),
-        Command::CutClient { client: c } => (t.fill("rc.cut", &[("c", c)]), t.t("rc.cut.why")),
-        Command::HealClient { client: c } => (t.fill("rc.heal", &[("c", c)]), String::new()),
-        Command::PauseClient { client: c } => (t.fill("rc.pause", &[("c", c)]), t.t("rc.pause.why")),
-        Command::ResumeClient { client: c } => (t.fill("rc.resume", &[("c", c)]), t.t("rc.resume.why")),
+        Command::RunRecipe { client: c, line } => (t.fill(Key::RecipeRun, &[("c", c), ("line", line)]), String::new()),
+        Command::ControlRecipe { client: c, line } => {
+            (t.fill(Key::RecipeTell, &[("c", c), ("line", line)]), String::new())
+        }
+        Command::CutClient { client: c } => (t.fill(Key::RecipeCut, &[("c", c)]), t.t(Key::RecipeCutWhy)),
+        Command::HealClient { client: c } => (t.fill(Key::RecipeHeal, &[("c", c)]), String::new()),
+        Command::PauseClient { client: c } => (t.fill(Key::RecipePause, &[("c", c)]), t.t(Key::RecipePauseWhy)),
+        Command::ResumeClient { client: c } => (t.fill(Key::RecipeResume, &[("c", c)]), t.t(Key::RecipeResumeWhy)),
         _ => return None,
     })
 }
 
 /// The key of an error's text.
-pub fn error_key(code: &str) -> Option<&'static str> {
+pub fn error_key(code: &str) -> Option<Key> {
     Some(match code {
-        "client-frozen" => "rc.err.client-frozen",
-        "client-not-frozen" => "rc.err.client-not-frozen",
-        "client-cut" => "rc.err.client-cut",
-        "client-not-cut" => "rc.err.client-not-cut",
-        "recipe-runs" => "rc.err.runs",
-        "no-recipe" => "rc.err.none",
-        "recipe-unknown" => "rc.err.unknown",
-        "recipe-path-missing" => "rc.err.path-missing",
-        "recipe-not-a-path" => "rc.err.not-a-path",
-        "recipe-hold-missing" => "rc.err.hold-missing",
-        "recipe-count-missing" => "rc.err.count-missing",
-        "recipe-too-much" => "rc.err.too-much",
-        "recipe-not-a-name" => "rc.err.not-a-name",
-        "recipe-unknown-order" => "rc.err.order",
+        "client-frozen" => Key::RecipeErrClientFrozen,
+        "client-not-frozen" => Key::RecipeErrClientNotFrozen,
+        "client-cut" => Key::RecipeErrClientCut,
+        "client-not-cut" => Key::RecipeErrClientNotCut,
+        "recipe-runs" => Key::RecipeErrRuns,
+        "no-recipe" => Key::RecipeErrNone,
+        "recipe-unknown" => Key::RecipeErrUnknown,
+        "recipe-path-missing" => Key::RecipeErrPathMissing,
+        "recipe-not-a-path" => Key::RecipeErrNotAPath,
+        "recipe-hold-missing" => Key::RecipeErrHoldMissing,
+        "recipe-count-missing" => Key::RecipeErrCountMissing,
+        "recipe-too-much" => Key::RecipeErrTooMuch,
+        "recipe-not-a-name" => Key::RecipeErrNotAName,
+        "recipe-unknown-order" => Key::RecipeErrOrder,
         _ => return None,
     })
 }
@@ -183,7 +188,7 @@ mod tests {
                 for recipe in Kind::ALL {
                     let (what, why) = told(&t, ClientId(0), recipe, &event);
                     for words in [what, why] {
-                        let known = !words.is_empty() && !words.contains("rc.") && !words.contains('{');
+                        let known = !words.is_empty() && !words.contains("recipe.") && !words.contains('{');
                         assert!(known, "{event:?}: {words}");
                     }
                 }

@@ -1,47 +1,47 @@
 //! Responses and labels of messages in the reader's language. The core has them in English, and scenario files compare
 //! with those words, so they can't change there.
 
-use crate::texts::{Texts, members};
+use crate::texts::{Key, Texts, members};
 use std::fmt::Display;
 use zebu_core::error::ZkError;
 use zebu_core::sim::view::Flight;
 
 /// The core's phrases and the keys of their texts. What stands at a `*` fills the placeholders of [`NAMES`].
-const RESPONSES: [(&str, &str); 13] = [
-    ("ok", "response.ok"),
-    ("\"*\" (version *)", "response.data"),
-    ("version *, created *, changed *, * bytes, * children", "response.stat"),
-    ("version *, created *, changed *, * bytes, * children, ephemeral of session *", "response.stat.ephemeral"),
-    ("version *", "response.version"),
-    ("rolled back", "response.rolled-back"),
-    ("committed *", "response.committed"),
-    ("aborted *", "response.aborted"),
-    ("chosen: *", "response.chosen"),
-    ("not a proposer", "response.no-proposer"),
-    ("the leader was lost before an answer came", "response.leader-lost"),
-    ("no majority has confirmed it in time", "response.no-majority"),
-    ("the session is closed", "znodes.session.closed"),
+const RESPONSES: [(&str, Key); 13] = [
+    ("ok", Key::ResponseOk),
+    ("\"*\" (version *)", Key::ResponseData),
+    ("version *, created *, changed *, * bytes, * children", Key::ResponseStat),
+    ("version *, created *, changed *, * bytes, * children, ephemeral of session *", Key::ResponseStatEphemeral),
+    ("version *", Key::ResponseVersion),
+    ("rolled back", Key::ResponseRolledBack),
+    ("committed *", Key::ResponseCommitted),
+    ("aborted *", Key::ResponseAborted),
+    ("chosen: *", Key::ResponseChosen),
+    ("not a proposer", Key::ResponseNoProposer),
+    ("the leader was lost before an answer came", Key::ResponseLeaderLost),
+    ("no majority has confirmed it in time", Key::ResponseNoMajority),
+    ("the session is closed", Key::ZnodesSessionClosed),
 ];
 
-const LABELS: [(&str, &str); 11] = [
-    ("epoch *", "label.epoch"),
-    ("after *", "label.after"),
-    ("* +session", "label.session-opened"),
-    ("* −session", "label.session-closed"),
-    ("* error", "label.refusal"),
-    ("0x* valid", "label.session-valid"),
-    ("0x* gone", "label.session-gone"),
-    ("/*: created", "label.created"),
-    ("/*: deleted", "label.deleted"),
-    ("/*: data changed", "label.data-changed"),
-    ("/*: children changed", "label.children-changed"),
+const LABELS: [(&str, Key); 11] = [
+    ("epoch *", Key::LabelEpoch),
+    ("after *", Key::LabelAfter),
+    ("* +session", Key::LabelSessionOpened),
+    ("* −session", Key::LabelSessionClosed),
+    ("* error", Key::LabelRefusal),
+    ("0x* valid", Key::LabelSessionValid),
+    ("0x* gone", Key::LabelSessionGone),
+    ("/*: created", Key::LabelCreated),
+    ("/*: deleted", Key::LabelDeleted),
+    ("/*: data changed", Key::LabelDataChanged),
+    ("/*: children changed", Key::LabelChildrenChanged),
 ];
 
 const NAMES: [&str; 6] = ["value", "second", "changed", "bytes", "children", "session"];
 
 /// A client error in words.
 pub fn error(t: &Texts, error: ZkError) -> String {
-    t.t(&format!("zk.{error:?}"))
+    t.named(&format!("response.error.{error:?}"))
 }
 
 /// What a client got. Paths and data stay as they are.
@@ -75,10 +75,10 @@ fn errors() -> impl Iterator<Item = ZkError> {
     (i32::from(i8::MIN)..0).filter_map(ZkError::from_code)
 }
 
-fn translate(t: &Texts, phrases: &[(&str, &str)], text: &str) -> Option<String> {
+fn translate(t: &Texts, phrases: &[(&str, Key)], text: &str) -> Option<String> {
     let (found, key) = phrases.iter().find_map(|(phrase, key)| Some((captures(phrase, text)?, key)))?;
     let values: Vec<_> = NAMES.into_iter().zip(found.iter().map(|value| value as &dyn Display)).collect();
-    Some(t.fill(key, &values))
+    Some(t.fill(*key, &values))
 }
 
 /// It reads from the end, because only the first value can be a user's text.
@@ -116,7 +116,6 @@ mod tests {
     #[test]
     fn every_phrase_and_error_has_a_text() {
         let zh = Texts::load(Lang::Zh);
-        assert!(RESPONSES.iter().chain(&LABELS).all(|(_, key)| zh.has(key)));
         assert_eq!(errors().find(|error| response(&zh, error.text()).is_ascii()), None);
     }
 }

@@ -1,6 +1,6 @@
 //! Captions without any term, for the lessons in which servers sell a seat.
 
-use crate::texts::{Caption, Texts};
+use crate::texts::{Caption, Key, Texts};
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
@@ -27,47 +27,49 @@ pub(super) fn caption(texts: &Texts, event: &TraceEvent) -> Option<Caption> {
 
     let text = match event {
         TraceEvent::Command { command } => texts.t(command_key(command)?),
-        TraceEvent::Stopped { server, .. } | TraceEvent::Halted { server, .. } => of_server("seat.event.stops", server),
-        TraceEvent::Started { server } => of_server("seat.event.starts", server),
-        TraceEvent::Paused { server } => of_server("seat.event.pauses", server),
-        TraceEvent::Resumed { server } => of_server("seat.event.goes-on", server),
+        TraceEvent::Stopped { server, .. } | TraceEvent::Halted { server, .. } => {
+            of_server(Key::SeatEventStops, server)
+        }
+        TraceEvent::Started { server } => of_server(Key::SeatEventStarts, server),
+        TraceEvent::Paused { server } => of_server(Key::SeatEventPauses, server),
+        TraceEvent::Resumed { server } => of_server(Key::SeatEventGoesOn, server),
         TraceEvent::Note { server, what } => of_server(protocol_key(what)?, server),
-        TraceEvent::Violation { .. } => texts.t("seat.event.apart"),
+        TraceEvent::Violation { .. } => texts.t(Key::SeatEventApart),
 
-        TraceEvent::Asked { client, line, .. } if is_about_seat(line, "set") => of_customer("seat.event.buys", client),
-        TraceEvent::Asked { client, .. } => of_customer("seat.event.asks", client),
+        TraceEvent::Asked { client, line, .. } if is_about_seat(line, "set") => of_customer(Key::SeatEventBuys, client),
+        TraceEvent::Asked { client, .. } => of_customer(Key::SeatEventAsks, client),
         TraceEvent::Answered { client, line, error, .. } => of_customer(answer_key(line, *error), client),
-        TraceEvent::Session { client, what: SessionChange::Opened, .. } => of_customer("seat.event.arrives", client),
+        TraceEvent::Session { client, what: SessionChange::Opened, .. } => of_customer(Key::SeatEventArrives, client),
         TraceEvent::Session { client, what: SessionChange::Disconnected, .. } => {
-            of_customer("seat.event.searches", client)
+            of_customer(Key::SeatEventSearches, client)
         }
         _ => return None,
     };
     Some(Caption { text, why: String::new() })
 }
 
-fn command_key(command: &Command) -> Option<&'static str> {
+fn command_key(command: &Command) -> Option<Key> {
     match command {
-        Command::Cut { .. } | Command::Partition { .. } => Some("seat.event.cut"),
-        Command::Heal { .. } | Command::HealAll => Some("seat.event.repaired"),
+        Command::Cut { .. } | Command::Partition { .. } => Some(Key::SeatEventCut),
+        Command::Heal { .. } | Command::HealAll => Some(Key::SeatEventRepaired),
         _ => None,
     }
 }
 
-fn protocol_key(event: &ProtocolEvent) -> Option<&'static str> {
+fn protocol_key(event: &ProtocolEvent) -> Option<Key> {
     match event {
-        ProtocolEvent::Acked { have, need, .. } if have == need && *need > 1 => Some("seat.event.noted"),
-        ProtocolEvent::Established { by, .. } if by.len() == 1 => Some("seat.event.alone"),
-        ProtocolEvent::Established { .. } => Some("seat.event.together"),
-        ProtocolEvent::StoodDown { .. } => Some("seat.event.closes"),
+        ProtocolEvent::Acked { have, need, .. } if have == need && *need > 1 => Some(Key::SeatEventNoted),
+        ProtocolEvent::Established { by, .. } if by.len() == 1 => Some(Key::SeatEventAlone),
+        ProtocolEvent::Established { .. } => Some(Key::SeatEventTogether),
+        ProtocolEvent::StoodDown { .. } => Some(Key::SeatEventCloses),
         _ => None,
     }
 }
 
-fn answer_key(line: &str, error: Option<ZkError>) -> &'static str {
+fn answer_key(line: &str, error: Option<ZkError>) -> Key {
     match error {
-        None if is_about_seat(line, "set") => "seat.event.ticket",
-        None => "seat.event.answer",
-        Some(_) => "seat.event.refused",
+        None if is_about_seat(line, "set") => Key::SeatEventTicket,
+        None => Key::SeatEventAnswer,
+        Some(_) => Key::SeatEventRefused,
     }
 }

@@ -1,5 +1,6 @@
 //! The names of a server's states.
 
+use crate::texts::Key;
 use zebu_core::sim::view::DisplayState;
 
 /// A state's name in style classes and data attributes.
@@ -14,12 +15,12 @@ pub fn state_word(state: DisplayState) -> &'static str {
 }
 
 /// The key of a state's name.
-pub fn state_key(state: DisplayState) -> &'static str {
+pub fn state_key(state: DisplayState) -> Key {
     match state {
-        DisplayState::Looking => "state.looking",
-        DisplayState::Following => "state.following",
-        DisplayState::Leading => "state.leading",
-        DisplayState::Observing => "state.observing",
-        DisplayState::Down => "state.down",
+        DisplayState::Looking => Key::StateLooking,
+        DisplayState::Following => Key::StateFollowing,
+        DisplayState::Leading => Key::StateLeading,
+        DisplayState::Observing => Key::StateObserving,
+        DisplayState::Down => Key::StateDown,
     }
 }

@@ -9,7 +9,7 @@ use zebu_lab_model::course::page::{Page, lesson_address};
 use zebu_lab_model::course::progress::{Progress, Status};
 use zebu_lab_model::lessons::catalog::{self, Catalog, Entry};
 use zebu_lab_model::route::handout;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// What the cards are made from.
 pub(super) struct Cards<'a> {
@@ -28,11 +28,11 @@ impl Cards<'_> {
 
     /// The title of a chapter, a path or a section.
     pub fn title(&self, part: &str) -> String {
-        self.texts.t(&format!("course.part.{part}"))
+        self.texts.named(&format!("course.part.{part}"))
     }
 
     pub fn about(&self, part: &str) -> String {
-        self.texts.t(&format!("course.part.{part}.about"))
+        self.texts.named(&format!("course.part.{part}.about"))
     }
 
     pub fn chapter(&self, number: usize, chapter: &'static Chapter) -> Html {
@@ -68,21 +68,21 @@ impl Cards<'_> {
                 <span>{ self.duration(catalog::minutes(entries)) }</span>
                 <span class="course-meter" style={format!("--done:{}%", 100 * done / all.max(1))}></span>
                 <span data-testid="progress">
-                    { self.texts.fill("course.progress", &[("done", &done), ("all", &all)]) }
+                    { self.texts.fill(Key::CourseProgress, &[("done", &done), ("all", &all)]) }
                 </span>
             </span>
         }
     }
 
     fn duration(&self, minutes: u32) -> String {
-        self.texts.fill("course.minutes", &[("minutes", &minutes)])
+        self.texts.fill(Key::CourseMinutes, &[("minutes", &minutes)])
     }
 
     /// The button to the first of these lessons that isn't done.
     pub fn start(&self, entries: &[&Entry], path: Option<&Path>) -> Option<Html> {
         let next = self.progress.next(entries)?;
         let is_new = entries.iter().all(|entry| self.progress.status(entry) == Status::New);
-        let label = if is_new { "course.start" } else { "course.continue" };
+        let label = if is_new { Key::CourseStart } else { Key::CourseContinue };
         Some(html! {
             <button type="button" class="btn primary course-start" onclick={self.go(lesson_address(next.name, path))}>
                 { self.texts.fill(label, &[("title", &self.texts.own(&next.title))]) }
@@ -106,7 +106,7 @@ impl Cards<'_> {
                     <span class="course-facts">{ self.duration(entry.minutes) }{ self.status(entry) }</span>
                 </button>
                 <a href={handout::address(name)} target="_blank"
-                    aria-label={texts.fill("handout.of", &[("title", &title)])}>{ texts.t("handout.open") }</a>
+                    aria-label={texts.fill(Key::HandoutOf, &[("title", &title)])}>{ texts.t(Key::HandoutOpen) }</a>
             </li>
         }
     }
@@ -118,6 +118,6 @@ impl Cards<'_> {
             Status::Done if entry.is_puzzle => ("solved", Some("is-done")),
             Status::Done => ("done", Some("is-done")),
         };
-        html! { <span {class} data-testid={name}>{ self.texts.t(&format!("course.status.{name}")) }</span> }
+        html! { <span {class} data-testid={name}>{ self.texts.named(&format!("course.status.{name}")) }</span> }
     }
 }

@@ -14,6 +14,7 @@ use zebu_lab_model::course::progress::Progress;
 use zebu_lab_model::explore::questions;
 use zebu_lab_model::lessons::catalog::Catalog;
 use zebu_lab_model::lessons::search::Index;
+use zebu_lab_model::texts::Key;
 
 thread_local! {
     /// Both are read at their first use, which has to be after all lessons are loaded.
@@ -63,7 +64,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
             (None, Page::Path(path)) => pages::path(cards, path),
         };
         html! {
-            <Frame class="course" title={if is_part { cards.title(page.name()) } else { texts.t("course.title") }}
+            <Frame class="course" title={if is_part { cards.title(page.name()) } else { texts.t(Key::CourseTitle) }}
                 tools={search_bar(cards, *page, query, count)}>
                 <div class="course-page">{ content }</div>
                 { teacher_tools(cards, forget) }
@@ -84,18 +85,18 @@ fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) 
     html! {
         <div class="lesson-search">
             <span role="status" class="quiet">
-                { found.map(|count| texts.fill("lessons.found", &[("n", &count)])).unwrap_or_default() }
+                { found.map(|count| texts.fill(Key::LessonsFound, &[("n", &count)])).unwrap_or_default() }
             </span>
-            <input type="search" value={query.to_string()} {oninput} placeholder={texts.t("lessons.search")}
-                aria-label={texts.t("lessons.search")} autocomplete="off" spellcheck="false" maxlength="200"
+            <input type="search" value={query.to_string()} {oninput} placeholder={texts.t(Key::LessonsSearch)}
+                aria-label={texts.t(Key::LessonsSearch)} autocomplete="off" spellcheck="false" maxlength="200"
                 data-takes-focus={(page == Page::Search).then_some("true")}/>
             if matches!(page, Page::Chapter(_) | Page::Path(_)) {
                 <button type="button" class="btn" onclick={cards.go(Page::Overview.address())}>
-                    { texts.t("course.overview") }
+                    { texts.t(Key::CourseOverview) }
                 </button>
             } else {
-                <button type="button" class="btn" lang={language.tag()} title={texts.t("head.lang.label")}
-                    onclick={cards.send.reform(move |_| Action::Language(language))}>{ texts.t("head.lang") }</button>
+                <button type="button" class="btn" lang={language.tag()} title={texts.t(Key::HeadLangLabel)}
+                    onclick={cards.send.reform(move |_| Action::Language(language))}>{ texts.t(Key::HeadLang) }</button>
             }
         </div>
     }
@@ -113,15 +114,15 @@ fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
     };
     html! {
         <div class="course-tools">
-            <a class="btn" href="#/compare" title={texts.t("side.open.why")}>{ texts.t("side.open") }</a>
-            <a class="btn" href="#/edit">{ texts.t("course.write") }</a>
+            <a class="btn" href="#/compare" title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
+            <a class="btn" href="#/edit">{ texts.t(Key::CourseWrite) }</a>
             <label class="btn open-file">
-                { texts.t("see.file.open") }<input type="file" accept=".json,application/json" {onchange}/>
+                { texts.t(Key::CourseOpenFile) }<input type="file" accept=".json,application/json" {onchange}/>
             </label>
             if *cards.progress != Progress::default() {
                 <details>
-                    <summary class="btn ghost">{ texts.t("course.forget") }</summary>
-                    <button type="button" class="btn" onclick={forget}>{ texts.t("course.forget.confirm") }</button>
+                    <summary class="btn ghost">{ texts.t(Key::CourseForget) }</summary>
+                    <button type="button" class="btn" onclick={forget}>{ texts.t(Key::CourseForgetConfirm) }</button>
                 </details>
             }
         </div>

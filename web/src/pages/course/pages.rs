@@ -6,6 +6,7 @@ use yew::prelude::*;
 use zebu_lab_model::course::outline::{self, CHAPTERS, Chapter, PATHS, Path};
 use zebu_lab_model::explore::questions::Question;
 use zebu_lab_model::lessons::catalog::Entry;
+use zebu_lab_model::texts::Key;
 
 pub(super) fn overview(cards: &Cards<'_>, chosen: Option<&'static Path>) -> Html {
     let on_path = chosen.and_then(|path| cards.start(&cards.catalog.entries(path.lessons()), chosen));
@@ -24,7 +25,7 @@ pub(super) fn overview(cards: &Cards<'_>, chosen: Option<&'static Path>) -> Html
 
 fn continue_course(cards: &Cards<'_>) -> Html {
     let start = cards.start(&cards.catalog.entries(outline::main_lessons()), None);
-    start.unwrap_or_else(|| html! { <p class="is-done">{ cards.texts.t("course.complete") }</p> })
+    start.unwrap_or_else(|| html! { <p class="is-done">{ cards.texts.t(Key::CourseComplete) }</p> })
 }
 
 /// `toggle` shows or hides the optional lessons.
@@ -41,7 +42,7 @@ pub(super) fn chapter(
             { cards.lessons(&main, None) }
             if !optional.is_empty() {
                 <button type="button" class="btn course-more" aria-expanded={shows_optional.to_string()}
-                    onclick={toggle}>{ cards.texts.fill("course.optional", &[("count", &optional.len())]) }</button>
+                    onclick={toggle}>{ cards.texts.fill(Key::CourseOptional, &[("count", &optional.len())]) }</button>
                 if shows_optional { { cards.lessons(&optional, None) } }
             }
         </>
@@ -71,7 +72,7 @@ fn introduction(cards: &Cards<'_>, part: &str, entries: &[&Entry], path: Option<
     html! {
         <div class="course-introduction">
             <div>
-                <p>{ if start.is_some() { cards.about(part) } else { cards.texts.t("course.part-complete") } }</p>
+                <p>{ if start.is_some() { cards.about(part) } else { cards.texts.t(Key::CoursePartComplete) } }</p>
                 { cards.totals(entries) }
             </div>
             { start.unwrap_or_else(|| continue_course(cards)) }
@@ -81,7 +82,7 @@ fn introduction(cards: &Cards<'_>, part: &str, entries: &[&Entry], path: Option<
 
 pub(super) fn results(cards: &Cards<'_>, lessons: &[&'static str], questions: &[&Question]) -> Html {
     if lessons.is_empty() && questions.is_empty() {
-        return html! { <p>{ cards.texts.t("course.nothing-found") }</p> };
+        return html! { <p>{ cards.texts.t(Key::CourseNothingFound) }</p> };
     }
     html! {
         <>

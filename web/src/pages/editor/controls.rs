@@ -6,7 +6,7 @@ use yew::prelude::*;
 use zebu_core::scenario::Text;
 use zebu_lab_model::editor::draft::{Field, words};
 use zebu_lab_model::editor::edit::{Change, Edit};
-use zebu_lab_model::texts::{Lang, Texts};
+use zebu_lab_model::texts::{Key, Lang, Texts};
 
 /// Makes controls that send edits.
 #[derive(Clone, PartialEq)]
@@ -21,18 +21,18 @@ impl Controls {
         self.send.reform(move |_| edit.clone())
     }
 
-    pub fn button(&self, class: &'static str, key: &str, edit: Edit) -> Html {
+    pub fn button(&self, class: &'static str, key: Key, edit: Edit) -> Html {
         html! {
             <button type="button" class={classes!("btn", class)} onclick={self.on(edit)}>{ self.texts.t(key) }</button>
         }
     }
 
-    pub fn change(&self, key: &str, change: Change) -> Html {
+    pub fn change(&self, key: Key, change: Change) -> Html {
         self.button("small", key, Edit::Change(change))
     }
 
     /// A text of the draft, or the text `key` while it is empty.
-    pub fn words_or(&self, text: &Text, key: &str) -> String {
+    pub fn words_or(&self, text: &Text, key: Key) -> String {
         match words(text, self.texts.lang).trim() {
             "" => self.texts.t(key),
             words => words.into(),
@@ -40,8 +40,8 @@ impl Controls {
     }
 
     /// A field below its name. The text `KEY.hint` is its placeholder.
-    pub fn field(&self, key: &str, field: Field, text: &Text) -> Html {
-        let (label, hint) = (self.texts.t(key), self.texts.t(&format!("{key}.hint")));
+    pub fn field(&self, key: Key, field: Field, text: &Text) -> Html {
+        let (label, hint) = (self.texts.t(key), self.texts.named(&format!("{key}.hint")));
         html! { <label class="editor-field"><b>{ &label }</b>{ self.inputs(&label, &hint, field, text) }</label> }
     }
 
@@ -58,8 +58,8 @@ impl Controls {
         }
 
         let languages = [
-            (Lang::En, self.texts.t("editor.english"), &text.en),
-            (Lang::Zh, self.texts.t("editor.chinese"), &text.zh),
+            (Lang::En, self.texts.t(Key::EditorEnglish), &text.en),
+            (Lang::Zh, self.texts.t(Key::EditorChinese), &text.zh),
         ];
         languages
             .into_iter()

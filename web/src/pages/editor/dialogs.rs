@@ -9,24 +9,25 @@ use yew::prelude::*;
 use zebu_lab_model::editor::draft::{Draft, Passage};
 use zebu_lab_model::editor::edit::Edit;
 use zebu_lab_model::sharing::links::{Reach, reach};
+use zebu_lab_model::texts::Key;
 
 /// The most characters of a title in the name of its file.
 const LONGEST_NAME: usize = 60;
 
 /// Asks before a command removes what was recorded after it.
 pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
-    let captions = removed.iter().map(|passage| controls.words_or(&passage.caption, "editor.no-caption"));
+    let captions = removed.iter().map(|passage| controls.words_or(&passage.caption, Key::EditorNoCaption));
     html! {
-        <Frame title={controls.texts.t("editor.replace")}>
+        <Frame title={controls.texts.t(Key::EditorReplace)}>
             <div class="editor-dialog">
-                <p>{ controls.texts.t("editor.replace.about") }</p>
+                <p>{ controls.texts.t(Key::EditorReplaceAbout) }</p>
                 if !removed.is_empty() {
-                    <p>{ controls.texts.t("editor.replace.passages") }</p>
+                    <p>{ controls.texts.t(Key::EditorReplacePassages) }</p>
                     <ul>{ for captions.map(|caption| html! { <li>{ caption }</li> }) }</ul>
                 }
                 <div class="editor-row">
-                    { controls.button("primary", "editor.replace.no", Edit::Close) }
-                    { controls.button("editor-danger", "editor.replace.yes", Edit::Replace) }
+                    { controls.button("primary", Key::EditorReplaceNo, Edit::Close) }
+                    { controls.button("editor-danger", Key::EditorReplaceYes, Edit::Replace) }
                 </div>
             </div>
         </Frame>
@@ -36,19 +37,19 @@ pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
 /// The lesson as a link and as a file.
 pub fn share(controls: &Controls, draft: &Draft, file: &str, link: Option<&str>) -> Html {
     let texts = &controls.texts;
-    let title = controls.words_or(&draft.title, "editor.untitled");
+    let title = controls.words_or(&draft.title, Key::EditorUntitled);
     let name: String = title.replace(' ', "-").chars().take(LONGEST_NAME).collect();
     let file = file.to_owned();
     let onclick = move |_| browser::picture::save(&format!("{name}.json"), &file, "application/json");
 
     html! {
-        <Frame title={texts.t("editor.share")}>
+        <Frame title={texts.t(Key::EditorShare)}>
             <div class="editor-dialog">
-                <h3>{ texts.t("editor.share.link") }</h3>
+                <h3>{ texts.t(Key::EditorShareLink) }</h3>
                 { link_or_reason(controls, draft, link) }
-                <h3>{ texts.t("editor.share.file") }</h3>
-                <p><button type="button" class="btn" {onclick}>{ texts.t("editor.share.save") }</button></p>
-                <p class="quiet">{ texts.t("editor.share.file.about") }</p>
+                <h3>{ texts.t(Key::EditorShareFile) }</h3>
+                <p><button type="button" class="btn" {onclick}>{ texts.t(Key::EditorShareSave) }</button></p>
+                <p class="quiet">{ texts.t(Key::EditorShareFileAbout) }</p>
             </div>
         </Frame>
     }
@@ -60,15 +61,15 @@ fn link_or_reason(controls: &Controls, draft: &Draft, link: Option<&str>) -> Htm
     match (link, draft.first_gap()) {
         (Some(link), _) => html! {
             <>
-                <CopyField label={texts.t("editor.share.link")} value={format!("{page}{link}")} primary=true
+                <CopyField label={texts.t(Key::EditorShareLink)} value={format!("{page}{link}")} primary=true
                     testid="share-link"/>
-                <p class="quiet">{ texts.t("editor.share.link.about") }</p>
-                if reach(&page) != Reach::Network { { warning(texts.t("editor.share.local")) } }
+                <p class="quiet">{ texts.t(Key::EditorShareLinkAbout) }</p>
+                if reach(&page) != Reach::Network { { warning(texts.t(Key::EditorShareLocal)) } }
             </>
         },
         (None, Some((gap, passage))) => warning(
-            texts.fill("editor.share.gap", &[("place", &forms::name(controls, passage)), ("what", &texts.t(gap))]),
+            texts.fill(Key::EditorShareGap, &[("place", &forms::name(controls, passage)), ("what", &texts.t(gap))]),
         ),
-        (None, None) => warning(texts.t("editor.share.long")),
+        (None, None) => warning(texts.t(Key::EditorShareLong)),
     }
 }

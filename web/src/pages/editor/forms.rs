@@ -9,18 +9,19 @@ use zebu_lab_model::action::View;
 use zebu_lab_model::editor::draft::{Draft, Field, Passage};
 use zebu_lab_model::editor::edit::{Change, Edit};
 use zebu_lab_model::lessons::storyboard::view_named;
+use zebu_lab_model::texts::Key;
 
 /// More choices don't fit on a phone together with the picture.
 const MOST_CHOICES: usize = 4;
 
 /// The start and all passages. `now` is the moment on the screen.
 pub fn list(controls: &Controls, draft: &Draft, selected: Option<usize>, now: u64) -> Html {
-    let title = controls.words_or(&draft.title, "editor.untitled");
+    let title = controls.words_or(&draft.title, Key::EditorUntitled);
     let start = card(controls, None, title, None, selected.is_none().then(|| start_form(controls, draft)));
     let passages = draft.passages.iter().enumerate().map(|(index, passage)| {
         let form = (selected == Some(index)).then(|| passage_form(controls, draft, passage, now));
-        let remark = passage.gap().or(passage.question.as_ref().map(|_| "editor.has-question"));
-        card(controls, Some(index), controls.words_or(&passage.caption, "editor.no-caption"), remark, form)
+        let remark = passage.gap().or(passage.question.as_ref().map(|_| Key::EditorHasQuestion));
+        card(controls, Some(index), controls.words_or(&passage.caption, Key::EditorNoCaption), remark, form)
     });
     html! { <ol class="editor-cards">{ start }{ for passages }</ol> }
 }
@@ -33,10 +34,10 @@ pub fn sign(index: Option<usize>) -> Html {
 /// The name of the start or of a passage.
 pub fn name(controls: &Controls, index: Option<usize>) -> String {
     let texts = &controls.texts;
-    index.map_or_else(|| texts.t("editor.start"), |index| texts.fill("editor.passage", &[("number", &(index + 1))]))
+    index.map_or_else(|| texts.t(Key::EditorStart), |index| texts.fill(Key::EditorPassage, &[("number", &(index + 1))]))
 }
 
-fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Option<&str>, form: Option<Html>) -> Html {
+fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Option<Key>, form: Option<Html>) -> Html {
     let is_open = form.is_some();
     html! {
         <li class={classes!("editor-card", is_open.then_some("is-open"))}>
@@ -54,12 +55,12 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
     let onchange = controls.on(Edit::Change(Change::ToggleLanguages));
     html! {
         <div class="editor-form">
-            { controls.field("editor.lesson-title", Field::Title, &draft.title) }
-            { controls.field("editor.about", Field::About, &draft.about) }
+            { controls.field(Key::EditorLessonTitle, Field::Title, &draft.title) }
+            { controls.field(Key::EditorAbout, Field::About, &draft.about) }
             <label class="editor-row">
-                <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t("editor.bilingual") }
+                <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t(Key::EditorBilingual) }
             </label>
-            { controls.change("editor.start-here", Change::StartHere) }
+            { controls.change(Key::EditorStartHere, Change::StartHere) }
         </div>
     }
 }
@@ -67,15 +68,15 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
 fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64) -> Html {
     html! {
         <div class="editor-form">
-            { controls.field("editor.caption", Field::Caption, &passage.caption) }
+            { controls.field(Key::EditorCaption, Field::Caption, &passage.caption) }
             { view_list(controls, draft, &passage.view) }
             if let Some(question) = &passage.question { { question_form(controls, question) } }
             <div class="editor-row">
-                if passage.question.is_none() { { controls.change("editor.add-question", Change::AddQuestion) } }
-                { controls.change("editor.delete-passage", Change::DeletePassage) }
-                if passage.end != now { { controls.change("editor.end-here", Change::EndHere) } }
-                if !passage.highlight.is_null() { { controls.change("editor.no-highlight", Change::RemoveHighlight) } }
-                if passage.textbook.is_some() { { controls.change("editor.no-textbook", Change::RemoveTextbook) } }
+                if passage.question.is_none() { { controls.change(Key::EditorAddQuestion, Change::AddQuestion) } }
+                { controls.change(Key::EditorDeletePassage, Change::DeletePassage) }
+                if passage.end != now { { controls.change(Key::EditorEndHere, Change::EndHere) } }
+                if !passage.highlight.is_null() { { controls.change(Key::EditorNoHighlight, Change::RemoveHighlight) } }
+                if passage.textbook.is_some() { { controls.change(Key::EditorNoTextbook, Change::RemoveTextbook) } }
             </div>
         </div>
     }
@@ -92,7 +93,7 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
 
     html! {
         <label class="editor-row">
-            <b>{ controls.texts.t("editor.view") }</b>
+            <b>{ controls.texts.t(Key::EditorView) }</b>
             <select {onchange}>{ options(entries, chosen) }</select>
         </label>
     }
@@ -101,20 +102,20 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
 fn question_form(controls: &Controls, question: &Question) -> Html {
     html! {
         <div class="editor-question">
-            { controls.field("editor.question", Field::Question, &question.question) }
-            <small>{ controls.texts.t("editor.choices") }</small>
+            { controls.field(Key::EditorQuestion, Field::Question, &question.question) }
+            <small>{ controls.texts.t(Key::EditorChoices) }</small>
             { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
-            { controls.field("editor.because", Field::Because, &question.because) }
+            { controls.field(Key::EditorBecause, Field::Because, &question.because) }
             <div class="editor-row">
-                if question.choices.len() < MOST_CHOICES { { controls.change("editor.add-choice", Change::AddChoice) } }
-                { controls.change("editor.delete-question", Change::DeleteQuestion) }
+                if question.choices.len() < MOST_CHOICES { { controls.change(Key::EditorAddChoice, Change::AddChoice) } }
+                { controls.change(Key::EditorDeleteQuestion, Change::DeleteQuestion) }
             </div>
         </div>
     }
 }
 
 fn choice(controls: &Controls, question: &Question, index: usize, text: &Text) -> Html {
-    let [name, is_right, delete] = ["editor.choice", "editor.choice.right", "editor.choice.delete"]
+    let [name, is_right, delete] = [Key::EditorChoice, Key::EditorChoiceRight, Key::EditorChoiceDelete]
         .map(|key| controls.texts.fill(key, &[("number", &(index + 1))]));
     html! {
         <div class="editor-choice">

@@ -16,6 +16,7 @@ use zebu_lab_model::editor::edit::{Change, Edit};
 use zebu_lab_model::editor::session::{Editor, Screen};
 use zebu_lab_model::editor::storage::Saved;
 use zebu_lab_model::state::State;
+use zebu_lab_model::texts::Key;
 
 /// Draws the editor.
 pub struct Page<'a> {
@@ -82,15 +83,15 @@ impl<'a> Page<'a> {
 
     fn header(&self) -> Html {
         let texts = &self.controls.texts;
-        let title = if self.editor.screen == Screen::Preview { "editor.preview.title" } else { "editor.title" };
+        let title = if self.editor.screen == Screen::Preview { Key::EditorPreviewTitle } else { Key::EditorTitle };
         let theme = Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)"));
         html! {
             <header class="head editor-head">
                 <a class="btn head-home" href="#/" aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
                 <h1 class="crumb">{ texts.t(title) }</h1>
                 <nav class="editor-row">{ self.entries() }</nav>
-                <Button class="ghost" label={texts.t("head.lang")} action={Action::Language(texts.lang.other())}/>
-                <Button class="ghost icon-only" label={texts.t("head.theme")} action={theme}>{ icons::theme() }</Button>
+                <Button class="ghost" label={texts.t(Key::HeadLang)} action={Action::Language(texts.lang.other())}/>
+                <Button class="ghost icon-only" label={texts.t(Key::HeadTheme)} action={theme}>{ icons::theme() }</Button>
             </header>
         }
     }
@@ -99,14 +100,14 @@ impl<'a> Page<'a> {
         let controls = &self.controls;
         match self.editor.screen {
             _ if self.editor.draft.is_none() => html! {},
-            Screen::Drafts(_) | Screen::Preview => controls.button("primary", "editor.back", Edit::Close),
+            Screen::Drafts(_) | Screen::Preview => controls.button("primary", Key::EditorBack, Edit::Close),
             Screen::Writing | Screen::Replacing(_) | Screen::Sharing { .. } => html! {
                 <>
-                    { controls.button("ghost", "editor.drafts", Edit::ShowDrafts) }
+                    { controls.button("ghost", Key::EditorDrafts, Edit::ShowDrafts) }
                     <button type="button" class="btn ghost" disabled={self.editor.earlier.is_empty()}
-                        onclick={controls.on(Edit::Undo)}>{ controls.texts.t("editor.undo") }</button>
-                    { controls.button("", "editor.preview", Edit::Preview) }
-                    { controls.button("", "sh.share", Edit::Share) }
+                        onclick={controls.on(Edit::Undo)}>{ controls.texts.t(Key::EditorUndo) }</button>
+                    { controls.button("", Key::EditorPreview, Edit::Preview) }
+                    { controls.button("", Key::ShareShare, Edit::Share) }
                 </>
             },
         }
@@ -117,12 +118,12 @@ impl<'a> Page<'a> {
         let lines = drafts.iter().map(|(number, draft)| start::stored_draft(controls, *number, draft.as_ref()));
         html! {
             <main class="editor-start" tabindex="-1">
-                <p class="editor-lead">{ controls.texts.t("editor.lead") }</p>
+                <p class="editor-lead">{ controls.texts.t(Key::EditorLead) }</p>
                 { start::ways(controls) }
                 { self.messages() }
                 if !drafts.is_empty() {
-                    <h2>{ controls.texts.t("editor.drafts") }</h2>
-                    <p class="quiet">{ controls.texts.t("editor.drafts.about") }</p>
+                    <h2>{ controls.texts.t(Key::EditorDrafts) }</h2>
+                    <p class="quiet">{ controls.texts.t(Key::EditorDraftsAbout) }</p>
                     <ul>{ for lines }</ul>
                 }
             </main>
@@ -133,19 +134,19 @@ impl<'a> Page<'a> {
         let (controls, now) = (&self.controls, self.state.timeline().moment());
         let add = Edit::Change(Change::AddPassage(self.state.view_options.view));
         let hint = match draft.passages.last() {
-            None => "editor.hint.first",
-            Some(last) if now > last.end => "editor.hint.beyond",
-            Some(_) => "editor.hint.next",
+            None => Key::EditorHintFirst,
+            Some(last) if now > last.end => Key::EditorHintBeyond,
+            Some(_) => Key::EditorHintNext,
         };
 
         html! {
-            <aside class="editor-side" aria-label={controls.texts.t("editor.title")}>
+            <aside class="editor-side" aria-label={controls.texts.t(Key::EditorTitle)}>
                 { forms::list(controls, draft, self.editor.selected, now) }
                 <div class="editor-add">
                     { self.messages() }
                     if self.editor.message.is_none() { <p class="quiet">{ controls.texts.t(hint) }</p> }
-                    { controls.button("primary", "editor.add", add) }
-                    if self.editor.saved != Saved::No { <small>{ controls.texts.t("editor.saved") }</small> }
+                    { controls.button("primary", Key::EditorAdd, add) }
+                    if self.editor.saved != Saved::No { <small>{ controls.texts.t(Key::EditorSaved) }</small> }
                 </div>
             </aside>
         }
@@ -155,10 +156,10 @@ impl<'a> Page<'a> {
         let texts = &self.controls.texts;
         let storage = match self.editor.saved {
             Saved::Yes => None,
-            Saved::AsCopy => Some(texts.t("editor.saved.copy")),
-            Saved::No => Some(texts.t("editor.saved.not")),
+            Saved::AsCopy => Some(texts.t(Key::EditorSavedCopy)),
+            Saved::No => Some(texts.t(Key::EditorSavedNot)),
         };
-        let message = self.editor.message.as_ref().map(|(key, what)| texts.fill(key, &[("what", what)]));
+        let message = self.editor.message.as_ref().map(|(key, what)| texts.fill(*key, &[("what", what)]));
         let line = |text| html! { <p class="editor-message" role="alert">{ text }</p> };
         storage.into_iter().chain(message).map(line).collect()
     }

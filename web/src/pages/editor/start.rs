@@ -10,24 +10,25 @@ use zebu_lab_model::editor::draft::{Draft, words};
 use zebu_lab_model::editor::edit::Edit;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::settings::SERVERS;
+use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
 /// The three ways to begin a draft.
 pub fn ways(controls: &Controls) -> Html {
-    let way = |key: &str, form: Html| {
+    let way = |key: Key, form: Html| {
         html! {
             <section>
                 <h2>{ controls.texts.t(key) }</h2>
-                <p class="quiet">{ controls.texts.t(&format!("{key}.about")) }</p>
+                <p class="quiet">{ controls.texts.named(&format!("{key}.about")) }</p>
                 { form }
             </section>
         }
     };
     html! {
         <div class="editor-ways">
-            { way("editor.record", record(controls)) }
-            { way("editor.copy", copy(controls)) }
-            { way("editor.file", open_file(controls)) }
+            { way(Key::EditorRecord, record(controls)) }
+            { way(Key::EditorCopy, copy(controls)) }
+            { way(Key::EditorFile, open_file(controls)) }
         </div>
     }
 }
@@ -45,8 +46,8 @@ fn record(Controls { texts, send, .. }: &Controls) -> Html {
     let names = PROTOCOLS.iter().map(|(name, protocol)| ((*name).into(), protocols::protocol(texts, *protocol)));
     let counts = (SERVERS.0..=SERVERS.1).map(|count| (count.to_string(), count.to_string()));
     let lists = [
-        list(texts.t("cmp.protocol"), &protocol, options(names.collect(), PROTOCOLS[0].0)),
-        list(texts.t("setup.servers"), &servers, options(counts.collect(), "3")),
+        list(texts.t(Key::ProtocolName), &protocol, options(names.collect(), PROTOCOLS[0].0)),
+        list(texts.t(Key::SetupServers), &servers, options(counts.collect(), "3")),
     ];
 
     let onclick = send.reform(move |_| {
@@ -54,7 +55,7 @@ fn record(Controls { texts, send, .. }: &Controls) -> Html {
         Edit::Record(protocol, chosen(&servers).parse().unwrap_or(SERVERS.0))
     });
     html! {
-        <>{ for lists }<button type="button" class="btn primary" {onclick}>{ texts.t("editor.record.go") }</button></>
+        <>{ for lists }<button type="button" class="btn primary" {onclick}>{ texts.t(Key::EditorRecordGo) }</button></>
     }
 }
 
@@ -64,33 +65,33 @@ fn copy(Controls { texts, send, .. }: &Controls) -> Html {
     let entries = lessons.map(|lesson| (lesson.name, words(&lesson.title, texts.lang).into())).collect();
 
     let lesson = NodeRef::default();
-    let list = list(texts.t("editor.lesson"), &lesson, options(entries, scenarios::FIRST));
+    let list = list(texts.t(Key::EditorLesson), &lesson, options(entries, scenarios::FIRST));
     let onclick = send.reform(move |_| Edit::CopyLesson(chosen(&lesson)));
-    html! { <>{ list }<button type="button" class="btn" {onclick}>{ texts.t("editor.copy.go") }</button></> }
+    html! { <>{ list }<button type="button" class="btn" {onclick}>{ texts.t(Key::EditorCopyGo) }</button></> }
 }
 
 fn open_file(Controls { texts, send, .. }: &Controls) -> Html {
     let open = send.reform(Edit::OpenFile);
     let onchange =
         move |event: Event| browser::read_file(&event.target_unchecked_into::<HtmlInputElement>(), open.clone());
-    html! { <label class="btn">{ texts.t("editor.file.go") }<input class="sr" type="file" {onchange}/></label> }
+    html! { <label class="btn">{ texts.t(Key::EditorFileGo) }<input class="sr" type="file" {onchange}/></label> }
 }
 
 /// A line of the list of drafts. Deleting takes a second press.
 pub fn stored_draft(controls: &Controls, number: u32, draft: Option<&Draft>) -> Html {
     let texts = &controls.texts;
-    let title =
-        draft.map_or_else(|| texts.t("editor.unreadable"), |draft| controls.words_or(&draft.title, "editor.untitled"));
+    let title = draft
+        .map_or_else(|| texts.t(Key::EditorUnreadable), |draft| controls.words_or(&draft.title, Key::EditorUntitled));
     let count = draft.map_or(0, |draft| draft.passages.len());
     html! {
         <li key={number}>
             <button type="button" class="editor-draft" onclick={controls.on(Edit::OpenDraft(number))}>
                 <b>{ title }</b>
-                <small>{ texts.fill("editor.draft", &[("number", &number), ("count", &count)]) }</small>
+                <small>{ texts.fill(Key::EditorDraft, &[("number", &number), ("count", &count)]) }</small>
             </button>
             <details>
-                <summary class="btn ghost">{ texts.t("editor.delete") }</summary>
-                { controls.button("editor-danger", "editor.delete.really", Edit::DeleteDraft(number)) }
+                <summary class="btn ghost">{ texts.t(Key::EditorDelete) }</summary>
+                { controls.button("editor-danger", Key::EditorDeleteReally, Edit::DeleteDraft(number)) }
             </details>
         </li>
     }

@@ -14,13 +14,13 @@ use zebu_lab_model::explore::designer::field::{
     Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OWN_GROUPS, ServerField, VOTER, grouping,
 };
 use zebu_lab_model::explore::designer::import;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     let Controls { texts, deployment, state, .. } = controls;
     let remarks = state.remarks.iter().map(|remark| words("", import::describe(texts, remark)));
     let selected = state.selected.filter(|index| *index < deployment.servers.len());
-    let caption = vec![words("design-quorum", quorum(texts, deployment)), words("quiet", texts.t("designer.hint"))];
+    let caption = vec![words("design-quorum", quorum(texts, deployment)), words("quiet", texts.t(Key::DesignerHint))];
 
     let parts = vec![
         head(controls, is_alone),
@@ -37,38 +37,38 @@ pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
 fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
     let texts = controls.texts;
     let mut parts = vec![
-        block("design-name", vec![controls.input(texts.t("designer.name"), Field::Name)]),
-        controls.button("btn", texts.t("designer.save"), Message::Save),
+        block("design-name", vec![controls.input(texts.t(Key::DesignerName), Field::Name)]),
+        controls.button("btn", texts.t(Key::DesignerSave), Message::Save),
     ];
-    parts.extend(is_alone.then(|| controls.button("btn", texts.t("designer.compare"), Message::Compare)));
-    parts.push(controls.button("btn primary", texts.t("designer.run"), Message::Run));
-    parts.extend((!is_alone).then(|| controls.close_button(texts.t("designer.remove"), Message::Remove)));
+    parts.extend(is_alone.then(|| controls.button("btn", texts.t(Key::DesignerCompare), Message::Compare)));
+    parts.push(controls.button("btn primary", texts.t(Key::DesignerRun), Message::Run));
+    parts.extend((!is_alone).then(|| controls.close_button(texts.t(Key::DesignerRemove), Message::Remove)));
     block("design-row", parts)
 }
 
 fn sources(controls: &Controls<'_>) -> Html {
     let texts = controls.texts;
-    let mut parts = vec![controls.button("btn design-own", texts.t("designer.import"), Message::OpenImport)];
+    let mut parts = vec![controls.button("btn design-own", texts.t(Key::DesignerImport), Message::OpenImport)];
     for preset in Preset::ALL {
-        let name = texts.t(&format!("deployment.preset.{}", preset.name()));
+        let name = texts.named(&format!("deployment.preset.{}", preset.name()));
         parts.push(controls.button("btn", name, Message::Preset(*preset)));
     }
-    parts.push(controls.button("btn ghost", texts.t("designer.site.add"), Message::Edit(Edit::AddSite)));
+    parts.push(controls.button("btn ghost", texts.t(Key::DesignerSiteAdd), Message::Edit(Edit::AddSite)));
     block("design-row design-sources", parts)
 }
 
 fn quorum(texts: &Texts, deployment: &Deployment) -> String {
     let voters = || deployment.servers.iter().filter(|server| !server.observer);
     if voters().any(|a| voters().any(|b| a.group != b.group)) {
-        return texts.t("designer.quorum.groups");
+        return texts.t(Key::DesignerQuorumGroups);
     }
     if voters().any(|server| server.weight.is_some_and(|weight| weight != 1)) {
         let total: u64 = voters().map(|server| u64::from(server.weight.unwrap_or(1))).sum();
-        return texts.fill("designer.quorum.weights", &[("total", &total)]);
+        return texts.fill(Key::DesignerQuorumWeights, &[("total", &total)]);
     }
 
     let needed = deployment.validate().map_or(0, |ensemble| ensemble.quorum_size());
-    texts.fill("designer.quorum.majority", &[("needed", &needed), ("voters", &voters().count())])
+    texts.fill(Key::DesignerQuorumMajority, &[("needed", &needed), ("voters", &voters().count())])
 }
 
 fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
@@ -87,7 +87,7 @@ fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
         of_voter("weight", ServerField::Weight),
         of_voter("group", ServerField::Group),
         controls.setting("sync_us", own(ServerField::Sync)),
-        controls.button("btn", texts.t("designer.server.remove"), Message::Edit(Edit::RemoveServer(index))),
+        controls.button("btn", texts.t(Key::DesignerServerRemove), Message::Edit(Edit::RemoveServer(index))),
     ]
 }
 
@@ -102,27 +102,28 @@ fn settings(controls: &Controls<'_>) -> Html {
         controls.setting("tickTime", Field::TickTime),
         controls.setting("initLimit", Field::InitLimit),
         controls.setting("syncLimit", Field::SyncLimit),
-        words("design-effect", texts.fill("designer.silence", &[("time", &silence)])),
+        words("design-effect", texts.fill(Key::DesignerSilence, &[("time", &silence)])),
     ];
     let load = vec![
         controls.setting("session_ms", Field::Session),
         controls.setting("writes_per_second", Field::Writes),
         controls.setting("reads_per_second", Field::Reads),
         match is_limited {
-            true => words("design-effect is-limited", texts.fill("designer.session.limited", &[("time", &granted)])),
-            false => words("design-effect", texts.fill("designer.session.granted", &[("time", &granted)])),
+            true => words("design-effect is-limited", texts.fill(Key::DesignerSessionLimited, &[("time", &granted)])),
+            false => words("design-effect", texts.fill(Key::DesignerSessionGranted, &[("time", &granted)])),
         },
     ];
-    let more = html! { <details><summary>{ texts.t("designer.more") }</summary>{ more_settings(controls) }</details> };
+    let more =
+        html! { <details><summary>{ texts.t(Key::DesignerMore) }</summary>{ more_settings(controls) }</details> };
     let measured = block("design-remarks", own_round_trips(texts, deployment).into_iter().collect());
     block("design-settings", vec![block("design-fields", ticks), block("design-fields", load), measured, more])
 }
 
 fn more_settings(controls: &Controls<'_>) -> Html {
     let Controls { texts, deployment, .. } = controls;
-    let mut leaders = vec![(String::new(), texts.t("designer.choice.elected"))];
+    let mut leaders = vec![(String::new(), texts.t(Key::DesignerChoiceElected))];
     for server in deployment.servers.iter().filter(|server| !server.observer) {
-        leaders.push((server.id.to_string(), texts.fill("designer.server", &[("id", &server.id)])));
+        leaders.push((server.id.to_string(), texts.fill(Key::DesignerServer, &[("id", &server.id)])));
     }
     let mut groups = vec![NO_GROUPS, GROUPS_BY_SITE];
     groups.extend((grouping(deployment) == OWN_GROUPS).then_some(OWN_GROUPS));
@@ -145,11 +146,11 @@ fn own_round_trips(texts: &Texts, deployment: &Deployment) -> Option<Html> {
     let own = deployment.round_trips.iter().filter(|trip| matches!(trip.between[0], Location::Server(_)));
     let times = own.map(|trip| u64::from(trip.us));
     let (low, high) = (texts.duration(times.clone().min()?), texts.duration(times.max()?));
-    Some(words("", texts.fill("designer.own-round-trips", &[("low", &low), ("high", &high)])))
+    Some(words("", texts.fill(Key::DesignerOwnRoundTrips, &[("low", &low), ("high", &high)])))
 }
 
 fn choices(texts: &Texts, values: &[&str]) -> Vec<(String, String)> {
-    values.iter().map(|&value| (value.into(), texts.t(&format!("designer.choice.{value}")))).collect()
+    values.iter().map(|&value| (value.into(), texts.named(&format!("designer.choice.{value}")))).collect()
 }
 
 /// The dialog that takes a text or files.
@@ -159,18 +160,18 @@ pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -
     let done = send.reform(Message::ReadFiles);
     let onchange = move |event: Event| files::read_chosen(&event.target_unchecked_into(), LARGEST, done.clone());
 
-    let choose = texts.t("designer.import.choose");
+    let choose = texts.t(Key::DesignerImportChoose);
     let buttons = vec![
         html! { <label class="btn open-file">{ choose }<input type="file" multiple=true {onchange}/></label> },
-        controls.button("btn primary", texts.t("designer.import.read"), Message::ReadText),
+        controls.button("btn primary", texts.t(Key::DesignerImportRead), Message::ReadText),
     ];
     html! {
-        <Frame class="design-import" title={texts.t("designer.import")}>
-            { words("", texts.t("designer.import.about")) }
+        <Frame class="design-import" title={texts.t(Key::DesignerImport)}>
+            { words("", texts.t(Key::DesignerImportAbout)) }
             <textarea aria-label="zoo.cfg" spellcheck="false" data-takes-focus="true"
                 value={text.to_owned()} oninput={send.reform(typed)}/>
             { notice }
-            { words("quiet", texts.t("designer.import.privacy")) }
+            { words("quiet", texts.t(Key::DesignerImportPrivacy)) }
             { block("design-row", buttons) }
         </Frame>
     }

@@ -33,7 +33,7 @@ use zebu_lab_model::explore::designer::refusal::Refusal;
 use zebu_lab_model::explore::questions::QUESTIONS;
 use zebu_lab_model::route::deployments::{self, MOST_DEPLOYMENTS};
 use zebu_lab_model::sharing::experiment;
-use zebu_lab_model::texts::{self, Lang, Texts};
+use zebu_lab_model::texts::{self, Key, Lang, Texts};
 
 /// The browser keeps the latest address under this key, for a visit without a deployment.
 const LATEST: &str = "zebu-deployments";
@@ -80,7 +80,7 @@ impl Component for ExplorePage {
 
     fn create(ctx: &Context<Self>) -> Self {
         let texts = Texts::load(Lang::from_tag(&browser::language()));
-        appearance::begin(texts.lang, &texts.t("designer.title"));
+        appearance::begin(texts.lang, &texts.t(Key::DesignerTitle));
 
         let latest = browser::stored(LATEST).and_then(|hash| deployments::parse(&hash).ok());
         let latest = latest.filter(|list| !list.is_empty()).unwrap_or_else(|| vec![Preset::TwoSites.deployment()]);
@@ -147,7 +147,7 @@ impl Component for ExplorePage {
         self.lab.clone().around(html! {
             <div class={if self.is_classroom { "design is-classroom" } else { "design" }} {onkeydown} {ondrop}
                 ondragover={|event: DragEvent| event.prevent_default()}>
-                <HeaderWithDialogs section={Section::Explore} title={texts.t("designer.title")}
+                <HeaderWithDialogs section={Section::Explore} title={texts.t(Key::DesignerTitle)}
                     is_classroom={self.is_classroom}/>
                 <main class={if count == 1 { "design-main is-single" } else { "design-main" }}>
                     { block("design-cards", cards.collect()) }
@@ -178,7 +178,7 @@ impl ExplorePage {
         match *action {
             Action::Language(lang) => {
                 self.lab.texts = Texts::load(lang);
-                appearance::choose_language(lang, &self.lab.texts.t("designer.title"));
+                appearance::choose_language(lang, &self.lab.texts.t(Key::DesignerTitle));
             }
             Action::ToggleTheme(_) => appearance::toggle_theme(),
             Action::StageMode => self.is_classroom = !self.is_classroom,
@@ -264,7 +264,7 @@ impl ExplorePage {
         if let [first, second] = &mut list[..]
             && name(first) == name(second)
         {
-            second.name = self.lab.texts.t("designer.alternative");
+            second.name = self.lab.texts.t(Key::DesignerAlternative);
         }
 
         browser::go(&deployments::link(&list));
@@ -312,7 +312,7 @@ impl ExplorePage {
             if let Some(refusal) = &self.refusal {
                 <div class="notice" role="alert">
                     { words("", refusal.describe(texts)) }
-                    <Button class="icon-only" label={texts.t("do.close")} action={Action::Dismiss}>
+                    <Button class="icon-only" label={texts.t(Key::CommandClose)} action={Action::Dismiss}>
                         { icons::close() }
                     </Button>
                 </div>
@@ -322,10 +322,10 @@ impl ExplorePage {
         match &self.import {
             Some(import) => import_dialog(&self.controls(ctx, import.card), &import.text, notice),
             None if self.shows_link => html! {
-                <Frame title={texts.t("sh.share")}>
-                    <CopyField label={texts.t("designer.link")} primary=true
+                <Frame title={texts.t(Key::ShareShare)}>
+                    <CopyField label={texts.t(Key::DesignerLink)} primary=true
                         value={browser::page_address() + &deployments::link(&self.deployments)}/>
-                    { words("quiet", texts.t("designer.link.about")) }
+                    { words("quiet", texts.t(Key::DesignerLinkAbout)) }
                 </Frame>
             },
             None => notice,

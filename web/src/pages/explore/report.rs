@@ -12,7 +12,7 @@ use zebu_core::explore::{ExploreError, Options, Scope};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::report::jobs::{Jobs, Status};
 use zebu_lab_model::explore::report::wording;
-use zebu_lab_model::texts::{Texts, deployments};
+use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const SLICE_MS: f64 = 35.0;
 
@@ -91,13 +91,13 @@ impl View {
         let status = memory.jobs.status(&self.deployments);
         let is_running = matches!(status, Status::Running(_));
         html! {
-            <section class="report" data-started={memory.was_started.to_string()} aria-label={self.texts.t("report.name")}>
+            <section class="report" data-started={memory.was_started.to_string()} aria-label={self.texts.t(Key::ReportName)}>
                 <div class="report-controls">
                     { self.button(is_running) }
                     { self.options(memory.jobs.options, is_running) }
                 </div>
                 { self.result(memory, &status) }
-                <p class="quiet small">{ self.texts.t("report.not-modelled") }</p>
+                <p class="quiet small">{ self.texts.t(Key::ReportNotModelled) }</p>
             </section>
         }
     }
@@ -117,7 +117,7 @@ impl View {
                 memory.jobs.cancel();
             }
         });
-        let (class, label) = if is_running { ("btn", "report.cancel") } else { ("btn primary", "report.start") };
+        let (class, label) = if is_running { ("btn", Key::ReportCancel) } else { ("btn primary", Key::ReportStart) };
         let disabled = self.deployments.is_empty();
         html! { <button type="button" {class} {disabled} {onclick}>{ self.texts.t(label) }</button> }
     }
@@ -127,16 +127,16 @@ impl View {
         html! {
             <fieldset disabled={is_running}>
                 <label>
-                    <input type="checkbox" checked={options.pairs} {onchange}/>{ self.texts.t("report.option.pairs") }
+                    <input type="checkbox" checked={options.pairs} {onchange}/>{ self.texts.t(Key::ReportOptionPairs) }
                 </label>
-                { self.number("report.option.slow_disk_ms", options, |all| &mut all.slow_disk_ms) }
-                { self.number("report.option.slow_network_ms", options, |all| &mut all.slow_network_ms) }
-                { self.number("report.option.seeds", options, |all| &mut all.seeds) }
+                { self.number(Key::ReportOptionSlowDiskMs, options, |all| &mut all.slow_disk_ms) }
+                { self.number(Key::ReportOptionSlowNetworkMs, options, |all| &mut all.slow_network_ms) }
+                { self.number(Key::ReportOptionSeeds, options, |all| &mut all.seeds) }
             </fieldset>
         }
     }
 
-    fn number(&self, label: &str, mut options: Options, field: fn(&mut Options) -> &mut u32) -> Html {
+    fn number(&self, label: Key, mut options: Options, field: fn(&mut Options) -> &mut u32) -> Html {
         // What is not a positive number becomes 0, which a report refuses with the allowed range.
         let onchange = self.on(move |memory, event: Event| {
             let input: HtmlInputElement = event.target_unchecked_into();
@@ -149,18 +149,18 @@ impl View {
     fn result(&self, memory: &Memory, status: &Status<'_>) -> Html {
         let texts = &*self.texts;
         match status {
-            Status::NotStarted => html! { <p class="quiet">{ texts.t("report.about") }</p> },
+            Status::NotStarted => html! { <p class="quiet">{ texts.t(Key::ReportAbout) }</p> },
             Status::Running(progress) => html! {
                 <label class="report-progress">
                     <progress value={progress.done.to_string()} max={progress.total.to_string()}/>
-                    { texts.fill("report.progress", &[("n", &progress.done), ("all", &progress.total)]) }
+                    { texts.fill(Key::ReportProgress, &[("n", &progress.done), ("all", &progress.total)]) }
                 </label>
             },
             Status::Refused(deployment, error) => {
                 let mut why = wording::refusal(texts, error);
                 if !matches!(error, ExploreError::OutOfRange { .. }) {
-                    why =
-                        texts.fill("report.refused", &[("name", &deployments::name(texts, deployment)), ("why", &why)]);
+                    why = texts
+                        .fill(Key::ReportRefused, &[("name", &deployments::name(texts, deployment)), ("why", &why)]);
                 }
                 html! { <p role="alert" data-tone="bad">{ why }</p> }
             }

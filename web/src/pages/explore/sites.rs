@@ -7,6 +7,7 @@ use crate::widgets::icons;
 use yew::prelude::*;
 use zebu_lab_model::explore::designer::edit::{Edit, Piece};
 use zebu_lab_model::explore::designer::field::Field;
+use zebu_lab_model::texts::Key;
 
 /// More clients than this have no dot of their own.
 const MOST_DOTS: u32 = 12;
@@ -36,17 +37,17 @@ fn site(controls: &Controls<'_>, index: usize) -> Html {
     let name = &deployment.sites[index].name;
     let named = |key| texts.fill(key, &[("name", name)]);
 
-    let mut head = vec![controls.input(texts.t("designer.site.name"), Field::SiteName(index))];
+    let mut head = vec![controls.input(texts.t(Key::DesignerSiteName), Field::SiteName(index))];
     if deployment.sites.len() > 1 {
-        head.push(controls.close_button(named("designer.site.remove"), Message::Edit(Edit::RemoveSite(index))));
+        head.push(controls.close_button(named(Key::DesignerSiteRemove), Message::Edit(Edit::RemoveSite(index))));
     }
 
     let members = (0..deployment.servers.len()).filter(|member| deployment.servers[*member].site == *name);
-    let add = controls.button("btn ghost", texts.t("designer.server.add"), Message::Edit(Edit::AddServer(index)));
+    let add = controls.button("btn ghost", texts.t(Key::DesignerServerAdd), Message::Edit(Edit::AddServer(index)));
     let is_target = state.drag.as_ref().is_some_and(|drag| drag.over == Some(index));
     html! {
         <div class={if is_target { "design-site is-target" } else { "design-site" }} role="group"
-            aria-label={named("designer.site")}>
+            aria-label={named(Key::DesignerSite)}>
             { block("design-name", head) }
             { block("design-servers", members.map(|member| server(controls, member, index)).collect()) }
             { block("design-row", vec![clients(controls, index), add]) }
@@ -59,13 +60,13 @@ fn server(controls: &Controls<'_>, index: usize, site: usize) -> Html {
     let server = &deployment.servers[index];
     let facts = [
         Some(server.host.clone()),
-        server.observer.then(|| texts.t("designer.choice.observer")),
-        server.group.map(|group| texts.fill("designer.server.group", &[("group", &group)])),
-        server.weight.map(|weight| texts.fill("designer.server.weight", &[("weight", &weight)])),
-        server.sync_us.map(|us| texts.fill("designer.server.sync", &[("time", &texts.duration(us.into()))])),
+        server.observer.then(|| texts.t(Key::DesignerChoiceObserver)),
+        server.group.map(|group| texts.fill(Key::DesignerServerGroup, &[("group", &group)])),
+        server.weight.map(|weight| texts.fill(Key::DesignerServerWeight, &[("weight", &weight)])),
+        server.sync_us.map(|us| texts.fill(Key::DesignerServerSync, &[("time", &texts.duration(us.into()))])),
     ];
 
-    let mut label = texts.fill("designer.server", &[("id", &server.id)]);
+    let mut label = texts.fill(Key::DesignerServer, &[("id", &server.id)]);
     let mut face = vec![words("design-id", server.id.to_string())];
     for fact in facts.into_iter().flatten() {
         label.extend([", ", &fact]);
@@ -81,9 +82,9 @@ fn clients(controls: &Controls<'_>, site: usize) -> Html {
     let (texts, count) = (controls.texts, controls.deployment.sites[site].clients);
     let dots = (0..count.min(MOST_DOTS)).map(|_| words("design-dot", String::new())).collect();
     let parts = vec![
-        movable(controls, Piece::Clients(site), site, "design-dots", texts.t("designer.clients.move"), dots),
-        controls.input(texts.t("designer.clients.count"), Field::Clients(site)),
-        words("quiet", texts.fill("designer.clients", &[("count", &count)])),
+        movable(controls, Piece::Clients(site), site, "design-dots", texts.t(Key::DesignerClientsMove), dots),
+        controls.input(texts.t(Key::DesignerClientsCount), Field::Clients(site)),
+        words("quiet", texts.fill(Key::DesignerClients, &[("count", &count)])),
     ];
     block("design-clients", parts)
 }
@@ -134,9 +135,9 @@ fn round_trips(controls: &Controls<'_>) -> Html {
     let (mut lines, mut first_depth) = (Vec::new(), 1);
     for span in 1..sites.len() {
         for (from, to) in (span..sites.len()).enumerate() {
-            let label = texts.fill("designer.round-trip", &[("from", &sites[from].name), ("to", &sites[to].name)]);
+            let label = texts.fill(Key::DesignerRoundTrip, &[("from", &sites[from].name), ("to", &sites[to].name)]);
             let value =
-                vec![controls.input(label, Field::RoundTrip(from, to)), texts.t("designer.milliseconds").into()];
+                vec![controls.input(label, Field::RoundTrip(from, to)), texts.t(Key::DesignerMilliseconds).into()];
             let style = format!("--from:{from};--span:{span};--depth:{}", first_depth + from % span);
             lines.push(html! { <div class="design-link" {style}>{ block("design-round-trip", value) }</div> });
         }

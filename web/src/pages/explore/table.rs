@@ -5,7 +5,7 @@ use zebu_core::explore::{Conclusion, Figure, Report, Row, Scope};
 use zebu_lab_model::explore::report::lines::{self, Line};
 use zebu_lab_model::explore::report::wording;
 use zebu_lab_model::sharing::experiment;
-use zebu_lab_model::texts::{Texts, deployments};
+use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const COLUMNS: [&str; 6] = ["writes", "median", "worst", "sessions", "latency", "elections"];
 
@@ -30,7 +30,7 @@ impl Table<'_> {
         html! {
             <>
                 <div class="report-conclusions">{ self.each_side(&|_, report| self.conclusions(report)) }</div>
-                <p class="quiet">{ self.texts.t("report.how-to-read") }</p>
+                <p class="quiet">{ self.texts.t(Key::ReportHowToRead) }</p>
                 <table class="report-table" data-sides={self.reports.len().to_string()}>
                     { self.head() }
                     { for Scope::ALL.iter().map(|scope| self.group(*scope)) }
@@ -54,8 +54,8 @@ impl Table<'_> {
         };
         let runs = report.runs_per_row();
         let method = match report.deployment.leader {
-            Some(leader) => self.texts.fill("report.method.one-leader", &[("n", &runs), ("id", &leader)]),
-            None => self.texts.fill("report.method.each-leader", &[("n", &runs)]),
+            Some(leader) => self.texts.fill(Key::ReportMethodOneLeader, &[("n", &runs), ("id", &leader)]),
+            None => self.texts.fill(Key::ReportMethodEachLeader, &[("n", &runs)]),
         };
 
         html! {
@@ -74,7 +74,7 @@ impl Table<'_> {
         });
         let columns = self.each_side(&|side, _| {
             let heading = |column: &&'static str| {
-                let text = self.texts.t(&format!("report.column.{column}"));
+                let text = self.texts.named(&format!("report.column.{column}"));
                 html! { <th scope="col" data-side={side.to_string()} data-column={*column}>{ text }</th> }
             };
             COLUMNS.iter().map(heading).collect()
@@ -95,14 +95,14 @@ impl Table<'_> {
             <tbody>
                 if scope != Scope::Healthy {
                     <tr><th scope="rowgroup" colspan={width.clone()}>
-                        { self.texts.t(&format!("report.group.{}", scope.name())) }
+                        { self.texts.named(&format!("report.group.{}", scope.name())) }
                     </th></tr>
                 }
                 { for lines.iter().take(shown).map(|line| self.line(line)) }
                 if more > 0 {
                     <tr><td class="report-more" colspan={width}>
                         <button type="button" class="btn ghost" onclick={(self.expand)(scope)}>
-                            { self.texts.fill("report.more", &[("n", &more)]) }
+                            { self.texts.fill(Key::ReportMore, &[("n", &more)]) }
                         </button>
                     </td></tr>
                 }
@@ -116,7 +116,7 @@ impl Table<'_> {
         let cells = self.each_side(&|side, report| match line.rows[side] {
             Some(row) => self.cells(side, report, row),
             None => {
-                let text = self.texts.t("report.not-tried");
+                let text = self.texts.t(Key::ReportNotTried);
                 Cell { column: "writes", width: COLUMNS.len(), tone: "none", text, run: None }.view(side, None, false)
             }
         });
@@ -171,9 +171,9 @@ impl Cell {
     /// If writes stop, the reason takes the place of the two times.
     fn verdict(texts: &Texts, row: &Row) -> Cell {
         let (tone, text) = match (row.violation(), row.stop()) {
-            (Some(rule), _) => ("bad", texts.fill("bar.violated", &[("rule", &wording::rule(texts, rule))])),
-            (None, Some(stop)) => ("bad", texts.fill("report.no", &[("why", &wording::stop(texts, stop))])),
-            (None, None) => ("good", texts.t("report.yes")),
+            (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),
+            (None, Some(stop)) => ("bad", texts.fill(Key::ReportNo, &[("why", &wording::stop(texts, stop))])),
+            (None, None) => ("good", texts.t(Key::ReportYes)),
         };
         let width = if row.keeps_taking_writes() { 1 } else { 3 };
         Cell { column: "writes", width, tone, text, run: Some(row.worst_run()) }

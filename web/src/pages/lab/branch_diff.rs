@@ -10,7 +10,7 @@ use zebu_core::sim::view::WorldView;
 use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::history::branch_diff::{Comparison, Side, committed, leader, values};
 use zebu_lab_model::texts::next_event::place;
-use zebu_lab_model::texts::{Texts, captions, protocols};
+use zebu_lab_model::texts::{Key, Texts, captions, protocols};
 
 /// Values that are listed; the rest are counted.
 const VALUES: usize = 24;
@@ -28,13 +28,13 @@ pub struct Props {
 
 /// An event in words; captions tell all but messages.
 fn words(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
-    let message = |key: &str, from, to, kind: &str| {
+    let message = |key: Key, from, to, kind: &str| {
         t.fill(key, &[("kind", &kind), ("from", &place(t, from)), ("to", &place(t, to))])
     };
     match event {
-        TraceEvent::Sent { from, to, kind, .. } => Some(message("tl.sent", *from, *to, kind)),
-        TraceEvent::Delivered { from, to, kind, .. } => Some(message("tl.arrived", *from, *to, kind)),
-        TraceEvent::Lost { from, to, kind, .. } => Some(message("tl.lost", *from, *to, kind)),
+        TraceEvent::Sent { from, to, kind, .. } => Some(message(Key::BranchesSent, *from, *to, kind)),
+        TraceEvent::Delivered { from, to, kind, .. } => Some(message(Key::BranchesArrived, *from, *to, kind)),
+        TraceEvent::Lost { from, to, kind, .. } => Some(message(Key::BranchesLost, *from, *to, kind)),
         event => captions::caption(t, event, need).map(|c| c.text),
     }
 }
@@ -44,15 +44,15 @@ fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
     let mut rows = Vec::new();
     // Compared protocols have no epochs and zxids.
     if view.servers.iter().all(|s| s.protocol.as_ref().is_none_or(|m| m.badge.is_none())) {
-        let leads = leader(view).map(|(id, epoch)| t.fill("tl.leader.is", &[("id", &id), ("epoch", &epoch)]));
-        rows.push((t.t("tl.leader"), leads.unwrap_or_else(|| t.t("tl.none"))));
-        rows.push((t.t("tl.committed"), committed(view).to_string()));
+        let leads = leader(view).map(|(id, epoch)| t.fill(Key::BranchesLeaderIs, &[("id", &id), ("epoch", &epoch)]));
+        rows.push((t.t(Key::BranchesLeader), leads.unwrap_or_else(|| t.t(Key::BranchesNone))));
+        rows.push((t.t(Key::BranchesCommitted), committed(view).to_string()));
     }
     for (id, model) in view.servers.iter().filter_map(|s| Some((s.id, s.protocol.as_ref()?))) {
         let known = model.beside.iter().map(|known| protocols::fact(t, known));
         let parts = [format!("{} {}", protocols::stage(t, model), model.about).trim_end().to_string()];
         rows.push((
-            t.fill("place.server", &[("id", &id)]),
+            t.fill(Key::PlaceServer, &[("id", &id)]),
             parts.into_iter().chain(known).collect::<Vec<_>>().join(" · "),
         ));
     }
@@ -67,11 +67,12 @@ pub fn BranchDiff(props: &Props) -> Html {
     let [a, b] = &found.sides;
     let differs = !(a.first.is_empty() && b.first.is_empty());
     let sides = [a, b];
-    let first = |side: &Side| side.first.iter().find_map(|e| words(t, e, *need)).unwrap_or_else(|| t.t("tl.ends"));
-    let go = |side: &Side, moment: u64, key: &str| {
+    let first =
+        |side: &Side| side.first.iter().find_map(|e| words(t, e, *need)).unwrap_or_else(|| t.t(Key::BranchesEnds));
+    let go = |side: &Side, moment: u64, key: Key| {
         let label = t.fill(key, &[("n", &moment), ("line", &side.branch)]);
         html! { <Button class="small" label={label} action={Action::Time(TimeAction::Go(side.branch, moment))}>
-            { t.fill("tt.mark.go", &[("n", &moment)]) }
+            { t.fill(Key::TimeTravelMarkGo, &[("n", &moment)]) }
         </Button> }
     };
     let row = |name: String, cells: [Html; 2], same: bool| {
@@ -84,24 +85,24 @@ pub fn BranchDiff(props: &Props) -> Html {
     };
     let outcomes = outcome(t, &a.view).into_iter().zip(outcome(t, &b.view));
     let values = values(&a.view, &b.view);
-    let missing = || t.t("tl.none");
+    let missing = || t.t(Key::BranchesNone);
     html! {
-        <Frame title={t.fill("tl.title", &[("a", &a.branch), ("b", &b.branch)])}>
-            <p>{ t.fill(if differs { "tl.parts" } else { "tl.same" }, &[("n", &found.same)]) }</p>
+        <Frame title={t.fill(Key::BranchesTitle, &[("a", &a.branch), ("b", &b.branch)])}>
+            <p>{ t.fill(if differs { Key::BranchesParts } else { Key::BranchesSame }, &[("n", &found.same)]) }</p>
             <table class="line-compare" data-testid="compared">
                 <thead><tr><td></td>{ for names.iter().map(|name| html! { <th scope="col">{ name }</th> }) }</tr></thead>
                 <tbody>
                     if differs {
-                        { row(t.t("tl.first"), sides.map(|s| html! { <><p>{ first(s) }</p>{ go(s, s.moment, "tl.go") }</> }), false) }
+                        { row(t.t(Key::BranchesFirst), sides.map(|s| html! { <><p>{ first(s) }</p>{ go(s, s.moment, Key::BranchesGo) }</> }), false) }
                     }
-                    { row(t.t("tl.end"), sides.map(|s| go(s, s.end, "tl.go.end")), true) }
+                    { row(t.t(Key::BranchesEnd), sides.map(|s| go(s, s.end, Key::BranchesGoEnd)), true) }
                     { for outcomes.map(|((name, x), (_, y))| text(name, x, y)) }
                     { for values.iter().take(VALUES).map(|(path, [x, y])| {
                         text(path.clone(), x.clone().unwrap_or_else(missing), y.clone().unwrap_or_else(missing))
                     }) }
                 </tbody>
             </table>
-            if values.len() > VALUES { <p class="quiet small">{ t.fill("tree.more", &[("n", &(values.len() - VALUES))]) }</p> }
+            if values.len() > VALUES { <p class="quiet small">{ t.fill(Key::BranchesMore, &[("n", &(values.len() - VALUES))]) }</p> }
         </Frame>
     }
 }

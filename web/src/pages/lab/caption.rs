@@ -11,7 +11,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::state::lesson_text::ScenarioText;
 use zebu_lab_model::state::question::Question;
-use zebu_lab_model::texts::{Caption as Words, Texts};
+use zebu_lab_model::texts::{Caption as Words, Key, Texts};
 
 /// A caption of more bytes gets smaller type, to fit its band.
 const LONG: usize = 80;
@@ -68,7 +68,7 @@ fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
                 <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
             }
             <div class="lesson-remarks">
-                if scenario.is_finished { <p class="outcome well">{ t.t("scenario.done") }</p> }
+                if scenario.is_finished { <p class="outcome well">{ t.t(Key::ScenarioDone) }</p> }
                 if let Some(reason) = &scenario.failure { { failure_remark(t, reason) } }
                 if let Some(hint) = &scenario.hint { <p class="lesson-hint" data-testid="hint">{ hint }</p> }
                 if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
@@ -93,14 +93,14 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
             if let Some(onward) = scenario.next_lesson {
                 { next_lesson(t, onward) }
             } else if scenario.prepares_puzzle {
-                <Button class="to-the-end" label={t.t("puzzle.start")} action={Action::RunToEnd}/>
+                <Button class="to-the-end" label={t.t(Key::PuzzleStart)} action={Action::RunToEnd}/>
             } else {
-                <Button class="ghost to-the-end" label={t.t("scenario.end")} action={Action::RunToEnd}
+                <Button class="ghost to-the-end" label={t.t(Key::ScenarioEnd)} action={Action::RunToEnd}
                     disabled={!scenario.has_steps}/>
             }
-            <Button label={t.t("scenario.prev")} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t("scenario.prev"))}/>
-            <Button class="primary" label={t.t("scenario.next")} action={Action::NextScenarioStep} disabled={!scenario.more}
-                title={format!("{} (PgDn)", t.t("scenario.next"))}/>
+            <Button label={t.t(Key::ScenarioPrev)} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t(Key::ScenarioPrev))}/>
+            <Button class="primary" label={t.t(Key::ScenarioNext)} action={Action::NextScenarioStep} disabled={!scenario.more}
+                title={format!("{} (PgDn)", t.t(Key::ScenarioNext))}/>
         </div>
     }
 }
@@ -108,9 +108,9 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
 /// `4 / 9 · about 2 min left`.
 fn of(t: &Texts, scenario: &ScenarioText) -> Html {
     let (n, all) = scenario.place;
-    let place = t.fill("scenario.of", &[("n", &n), ("all", &all)]);
+    let place = t.fill(Key::ScenarioOf, &[("n", &n), ("all", &all)]);
     let minutes = scenario.minutes_left;
     html! {
-        <>{ place } if minutes > 0 { <span>{ " · " }{ t.fill("see.left", &[("n", &minutes)]) }</span> }</>
+        <>{ place } if minutes > 0 { <span>{ " · " }{ t.fill(Key::LessonMinutesLeft, &[("n", &minutes)]) }</span> }</>
     }
 }

@@ -3,16 +3,16 @@
 use crate::widgets::Button;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// The way back to the lesson.
 pub(super) fn interruption_card(t: &Texts, situation: &str) -> Html {
     html! {
         <section class="interruption" data-testid="interruption">
-            <p><b>{ t.t("interruption.title") }</b><br/>{ situation }</p>
+            <p><b>{ t.t(Key::InterruptionTitle) }</b><br/>{ situation }</p>
             <div>
-                <Button label={t.t("interruption.back")} action={Action::BackToLesson}/>
-                <span>{ t.t("interruption.hint") }</span>
+                <Button label={t.t(Key::InterruptionBack)} action={Action::BackToLesson}/>
+                <span>{ t.t(Key::InterruptionHint) }</span>
             </div>
         </section>
     }
@@ -22,7 +22,7 @@ pub(super) fn interruption_card(t: &Texts, situation: &str) -> Html {
 pub(super) fn failure_remark(t: &Texts, reason: &str) -> Html {
     html! {
         <details class="outcome ill">
-            <summary>{ t.t("interruption.failed") }</summary>
+            <summary>{ t.t(Key::InterruptionFailed) }</summary>
             { reason }
         </details>
     }

@@ -8,12 +8,12 @@ use zebu_core::sim::command::Command;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::state::question::{Answer, Challenge, Question, Verdict};
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// The question as a card. An answer starts the passage.
 pub fn question_card(t: &Texts, question: &Question) -> Html {
     html! {
-        <section class="predict" data-testid="predict" aria-label={t.t("see.predict")} tabindex="-1"
+        <section class="predict" data-testid="predict" aria-label={t.t(Key::LessonQuestion)} tabindex="-1"
             aria-describedby="question">
             <p class="question" id="question">{ &question.question }</p>
             <div class="choices">
@@ -31,13 +31,13 @@ pub fn question_card(t: &Texts, question: &Question) -> Html {
 /// The answer as a card.
 pub fn answer_card(t: &Texts, answer: &Answer) -> Html {
     let (verdict, text) = match answer.verdict {
-        Verdict::Right => ("right", t.t("see.predict.right")),
-        Verdict::Wrong => ("wrong", t.t("see.predict.wrong")),
+        Verdict::Right => ("right", t.t(Key::LessonQuestionRight)),
+        Verdict::Wrong => ("wrong", t.t(Key::LessonQuestionWrong)),
         Verdict::Open => ("open", String::new()),
     };
     html! {
-        <section class="predict told" data-testid="predict" aria-label={t.t("lesson.answer")}>
-            <p class="question">{ text }{ " " }{ t.fill("lesson.answer.is", &[("answer", &answer.answer)]) }</p>
+        <section class="predict told" data-testid="predict" aria-label={t.t(Key::LessonAnswer)}>
+            <p class="question">{ text }{ " " }{ t.fill(Key::LessonAnswerIs, &[("answer", &answer.answer)]) }</p>
             <p class="verdict" data-verdict={verdict}><TextWithTerms text={answer.because.clone()}/></p>
         </section>
     }
@@ -47,10 +47,10 @@ pub fn answer_card(t: &Texts, answer: &Answer) -> Html {
 pub fn textbook_card(t: &Texts, says: &str, does: &str) -> Html {
     html! {
         <details class="textbook" data-testid="textbook">
-            <summary>{ t.t("see.textbook") }</summary>
+            <summary>{ t.t(Key::LessonTextbook) }</summary>
             <dl>
-                <dt>{ t.t("see.textbook.says") }</dt><dd>{ says }</dd>
-                <dt>{ t.t("see.textbook.does") }</dt><dd><TextWithTerms text={does.to_string()}/></dd>
+                <dt>{ t.t(Key::LessonTextbookSays) }</dt><dd>{ says }</dd>
+                <dt>{ t.t(Key::LessonTextbookDoes) }</dt><dd><TextWithTerms text={does.to_string()}/></dd>
             </dl>
         </details>
     }
@@ -59,23 +59,23 @@ pub fn textbook_card(t: &Texts, says: &str, does: &str) -> Html {
 /// The challenge as a card.
 pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
-    let switch = if challenge.broken { t.t("see.challenge.mend") } else { t.t("see.challenge.break") };
-    let status = if challenge.reached { t.t("see.challenge.reached") } else { t.t("see.challenge.not") };
+    let switch = if challenge.broken { t.t(Key::ChallengeMend) } else { t.t(Key::ChallengeBreak) };
+    let status = if challenge.reached { t.t(Key::ChallengeReached) } else { t.t(Key::ChallengeNot) };
     html! {
         <section class={classes!("challenge", challenge.reached.then_some("reached"))} data-testid="challenge">
-            <h2>{ t.t("see.challenge") }</h2>
+            <h2>{ t.t(Key::ChallengeTitle) }</h2>
             <p>{ &challenge.goal }</p>
             <p class="state" data-reached={challenge.reached.to_string()}>
-                { t.fill("see.challenge.attempt", &[("n", &challenge.attempts)]) }{ " · " }
+                { t.fill(Key::ChallengeAttempt, &[("n", &challenge.attempts)]) }{ " · " }
                 { status }
             </p>
             if let Some(proof) = &challenge.proof { <p class="proof"><TextWithTerms text={proof.clone()}/></p> }
             <div class="choices">
-                <Button label={t.t("see.challenge.again")} action={Action::Reset}/>
-                <Button label={t.t("see.search")} action={Action::Search(Some(BrokenRule::CommitWithoutQuorum), None)}/>
+                <Button label={t.t(Key::ChallengeAgain)} action={Action::Reset}/>
+                <Button label={t.t(Key::SearchButton)} action={Action::Search(Some(BrokenRule::CommitWithoutQuorum), None)}/>
                 <Button label={switch} action={Action::Command(Command::Break { rule })}/>
                 if challenge.proof.is_none() {
-                    <Button label={t.t("see.challenge.giveup")} action={Action::View(ViewAction::GiveUp)}/>
+                    <Button label={t.t(Key::ChallengeGiveup)} action={Action::View(ViewAction::GiveUp)}/>
                 }
             </div>
         </section>

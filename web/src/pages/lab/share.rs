@@ -13,6 +13,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::{Action, Filming, TimeAction};
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::route::handout;
+use zebu_lab_model::texts::Key;
 
 /// A file to be saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +51,7 @@ pub fn Share(props: &Props) -> Html {
     // Another lab doesn't know a scenario that came from a file.
     let lesson = scenario.clone().filter(|name| scenarios::find(name).is_some());
     let handout = lesson.clone();
-    let save = |key: &str, kind: FileKind| {
+    let save = |key: Key, kind: FileKind| {
         let file = file.clone();
         let onclick = Callback::from(move |_: MouseEvent| {
             let (name, text) = file.emit(kind);
@@ -58,7 +59,7 @@ pub fn Share(props: &Props) -> Html {
         });
         html! { <button type="button" class="btn" {onclick}>{ t.t(key) }</button> }
     };
-    let picture = |key: &str, png: bool| {
+    let picture = |key: Key, png: bool| {
         let send = send.clone();
         let onclick = Callback::from(move |_: MouseEvent| {
             if let Err(what) = picture::save_stage(png) {
@@ -94,38 +95,38 @@ pub fn Share(props: &Props) -> Html {
         })
     };
     html! {
-        <Frame title={t.t("sh.title")}>
-            <h3>{ t.t("sh.link") }</h3>
-            <CopyField label={t.t("sh.link")} value={address} primary=true testid="share-link"/>
-            <p class="quiet small">{ t.t(if browser::is_local_file() { "sh.link.local" } else { "sh.link.about" }) }</p>
-            <h3>{ t.t("qr.title") }</h3>
+        <Frame title={t.t(Key::ShareTitle)}>
+            <h3>{ t.t(Key::ShareLink) }</h3>
+            <CopyField label={t.t(Key::ShareLink)} value={address} primary=true testid="share-link"/>
+            <p class="quiet small">{ t.t(if browser::is_local_file() { Key::ShareLinkLocal } else { Key::ShareLinkAbout }) }</p>
+            <h3>{ t.t(Key::QrTitle) }</h3>
             <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| format!("#/s/{name}"))}/>
-            <h3>{ t.t("sh.embed") }</h3>
+            <h3>{ t.t(Key::ShareEmbed) }</h3>
             <Embedding {page} {moment} scenario={lesson}/>
-            <h3>{ t.t("sh.files") }</h3>
+            <h3>{ t.t(Key::ShareFiles) }</h3>
             <div class="fault-buttons">
-                { save("sh.json", FileKind::Json) }
-                { save("sh.shiviz", FileKind::ShiViz) }
-                { save("sh.mermaid", FileKind::Mermaid) }
-                { picture("sh.svg", false) }
-                { picture("sh.png", true) }
+                { save(Key::ShareJson, FileKind::Json) }
+                { save(Key::ShareShiviz, FileKind::ShiViz) }
+                { save(Key::ShareMermaid, FileKind::Mermaid) }
+                { picture(Key::ShareSvg, false) }
+                { picture(Key::SharePng, true) }
             </div>
             <form class="fault-buttons film" onsubmit={film}>
-                <label>{ t.t("film.seconds") }{ " " }
+                <label>{ t.t(Key::FilmSeconds) }{ " " }
                     <input ref={seconds} type="number" min={SECONDS.0.to_string()} max={SECONDS.1.to_string()} value="10" required=true/>
                 </label>
-                <button type="submit" class="btn">{ t.t("film.title") }</button>
+                <button type="submit" class="btn">{ t.t(Key::FilmTitle) }</button>
             </form>
-            <p class="quiet small">{ t.t("film.about") }</p>
+            <p class="quiet small">{ t.t(Key::FilmAbout) }</p>
             if let Some(name) = &handout {
-                <h3>{ t.t("handout.open") }</h3>
-                <p><a class="btn" href={handout::address(name)} target="_blank">{ t.t("handout.share") }</a></p>
+                <h3>{ t.t(Key::HandoutOpen) }</h3>
+                <p><a class="btn" href={handout::address(name)} target="_blank">{ t.t(Key::HandoutShare) }</a></p>
             }
-            <h3>{ t.t("sh.import") }</h3>
-            <textarea ref={pasted} rows="3" aria-label={t.t("sh.import.hint")} placeholder={t.t("sh.import.hint")} spellcheck="false"/>
+            <h3>{ t.t(Key::ShareImport) }</h3>
+            <textarea ref={pasted} rows="3" aria-label={t.t(Key::ShareImportHint)} placeholder={t.t(Key::ShareImportHint)} spellcheck="false"/>
             <div class="fault-buttons">
-                <button type="button" class="btn" onclick={open}>{ t.t("sh.import.go") }</button>
-                <label class="open-file">{ t.t("sh.import.file") }<input type="file" accept=".json,application/json,text/plain" onchange={chosen}/></label>
+                <button type="button" class="btn" onclick={open}>{ t.t(Key::ShareImportGo) }</button>
+                <label class="open-file">{ t.t(Key::ShareImportFile) }<input type="file" accept=".json,application/json,text/plain" onchange={chosen}/></label>
             </div>
         </Frame>
     }

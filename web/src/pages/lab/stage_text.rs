@@ -6,8 +6,8 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{ProtocolView, WorldView};
 use zebu_core::stream::{Mirror, Presence};
 use zebu_lab_model::live::knowledge;
-use zebu_lab_model::texts::protocols;
 use zebu_lab_model::texts::states::state_word;
+use zebu_lab_model::texts::{Key, protocols};
 
 /// One row.
 #[derive(Clone, Debug, PartialEq)]
@@ -56,14 +56,14 @@ pub fn StageText(props: &Props) -> Html {
     let t = &use_lab().texts;
     let unknown = || "?".to_string();
     html! {
-        <section class="sr" aria-label={t.t("twin.title")}>
+        <section class="sr" aria-label={t.t(Key::StageTextTitle)}>
             <table data-testid="servers">
                 <thead><tr>
-                    <th>{ t.t("twin.server") }</th><th>{ t.t("twin.state") }</th><th>{ t.t("twin.epoch") }</th>
-                    <th>{ t.t("twin.logged") }</th><th>{ t.t("twin.committed") }</th>
+                    <th>{ t.t(Key::StageTextServer) }</th><th>{ t.t(Key::StageTextState) }</th><th>{ t.t(Key::StageTextEpoch) }</th>
+                    <th>{ t.t(Key::StageTextLogged) }</th><th>{ t.t(Key::StageTextCommitted) }</th>
                     if rows.iter().any(|r| r.protocol.is_some()) {
-                        <th>{ t.t("cmp.role") }</th><th>{ t.t("cmp.state") }</th>
-                        <th>{ t.t("cmp.about") }</th><th>{ t.t("cmp.facts") }</th>
+                        <th>{ t.t(Key::ProtocolRole) }</th><th>{ t.t(Key::ProtocolState) }</th>
+                        <th>{ t.t(Key::ProtocolAbout) }</th><th>{ t.t(Key::ProtocolFacts) }</th>
                     }
                 </tr></thead>
                 <tbody>
@@ -84,11 +84,11 @@ pub fn StageText(props: &Props) -> Html {
                     }) }
                 </tbody>
             </table>
-            <p>{ t.t("twin.digest") }{ ": " }<output data-testid="digest">{ digest.map_or_else(|| "…".to_string(), |d| format!("{d:016x}")) }</output></p>
-            <p>{ t.t("twin.events") }{ ": " }<output data-testid="events">{ events.to_string() }</output></p>
-            <p>{ t.t("twin.time") }{ ": " }<output data-testid="time">{ format!("{}.{:06}", time / 1_000_000, time % 1_000_000) }</output></p>
+            <p>{ t.t(Key::StageTextDigest) }{ ": " }<output data-testid="digest">{ digest.map_or_else(|| "…".to_string(), |d| format!("{d:016x}")) }</output></p>
+            <p>{ t.t(Key::StageTextEvents) }{ ": " }<output data-testid="events">{ events.to_string() }</output></p>
+            <p>{ t.t(Key::StageTextTime) }{ ": " }<output data-testid="time">{ format!("{}.{:06}", time / 1_000_000, time % 1_000_000) }</output></p>
             if let Some(trace) = trace {
-                <p>{ t.t("twin.trace") }{ ": " }<output data-testid="trace-digest">{ format!("{trace:016x}") }</output></p>
+                <p>{ t.t(Key::StageTextTrace) }{ ": " }<output data-testid="trace-digest">{ format!("{trace:016x}") }</output></p>
             }
         </section>
     }

@@ -7,6 +7,7 @@ use yew::prelude::*;
 use zebu_core::sim::spec::Protocol;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, View};
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`ViewSwitch`].
 #[derive(Properties, PartialEq)]
@@ -43,10 +44,10 @@ pub fn ViewSwitch(&Props { shown, protocol, has_seat }: &Props) -> Html {
 
     html! {
         <>
-            <div class="view-buttons" role="group" aria-label={texts.t("see.views")}>
+            <div class="view-buttons" role="group" aria-label={texts.t(Key::ViewSwitch)}>
                 { for views().map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
             </div>
-            <select class="view-list" ref={list} aria-label={texts.t("see.views")} {onchange}>
+            <select class="view-list" ref={list} aria-label={texts.t(Key::ViewSwitch)} {onchange}>
                 { for views().map(|view| html! { <option value={view.name()}>{ view.title(&texts) }</option> }) }
             </select>
         </>

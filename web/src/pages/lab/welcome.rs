@@ -8,6 +8,7 @@ use zebu_core::sim::command::Command;
 use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::lessons::scenarios::FIRST;
 use zebu_lab_model::route::deployments;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Invitation`].
 #[derive(Properties, PartialEq)]
@@ -23,16 +24,16 @@ pub struct Props {
 pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let (icon, label, commands) = if repairs.is_empty() {
-        (icons::kill(), texts.t("welcome.stop"), leader.iter().map(|&server| Command::Kill { server }).collect())
+        (icons::kill(), texts.t(Key::WelcomeStop), leader.iter().map(|&server| Command::Kill { server }).collect())
     } else {
-        (icons::restart(), texts.t("welcome.repair"), repairs.clone())
+        (icons::restart(), texts.t(Key::WelcomeRepair), repairs.clone())
     };
     // Not `disabled`, which would take the keyboard's focus away during the election.
     let is_idle = commands.is_empty().then_some("true");
     let onclick = move |_: MouseEvent| commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
 
-    let way = |key: &str, action: Action| {
-        let (name, about) = (texts.t(key), texts.t(&format!("{key}.about")));
+    let way = |key: Key, action: Action| {
+        let (name, about) = (texts.t(key), texts.named(&format!("{key}.about")));
         html! {
             <Button class="way-on" label={format!("{name} {about}")} {action}>
                 <b>{ &name }</b>{ " " }<span>{ &about }</span>
@@ -42,13 +43,13 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     html! {
         <div class="invitation">
             <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
-            { way("welcome.learn", Action::Scenario(FIRST.into())) }
+            { way(Key::WelcomeLearn, Action::Scenario(FIRST.into())) }
             <a class="btn way-on" href={deployments::ADDRESS}>
-                <b>{ texts.t("welcome.explore") }</b>{ " " }<span>{ texts.t("welcome.explore.about") }</span>
+                <b>{ texts.t(Key::WelcomeExplore) }</b>{ " " }<span>{ texts.t(Key::WelcomeExploreAbout) }</span>
             </a>
             if *offers_ways {
-                { way("welcome.free", Action::Leave) }
-                { way("welcome.real", Action::Live(LiveAction::Open)) }
+                { way(Key::WelcomeFree, Action::Leave) }
+                { way(Key::WelcomeReal, Action::Live(LiveAction::Open)) }
             }
         </div>
     }

@@ -8,7 +8,7 @@ use zebu_core::tree::Tree;
 use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::applications::{Applications, Locks, Rate};
 use zebu_live::locks::{self, Contender, Lock, Wish};
 use zebu_live::unknown::Gathered;
@@ -19,7 +19,7 @@ pub fn view(state: &State) -> Html {
     let sections = match state.live().filter(|live| live.is_now()).map(|live| &live.lookups.applications) {
         Some(Some(Ok(all))) => present(t, all),
         Some(Some(Err(why))) => vec![gap(live::unknown(t, why))],
-        Some(None) => vec![remark(t.t("live.reading"))],
+        Some(None) => vec![remark(t.t(Key::LiveReading))],
         None => state.mirror().map(|mirror| past(t, mirror)).unwrap_or_default(),
     };
     html! { <div class="live-page applications" data-testid="applications">{ sections }</div> }
@@ -27,9 +27,9 @@ pub fn view(state: &State) -> Html {
 
 fn present(t: &Texts, all: &Applications) -> Vec<Html> {
     let locks = all.locks.as_ref().map_or_else(|why| vec![gap(live::unknown(t, why))], |locks| queues(t, locks));
-    let clients = bars(t, &all.clients, all.is_counting, "apps.paths.partly", &|of| client(t, of));
-    let paths = bars(t, &all.paths, all.is_counting, "apps.paths.partly", &|path| path_button(path));
-    let below = all.below.as_ref().map(|path| gap(t.fill("apps.below", &[("path", path)])));
+    let clients = bars(t, &all.clients, all.is_counting, Key::AppsPathsPartly, &|of| client(t, of));
+    let paths = bars(t, &all.paths, all.is_counting, Key::AppsPathsPartly, &|path| path_button(path));
+    let below = all.below.as_ref().map(|path| gap(t.fill(Key::AppsBelow, &[("path", path)])));
     below
         .into_iter()
         .chain([section(t, "locks", locks), section(t, "clients", clients), section(t, "paths", paths)])
@@ -48,9 +48,9 @@ fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
 
     let locks = match newest {
         Some(server) => queues(t, &named_locks(&server.tree)),
-        None => vec![gap(t.t("apps.locks.not-kept"))],
+        None => vec![gap(t.t(Key::AppsLocksNotKept))],
     };
-    vec![section(t, "locks", locks), gap(t.t("apps.only-now"))]
+    vec![section(t, "locks", locks), gap(t.t(Key::AppsOnlyNow))]
 }
 
 fn named_locks(tree: &Tree) -> Locks {
@@ -62,7 +62,7 @@ fn named_locks(tree: &Tree) -> Locks {
 }
 
 fn section(t: &Texts, name: &'static str, parts: Vec<Html>) -> Html {
-    html! { <section data-part={name}><h2>{ t.t(&format!("apps.{name}")) }</h2>{ parts }</section> }
+    html! { <section data-part={name}><h2>{ t.named(&format!("apps.{name}")) }</h2>{ parts }</section> }
 }
 
 fn path_button(path: &str) -> Html {
@@ -72,9 +72,9 @@ fn path_button(path: &str) -> Html {
 
 fn queues(t: &Texts, all: &Locks) -> Vec<Html> {
     let mut parts: Vec<Html> = all.locks.iter().map(|lock| queue(t, lock)).collect();
-    parts.extend(all.locks.is_empty().then(|| remark(t.t("apps.locks.none"))));
+    parts.extend(all.locks.is_empty().then(|| remark(t.t(Key::AppsLocksNone))));
     parts.extend(
-        (all.count > all.locks.len()).then(|| remark(t.fill("live.more", &[("n", &(all.count - all.locks.len()))]))),
+        (all.count > all.locks.len()).then(|| remark(t.fill(Key::LiveMore, &[("n", &(all.count - all.locks.len()))]))),
     );
     parts
 }
@@ -86,7 +86,7 @@ fn queue(t: &Texts, lock: &Lock) -> Html {
 
     html! {
         <div class="lock" key={lock.path.clone()} data-lock={lock.path.clone()}>
-            <p>{ path_button(&lock.path) }<span class="quiet">{ t.fill("apps.lock.waiting", &[("n", &lock.waiting)]) }</span></p>
+            <p>{ path_button(&lock.path) }<span class="quiet">{ t.fill(Key::AppsLockWaiting, &[("n", &lock.waiting)]) }</span></p>
             { list("lock-queue", places) }
         </div>
     }
@@ -94,30 +94,24 @@ fn queue(t: &Texts, lock: &Lock) -> Html {
 
 fn contender(t: &Texts, contender: &Contender) -> Html {
     let state = t.t(match (contender.wish, contender.holds) {
-        (Wish::Exclusive, true) => "apps.holds",
-        (Wish::Shared, true) => "apps.holds.shared",
-        (Wish::Leadership, true) => "apps.leads",
-        (Wish::Lease, true) => "apps.holds.lease",
-        (Wish::Shared, false) => "apps.waits.shared",
-        (Wish::Exclusive | Wish::Leadership | Wish::Lease, false) => "apps.waits",
+        (Wish::Exclusive, true) => Key::AppsHolds,
+        (Wish::Shared, true) => Key::AppsHoldsShared,
+        (Wish::Leadership, true) => Key::AppsLeads,
+        (Wish::Lease, true) => Key::AppsHoldsLease,
+        (Wish::Shared, false) => Key::AppsWaitsShared,
+        (Wish::Exclusive | Wish::Leadership | Wish::Lease, false) => Key::AppsWaits,
     });
     let words = contender.name.as_ref().map_or_else(|| state.clone(), |name| format!("{state} · {name}"));
     html! { <li class={if contender.holds { "is-holder" } else { "is-waiting" }}><p>{ words }</p>{ client(t, &contender.client) }</li> }
 }
 
-fn bars<T>(
-    t: &Texts,
-    all: &Gathered<Rate<T>>,
-    is_counting: bool,
-    partly: &str,
-    name: &dyn Fn(&T) -> Html,
-) -> Vec<Html> {
+fn bars<T>(t: &Texts, all: &Gathered<Rate<T>>, is_counting: bool, partly: Key, name: &dyn Fn(&T) -> Html) -> Vec<Html> {
     let highest = all.entries.first().map_or(1.0, Rate::total);
     let rows = all.entries.iter().map(|rate| bar(t, name(&rate.of), [rate.reads, rate.writes, rate.packets], highest));
 
     let mut parts = vec![list("busy-list", rows.collect())];
     if is_counting || (all.entries.is_empty() && all.gaps.is_empty()) {
-        parts.push(remark(t.t(if is_counting { "apps.counting" } else { "apps.idle" })));
+        parts.push(remark(t.t(if is_counting { Key::AppsCounting } else { Key::AppsIdle })));
     }
     parts.extend(live::gaps(t, &all.gaps, partly).into_iter().map(gap));
     parts
@@ -127,7 +121,7 @@ fn bar(t: &Texts, name: Html, rates: [f64; 3], highest: f64) -> Html {
     let kinds = || ["reads", "writes", "packets"].into_iter().zip(rates).filter(|(_, rate)| *rate > 0.0);
     let number = |rate: f64| if rate < 10.0 { format!("{rate:.1}") } else { format!("{rate:.0}") };
     let words: Vec<String> =
-        kinds().map(|(kind, rate)| t.fill(&format!("apps.{kind}"), &[("n", &number(rate))])).collect();
+        kinds().map(|(kind, rate)| t.fill_named(&format!("apps.{kind}"), &[("n", &number(rate))])).collect();
     let pieces =
         kinds().map(|(class, rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
 

@@ -1,8 +1,7 @@
 //! The bar above the stage, and what a simulation of real servers assumes.
 
 use crate::browser;
-use crate::widgets::Button;
-use crate::widgets::Dispatch;
+use crate::widgets::{Button, Dispatch};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
@@ -11,6 +10,7 @@ use zebu_lab_model::action::{Action, LiveAction, Panel, View};
 use zebu_lab_model::live::{assumptions, incidents, wording as words};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live, WhatIf};
+use zebu_lab_model::texts::Key;
 
 /// The most incidents among the highlights.
 const LISTED_INCIDENTS: usize = 10;
@@ -32,9 +32,9 @@ impl Bar<'_> {
         }
     }
 
-    fn button(&self, class: &'static str, key: &str, action: LiveAction) -> Html {
+    fn button(&self, class: &'static str, key: Key, action: LiveAction) -> Html {
         let t = &self.state.texts;
-        html! { <Button {class} label={t.t(key)} title={t.t(&format!("{key}.title"))} action={Action::Live(action)}/> }
+        html! { <Button {class} label={t.t(key)} title={t.named(&format!("{key}.title"))} action={Action::Live(action)}/> }
     }
 
     /// The bar above the stage. Without steps, it explains how to get some.
@@ -50,12 +50,12 @@ impl Bar<'_> {
     fn what_if_parts(&self, what_if: &WhatIf) -> Vec<Html> {
         let t = &self.state.texts;
         let mut parts =
-            vec![line("live-state", t.t("live.simulated")), line("live-about", t.t("live.simulated.about"))];
-        let label = t.fill("assumed.count", &[("n", &what_if.assumptions.len())]);
+            vec![line("live-state", t.t(Key::LiveSimulated)), line("live-about", t.t(Key::LiveSimulatedAbout))];
+        let label = t.fill(Key::AssumedCount, &[("n", &what_if.assumptions.len())]);
         parts.push(html! { <Button class="ghost" {label} action={Action::Show(Panel::Checks)}/> });
-        parts.extend(what_if.before.as_ref().map(|_| self.button("", "live.return", LiveAction::Open)));
+        parts.extend(what_if.before.as_ref().map(|_| self.button("", Key::LiveReturn, LiveAction::Open)));
         if what_if.assumptions.contains(&Assumption::WrongQuorum) {
-            parts.push(line("live-warning", t.t("assumed.wrong-quorum")));
+            parts.push(line("live-warning", t.t(Key::AssumedWrongQuorum)));
         }
         parts
     }
@@ -67,7 +67,7 @@ impl Bar<'_> {
         let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
         html! {
             <section class="live-assumptions" data-testid="assumptions">
-                <h3>{ t.t("assumed.title") }</h3>
+                <h3>{ t.t(Key::AssumedTitle) }</h3>
                 <ul>{ for all.iter().map(item) }</ul>
                 { line("quiet", assumptions::measured(t, all, deployment).join(" ")) }
             </section>
@@ -83,37 +83,37 @@ impl Bar<'_> {
                     capture.header.began_ms.wrapping_add_unsigned(self.state.view.at.millis()),
                 );
                 parts.push(if live.is_now() {
-                    line("live-state now", t.t("live.now"))
+                    line("live-state now", t.t(Key::LiveNow))
                 } else {
                     line("live-state", time + " UTC")
                 });
                 parts.extend(self.buttons(live, mirror.servers.iter().any(|server| server.summary.is_some())));
                 parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
                 parts.extend(self.last_incident(live));
-                parts.extend(live.is_part().then(|| line("live-part", t.t("live.part"))));
+                parts.extend(live.is_part().then(|| line("live-part", t.t(Key::LivePart))));
             }
             None if live.connection == Connection::Unavailable => {
-                parts.push(line("live-state", t.t("live.none")));
+                parts.push(line("live-state", t.t(Key::LiveNone)));
                 for (key, command) in [
-                    ("live.none.demo", "zebu demo"),
-                    ("live.none.servers", "zebu lab -s HOST:8080"),
-                    ("live.none.recording", "zebu lab --recording DIR"),
+                    (Key::LiveNoneDemo, "zebu demo"),
+                    (Key::LiveNoneServers, "zebu lab -s HOST:8080"),
+                    (Key::LiveNoneRecording, "zebu lab --recording DIR"),
                 ] {
                     parts.extend([line("quiet", t.t(key)), line("mono", command.into())]);
                 }
-                parts.extend([line("quiet", t.t("live.none.file")), self.open_button()]);
+                parts.extend([line("quiet", t.t(Key::LiveNoneFile)), self.open_button()]);
             }
             None if live.connection == Connection::Complete => {
-                parts.extend([line("live-state", t.t("live.empty")), self.open_button()])
+                parts.extend([line("live-state", t.t(Key::LiveEmpty)), self.open_button()])
             }
-            None => parts.push(line("live-state", t.t("live.waiting"))),
+            None => parts.push(line("live-state", t.t(Key::LiveWaiting))),
         }
         // The stage, which has the notices, is hidden.
         if let Some(notice) = self.state.notice.as_ref().filter(|_| capture.steps.is_empty()) {
             parts.push(line("live-warning", notice.text(t)));
         }
         if let Connection::Lost(why) = &live.connection {
-            parts.push(line("live-warning", format!("{} {why}", t.t("live.lost"))));
+            parts.push(line("live-warning", format!("{} {why}", t.t(Key::LiveLost))));
         }
         parts.extend(capture.flaw.map(|key| line("live-warning", t.t(key))));
         for warning in capture.header.warnings.iter().take(9) {
@@ -126,11 +126,11 @@ impl Bar<'_> {
     fn buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
         let is_behind = !live.follows && !live.is_complete();
         let buttons = [
-            (is_behind, "primary", "live.follow", LiveAction::Follow),
-            (!is_behind && has_stream, "", "live.replay", LiveAction::Replay),
-            (live.is_opened_file, "", "live.close", LiveAction::Open),
-            (has_stream, "", "live.whatif", LiveAction::WhatIf),
-            (has_stream, "", "live.explore", LiveAction::Explore),
+            (is_behind, "primary", Key::LiveFollow, LiveAction::Follow),
+            (!is_behind && has_stream, "", Key::LiveReplay, LiveAction::Replay),
+            (live.is_opened_file, "", Key::LiveClose, LiveAction::Open),
+            (has_stream, "", Key::LiveWhatif, LiveAction::WhatIf),
+            (has_stream, "", Key::LiveExplore, LiveAction::Explore),
         ];
         let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
         let offered = offered.map(|(_, class, key, action)| self.button(class, key, action));
@@ -140,7 +140,7 @@ impl Bar<'_> {
     fn last_incident(&self, live: &Live) -> Option<Html> {
         let (t, incident) = (&self.state.texts, live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents.first()?);
         let time = browser::live::date_and_time(incident.at_ms());
-        let label = t.fill("live.last-incident", &[("time", &time), ("what", &incidents::title(t, incident))]);
+        let label = t.fill(Key::LiveLastIncident, &[("time", &time), ("what", &incidents::title(t, incident))]);
         Some(html! { <Button class="live-incident" {label} action={Action::View(ViewAction::Show(View::Incidents))}/> })
     }
 
@@ -165,7 +165,7 @@ impl Bar<'_> {
             }
         };
         let t = &self.state.texts;
-        html! { <button type="button" class="btn ghost" title={t.t("live.save.title")} {onclick}>{ t.t("live.save") }</button> }
+        html! { <button type="button" class="btn ghost" title={t.t(Key::LiveSaveTitle)} {onclick}>{ t.t(Key::LiveSave) }</button> }
     }
 
     fn open_button(&self) -> Html {
@@ -175,7 +175,7 @@ impl Bar<'_> {
                 browser::live::read_file(&input, open.clone());
             }
         };
-        html! { <label class="btn ghost">{ self.state.texts.t("live.open") }<input class="sr" type="file" {onchange}/></label> }
+        html! { <label class="btn ghost">{ self.state.texts.t(Key::LiveOpen) }<input class="sr" type="file" {onchange}/></label> }
     }
 }
 

@@ -12,7 +12,7 @@ use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::live::chart::Past;
 use zebu_lab_model::live::{incidents, wording as live};
 use zebu_lab_model::state::State;
-use zebu_lab_model::texts::{Texts, capital};
+use zebu_lab_model::texts::{Key, Texts, capital};
 use zebu_live::incidents::{AFTERMATH_MS, Chronicle, Incident, Kind, Writes};
 
 /// The lengths that the chart can zoom to, in minutes.
@@ -31,14 +31,14 @@ const LISTED: usize = 40;
 pub fn view(state: &State) -> Html {
     let (t, Some(live)) = (&state.texts, state.live()) else { return Html::default() };
     let content = match &live.lookups.incidents {
-        Some(Ok(chronicle)) if chronicle.witnesses.is_empty() => gap(t.t("past.no-witness")),
+        Some(Ok(chronicle)) if chronicle.witnesses.is_empty() => gap(t.t(Key::PastNoWitness)),
         Some(Ok(chronicle)) => {
             let (kept, is_loading) = (live.kept_ms(), live.to_load.is_some());
             html! { <Incidents chronicle={chronicle.clone()} servers={state.servers()} {kept} {is_loading}/> }
         }
         Some(Err(why)) => gap(live::unknown(t, why)),
-        None if live.is_complete() => gap(t.t("past.not-in-file")),
-        None => remark(t.t("live.reading")),
+        None if live.is_complete() => gap(t.t(Key::PastNotInFile)),
+        None => remark(t.t(Key::LiveReading)),
     };
     html! { <div class="live-page incidents" data-testid="incidents">{ content }</div> }
 }
@@ -91,15 +91,15 @@ fn Incidents(props: &Props) -> Html {
                 { zoom_buttons(t, now_ms - from_ms, chosen, &choose) }
                 <p class="past-cursor">{ date_and_time(past.cursor) }</p>
                 if props.is_loading {
-                    { remark(t.t("past.loading")) }
+                    { remark(t.t(Key::PastLoading)) }
                 } else {
-                    { show_button(t, props, past.cursor).unwrap_or_else(|| remark(t.t("past.not-kept"))) }
+                    { show_button(t, props, past.cursor).unwrap_or_else(|| remark(t.t(Key::PastNotKept))) }
                 }
             </div>
             { chart::view(&past.chart(&clock), &pick) }
-            if shown.is_empty() { { remark(t.t("past.none")) } }
+            if shown.is_empty() { { remark(t.t(Key::PastNone)) } }
             { list("incident-list", cards.collect()) }
-            if shown.len() > LISTED { { remark(t.fill("past.more", &[("n", &(shown.len() - LISTED))])) } }
+            if shown.len() > LISTED { { remark(t.fill(Key::PastMore, &[("n", &(shown.len() - LISTED))])) } }
             { witnesses(t, props) }
         </>
     }
@@ -117,7 +117,7 @@ fn zoom_buttons(t: &Texts, known_ms: i64, chosen: Choice, choose: &Callback<Choi
     let button = |length: Option<i64>| {
         let is_pressed = chosen.zoom.map(|(length, _)| length) == length;
         let onclick = choose.reform(move |_| Choice { zoom: length.map(|length| (length, chosen.cursor)), ..chosen });
-        let label = length.map_or_else(|| t.t("past.all"), |length| incidents::length(t, length));
+        let label = length.map_or_else(|| t.t(Key::PastAll), |length| incidents::length(t, length));
         html! { <button type="button" class="btn ghost" aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button> }
     };
     lengths.map(Some).chain([None]).map(button).collect()
@@ -126,7 +126,7 @@ fn zoom_buttons(t: &Texts, known_ms: i64, chosen: Choice, choose: &Callback<Choi
 /// Leads to the picture of a moment, if that can be had.
 fn show_button(t: &Texts, props: &Props, at_ms: i64) -> Option<Html> {
     let can_show = props.chronicle.is_seekable || props.kept.contains(&at_ms);
-    can_show.then(|| html! { <Button label={t.t("past.show")} action={Action::Live(LiveAction::ShowTime(at_ms))}/> })
+    can_show.then(|| html! { <Button label={t.t(Key::PastShow)} action={Action::Live(LiveAction::ShowTime(at_ms))}/> })
 }
 
 fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -> Html {
@@ -136,19 +136,19 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
         has_cursor && (time.start.saturating_sub(near)..=time.end.saturating_add(near)).contains(&past.cursor);
 
     let first = &incident.first;
-    let sampled = if first.is_sampled { format!(" ({})", t.t("server.sampled")) } else { String::new() };
+    let sampled = if first.is_sampled { format!(" ({})", t.t(Key::ServerSampled)) } else { String::new() };
     let mut rows =
-        vec![("past.first", format!("{} {}{sampled}", time_of_day(first.at_ms), incidents::entry(t, first)))];
+        vec![(Key::PastFirst, format!("{} {}{sampled}", time_of_day(first.at_ms), incidents::entry(t, first)))];
     if let Kind::Lost(_) = incident.kind {
         let length = incident
             .to_ms
-            .map(|to| t.fill("past.back", &[("time", &incidents::length(t, to.saturating_sub(time.start)))]));
-        rows.push(("past.end", length.unwrap_or_else(|| t.t("past.not-back"))));
+            .map(|to| t.fill(Key::PastBack, &[("time", &incidents::length(t, to.saturating_sub(time.start)))]));
+        rows.push((Key::PastEnd, length.unwrap_or_else(|| t.t(Key::PastNotBack))));
     }
     let (expired, count) = past.chronicle.expired_with(incident);
     if !matches!(incident.kind, Kind::Started(_)) {
-        rows.push(("past.writes.fact", incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
-        rows.push(("past.sessions", sessions(past, incident, count)));
+        rows.push((Key::PastWritesFact, incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
+        rows.push((Key::PastSessions, sessions(past, incident, count)));
     }
 
     html! {
@@ -176,13 +176,13 @@ fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {
     };
 
     match count {
-        0 if !past.chronicle.terms.iter().any(covers) => past.t.t("past.sessions.unknown"),
-        0 if past.now_ms < to => past.t.t("past.sessions.none-yet"),
-        0 if to < end => past.t.t("past.sessions.none-before"),
-        0 => past.t.t("past.sessions.none"),
+        0 if !past.chronicle.terms.iter().any(covers) => past.t.t(Key::PastSessionsUnknown),
+        0 if past.now_ms < to => past.t.t(Key::PastSessionsNoneYet),
+        0 if to < end => past.t.t(Key::PastSessionsNoneBefore),
+        0 => past.t.t(Key::PastSessionsNone),
         count => match incident.first_expiry_ms {
-            Some(at_ms) => past.t.fill("past.sessions.expired-at", &[("n", &count), ("time", &time_of_day(at_ms))]),
-            None => past.t.fill("past.sessions.expired", &[("n", &count)]),
+            Some(at_ms) => past.t.fill(Key::PastSessionsExpiredAt, &[("n", &count), ("time", &time_of_day(at_ms))]),
+            None => past.t.fill(Key::PastSessionsExpired, &[("n", &count)]),
         },
     }
 }
@@ -192,10 +192,10 @@ fn witnesses(t: &Texts, Props { chronicle, servers, .. }: &Props) -> Html {
     let has = |id: ServerId, is_sampled: bool| {
         chronicle.witnesses.iter().any(|one| one.server == id && one.is_sampled == is_sampled)
     };
-    let sentence = |(key, is_sampled): (&str, bool)| {
+    let sentence = |(key, is_sampled): (Key, bool)| {
         let ids: Vec<ServerId> =
             servers.iter().copied().filter(|id| !has(*id, false) && has(*id, true) == is_sampled).collect();
         (!ids.is_empty()).then(|| gap(capital(&t.fill(key, &[("servers", &t.servers(&ids))]))))
     };
-    [("past.sampled", true), ("past.unheard", false)].into_iter().filter_map(sentence).collect()
+    [(Key::PastSampled, true), (Key::PastUnheard, false)].into_iter().filter_map(sentence).collect()
 }

@@ -10,7 +10,7 @@ pub mod znode;
 
 use yew::prelude::*;
 use zebu_lab_model::live::wording as live;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::applications::Client;
 
 /// A sentence about what isn't known.
@@ -24,8 +24,9 @@ fn remark(words: String) -> Html {
 }
 
 /// A list of names and values. Each name is the key of a text.
-fn facts(t: &Texts, rows: Vec<(&'static str, String)>) -> Html {
-    let row = |(key, value)| html! { <><dt>{ t.t(key) }</dt><dd data-fact={key}>{ value }</dd></> };
+fn facts(t: &Texts, rows: Vec<(Key, String)>) -> Html {
+    let row =
+        |(key, value): (Key, String)| html! { <><dt>{ t.t(key) }</dt><dd data-fact={key.name()}>{ value }</dd></> };
     html! { <dl class="facts">{ rows.into_iter().map(row).collect::<Html>() }</dl> }
 }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::live::value::Form;
+use zebu_lab_model::texts::Key;
 use zebu_live::znodes::Details;
 
 #[derive(Properties, PartialEq)]
@@ -30,12 +31,14 @@ pub(super) fn Value(Props { details }: &Props) -> Html {
         let onclick = move |_| choice.set((Some(form), page));
         html! { <button type="button" class="btn ghost" aria-pressed={is_pressed.map(|is| is.to_string())} {onclick}>{ label }</button> }
     };
-    let mut buttons: Vec<Html> =
-        forms.iter().map(|one| button(t.t(&format!("value.{}", one.name())), Some(*one == form), (*one, 0))).collect();
+    let mut buttons: Vec<Html> = forms
+        .iter()
+        .map(|one| button(t.named(&format!("value.{}", one.name())), Some(*one == form), (*one, 0)))
+        .collect();
     if pages > 1 {
-        buttons.push(button(t.t("value.previous"), None, (form, (page + pages - 1) % pages)));
+        buttons.push(button(t.t(Key::ValuePrevious), None, (form, (page + pages - 1) % pages)));
         buttons.push(html! { <span>{ format!("{} / {pages}", page + 1) }</span> });
-        buttons.push(button(t.t("value.next"), None, (form, (page + 1) % pages)));
+        buttons.push(button(t.t(Key::ValueNext), None, (form, (page + 1) % pages)));
     }
 
     let (details, send) = (details.clone(), lab.send.clone());
@@ -46,7 +49,7 @@ pub(super) fn Value(Props { details }: &Props) -> Html {
     };
     html! {
         <>
-            <div class="value-tools">{ buttons }<button type="button" class="btn ghost" onclick={save}>{ t.t("value.save") }</button></div>
+            <div class="value-tools">{ buttons }<button type="button" class="btn ghost" onclick={save}>{ t.t(Key::ValueSave) }</button></div>
             <pre class="znode-whole-value" tabindex="0" data-testid="value">{ text }</pre>
         </>
     }

@@ -11,7 +11,7 @@ use zebu_lab_model::live::lookups::Answer;
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::pictures::tree::kind_name;
 use zebu_lab_model::state::State;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::unknown::Unknown;
 use zebu_live::znodes::{Change, ChangeKind, Details, WatchKind, Watcher, Znode};
 
@@ -21,16 +21,16 @@ const UNFOLDED: usize = 3;
 /// The sections of the popover.
 pub fn view(t: &Texts, answer: &Answer<Details>) -> Html {
     let details = match answer {
-        None => return remark(t.t("live.reading")),
+        None => return remark(t.t(Key::LiveReading)),
         Some(Err(why)) => return gap(live::unknown(t, why)),
         Some(Ok(details)) => details,
     };
 
     let mut parts = match &details.znode {
         Some(znode) => value(t, details, znode),
-        None => vec![remark(t.t("znodes.absent"))],
+        None => vec![remark(t.t(Key::ZnodesAbsent))],
     };
-    parts.extend(details.owner.iter().flat_map(|owner| [heading(t.t("znode.owner")), client(t, owner)]));
+    parts.extend(details.owner.iter().flat_map(|owner| [heading(t.t(Key::ZnodeOwner)), client(t, owner)]));
     parts.extend(changes(t, details));
     parts.extend(watchers(t, details));
     parts.extend(details.znode.iter().flat_map(|znode| properties(t, znode)));
@@ -39,10 +39,10 @@ pub fn view(t: &Texts, answer: &Answer<Details>) -> Html {
 
 fn value(t: &Texts, details: &Rc<Details>, znode: &Znode) -> Vec<Html> {
     let Some(data) = &znode.data else {
-        return vec![heading(t.t("znodes.fact.value")), gap(live::unknown(t, &Unknown::Denied))];
+        return vec![heading(t.t(Key::ZnodesFactValue)), gap(live::unknown(t, &Unknown::Denied))];
     };
 
-    let mut parts = vec![heading(t.fill("znode.value", &[("n", &znode.stat.data_length)]))];
+    let mut parts = vec![heading(t.fill(Key::ZnodeValue, &[("n", &znode.stat.data_length)]))];
     parts.extend((!data.0.is_empty()).then(|| html! { <Value details={details.clone()}/> }));
     let option = details.shortened_by.clone().filter(|_| !znode.has_whole_data());
     parts.extend(option.map(|option| gap(live::unknown(t, &Unknown::Filtered(option)))));
@@ -50,15 +50,15 @@ fn value(t: &Texts, details: &Rc<Details>, znode: &Znode) -> Vec<Html> {
 }
 
 fn changes(t: &Texts, details: &Details) -> Vec<Html> {
-    let title = heading(t.t("znode.changes"));
+    let title = heading(t.t(Key::ZnodeChanges));
     let history = match &details.history {
         Ok(history) => history,
         Err(why) => return vec![title, gap(live::unknown(t, why))],
     };
 
     let since = history.since_ms.map_or_else(
-        || t.t("znode.changes.no-log"),
-        |ms| t.fill("znode.changes.since", &[("time", &date_and_time(ms))]),
+        || t.t(Key::ZnodeChangesNoLog),
+        |ms| t.fill(Key::ZnodeChangesSince, &[("time", &date_and_time(ms))]),
     );
     vec![title, folded(t, "znode-changes", history.changes.iter().map(|one| change(t, one)).collect()), remark(since)]
 }
@@ -70,7 +70,7 @@ fn folded(t: &Texts, class: &'static str, mut items: Vec<Html>) -> Html {
         <>
             { list(class, items) }
             if !later.is_empty() {
-                <details><summary>{ t.fill("live.more", &[("n", &later.len())]) }</summary>{ list(class, later) }</details>
+                <details><summary>{ t.fill(Key::LiveMore, &[("n", &later.len())]) }</summary>{ list(class, later) }</details>
             }
         </>
     }
@@ -78,27 +78,27 @@ fn folded(t: &Texts, class: &'static str, mut items: Vec<Html>) -> Html {
 
 fn change(t: &Texts, change: &Change) -> Html {
     let key = match (change.kind, &change.child) {
-        (ChangeKind::Created, None) => "change.created",
-        (ChangeKind::Created, Some(_)) => "change.child-created",
-        (ChangeKind::DataSet, _) => "change.data",
-        (ChangeKind::AclSet, _) => "change.acl",
-        (ChangeKind::Deleted, None) => "change.deleted",
-        (ChangeKind::Deleted, Some(_)) => "change.child-deleted",
-        (ChangeKind::SessionEnded, None) => "change.ended",
-        (ChangeKind::SessionEnded, Some(_)) => "change.child-ended",
+        (ChangeKind::Created, None) => Key::ChangeCreated,
+        (ChangeKind::Created, Some(_)) => Key::ChangeChildCreated,
+        (ChangeKind::DataSet, _) => Key::ChangeData,
+        (ChangeKind::AclSet, _) => Key::ChangeAcl,
+        (ChangeKind::Deleted, None) => Key::ChangeDeleted,
+        (ChangeKind::Deleted, Some(_)) => Key::ChangeChildDeleted,
+        (ChangeKind::SessionEnded, None) => Key::ChangeEnded,
+        (ChangeKind::SessionEnded, Some(_)) => Key::ChangeChildEnded,
     };
     let what = t.fill(key, &[("name", &change.child.as_deref().unwrap_or_default())]);
-    let who = change.client.as_ref().map_or_else(|| t.t("change.by-leader").into(), |by| client(t, by));
+    let who = change.client.as_ref().map_or_else(|| t.t(Key::ChangeByLeader).into(), |by| client(t, by));
     html! { <li><p>{ format!("{what} · {} · zxid {}", date_and_time(change.at_ms), change.zxid) }</p>{ who }</li> }
 }
 
 fn watchers(t: &Texts, details: &Details) -> Vec<Html> {
     let watcher = |watcher: &Watcher| {
         let kind = t.t(match watcher.kind {
-            WatchKind::Data => "znodes.watch.data",
-            WatchKind::Children => "znodes.watch.children",
-            WatchKind::Persistent => "znodes.watch.persistent",
-            WatchKind::Recursive => "znodes.watch.recursive",
+            WatchKind::Data => Key::ZnodesWatchData,
+            WatchKind::Children => Key::ZnodesWatchChildren,
+            WatchKind::Persistent => Key::ZnodesWatchPersistent,
+            WatchKind::Recursive => Key::ZnodesWatchRecursive,
         });
         let place = if watcher.path == details.path { kind } else { format!("{kind} · {}", watcher.path) };
         html! { <li><p>{ place }</p>{ client(t, &watcher.client) }</li> }
@@ -106,13 +106,13 @@ fn watchers(t: &Texts, details: &Details) -> Vec<Html> {
     let (listed, gaps) = (&details.watchers.entries, &details.watchers.gaps);
 
     let mut parts =
-        vec![heading(t.t("znodes.fact.watchers")), folded(t, "znode-watchers", listed.iter().map(watcher).collect())];
-    parts.extend((listed.is_empty() && gaps.is_empty()).then(|| remark(t.t("znode.watchers.none"))));
+        vec![heading(t.t(Key::ZnodesFactWatchers)), folded(t, "znode-watchers", listed.iter().map(watcher).collect())];
+    parts.extend((listed.is_empty() && gaps.is_empty()).then(|| remark(t.t(Key::ZnodeWatchersNone))));
     parts.extend(
         (details.watches > listed.len())
-            .then(|| remark(t.fill("live.more", &[("n", &(details.watches - listed.len()))]))),
+            .then(|| remark(t.fill(Key::LiveMore, &[("n", &(details.watches - listed.len()))]))),
     );
-    parts.extend(live::gaps(t, gaps, "znode.watchers.partly").into_iter().map(gap));
+    parts.extend(live::gaps(t, gaps, Key::ZnodeWatchersPartly).into_iter().map(gap));
     parts
 }
 
@@ -127,26 +127,26 @@ fn properties(t: &Texts, znode: &Znode) -> Vec<Html> {
         |zxid, ms: i64| if ms == 0 { format!("zxid {zxid}") } else { format!("{} · zxid {zxid}", date_and_time(ms)) };
     let acl = znode.acl.as_ref().map(|acl| acl.iter().map(access::text).collect::<Vec<_>>().join(", "));
     let rows = vec![
-        ("znodes.fact.kind", kind_name(t, znode.kind())),
-        ("znode.created", moment(stat.czxid, stat.ctime)),
-        ("znode.modified", moment(stat.mzxid, stat.mtime)),
+        (Key::ZnodesFactKind, kind_name(t, znode.kind())),
+        (Key::ZnodeCreated, moment(stat.czxid, stat.ctime)),
+        (Key::ZnodeModified, moment(stat.mzxid, stat.mtime)),
         (
-            "znode.versions",
+            Key::ZnodeVersions,
             t.fill(
-                "znode.versions.value",
+                Key::ZnodeVersionsValue,
                 &[("data", &stat.version), ("children", &stat.cversion), ("acl", &stat.aversion)],
             ),
         ),
-        ("znode.children", format!("{} · pzxid {}", stat.num_children, stat.pzxid)),
-        ("znodes.fact.acl", acl.unwrap_or_else(|| t.t("znodes.denied"))),
+        (Key::ZnodeChildren, format!("{} · pzxid {}", stat.num_children, stat.pzxid)),
+        (Key::ZnodesFactAcl, acl.unwrap_or_else(|| t.t(Key::ZnodesDenied))),
     ];
-    vec![heading(t.t("znode.stat")), facts(t, rows)]
+    vec![heading(t.t(Key::ZnodeStat)), facts(t, rows)]
 }
 
 /// Why the znodes of real servers can't be read now.
 pub fn problem(state: &State) -> Option<Html> {
     let why = state.live().filter(|live| live.is_now())?.lookups.tree.as_ref()?.as_ref().err()?;
     let words =
-        state.texts.fill("znodes.unreadable", &[("why", &zebu_lab_model::live::wording::unknown(&state.texts, why))]);
+        state.texts.fill(Key::ZnodesUnreadable, &[("why", &zebu_lab_model::live::wording::unknown(&state.texts, why))]);
     Some(html! { <p class="live-gap tree-problem" role="status">{ words }</p> })
 }

@@ -1,7 +1,7 @@
 //! Reads a deployment from a `zoo.cfg`, a saved deployment or a scenario file.
 
 use super::refusal::Refusal;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use serde_json::Value;
 use zebu_config_file::{ImportError, LARGEST, Remark};
 use zebu_core::sim::deployment::{Deployment, Preset};
@@ -58,12 +58,12 @@ fn from_json(text: &str) -> Result<Deployment, Refusal> {
 
 pub fn describe(texts: &Texts, remark: &Remark) -> String {
     match remark {
-        Remark::Standalone => texts.t("designer.remark.standalone"),
-        Remark::DefaultTimeouts => texts.t("designer.remark.default-timeouts"),
-        Remark::OneSite => texts.t("designer.remark.one-site"),
-        Remark::GroupsAsSites => texts.t("designer.remark.groups-as-sites"),
-        Remark::NotSimulated(key) => texts.fill("designer.remark.not-simulated", &[("key", key)]),
-        Remark::Misspelled { line, key } => texts.fill("designer.remark.misspelled", &[("line", line), ("key", key)]),
+        Remark::Standalone => texts.t(Key::DesignerRemarkStandalone),
+        Remark::DefaultTimeouts => texts.t(Key::DesignerRemarkDefaultTimeouts),
+        Remark::OneSite => texts.t(Key::DesignerRemarkOneSite),
+        Remark::GroupsAsSites => texts.t(Key::DesignerRemarkGroupsAsSites),
+        Remark::NotSimulated(key) => texts.fill(Key::DesignerRemarkNotSimulated, &[("key", key)]),
+        Remark::Misspelled { line, key } => texts.fill(Key::DesignerRemarkMisspelled, &[("line", line), ("key", key)]),
     }
 }
 

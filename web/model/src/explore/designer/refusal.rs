@@ -1,7 +1,7 @@
 //! Why a change, a file or an address was refused.
 
 use crate::route::deployments::LinkError;
-use crate::texts::{Texts, deployments};
+use crate::texts::{Key, Texts, deployments};
 use zebu_config_file::ImportError;
 use zebu_core::sim::deployment::DeploymentError;
 
@@ -21,12 +21,12 @@ pub enum Refusal {
 impl Refusal {
     pub fn describe(&self, texts: &Texts) -> String {
         match self {
-            Self::NotAWholeNumber => texts.t("designer.refused.number"),
-            Self::NotATime => texts.t("designer.refused.time"),
-            Self::DamagedLink => texts.t("designer.refused.link"),
-            Self::UnreadableFile => texts.t("designer.refused.unreadable"),
-            Self::NoDeployment => texts.t("designer.refused.no-deployment"),
-            Self::Json(reason) => texts.fill("designer.refused.json", &[("reason", reason)]),
+            Self::NotAWholeNumber => texts.t(Key::DesignerRefusedNumber),
+            Self::NotATime => texts.t(Key::DesignerRefusedTime),
+            Self::DamagedLink => texts.t(Key::DesignerRefusedLink),
+            Self::UnreadableFile => texts.t(Key::DesignerRefusedUnreadable),
+            Self::NoDeployment => texts.t(Key::DesignerRefusedNoDeployment),
+            Self::Json(reason) => texts.fill(Key::DesignerRefusedJson, &[("reason", reason)]),
             Self::Configuration(error) => of_configuration(texts, error),
             Self::Deployment(error) => deployments::refusal(texts, error),
         }
@@ -35,11 +35,11 @@ impl Refusal {
 
 fn of_configuration(texts: &Texts, error: &ImportError) -> String {
     match error {
-        ImportError::NeedsDynamicFile => texts.t("designer.refused.dynamic-file"),
-        ImportError::NotAConfiguration => texts.t("designer.refused.no-configuration"),
-        ImportError::SeveralConfigurations => texts.t("designer.refused.several"),
-        ImportError::TooLarge => texts.t("designer.refused.too-large"),
-        ImportError::Invalid(reason) => texts.fill("designer.refused.invalid", &[("reason", reason)]),
+        ImportError::NeedsDynamicFile => texts.t(Key::DesignerRefusedDynamicFile),
+        ImportError::NotAConfiguration => texts.t(Key::DesignerRefusedNoConfiguration),
+        ImportError::SeveralConfigurations => texts.t(Key::DesignerRefusedSeveral),
+        ImportError::TooLarge => texts.t(Key::DesignerRefusedTooLarge),
+        ImportError::Invalid(reason) => texts.fill(Key::DesignerRefusedInvalid, &[("reason", reason)]),
         ImportError::Deployment(error) => deployments::refusal(texts, error),
     }
 }

@@ -69,7 +69,7 @@ pub fn find(query: &str) -> Vec<&'static Question> {
 
 fn index() -> Index {
     let (english, chinese) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-    let both = |key: String| format!("{} {} ", english.t(&key), chinese.t(&key));
+    let both = |key: String| format!("{} {} ", english.named(&key), chinese.named(&key));
     let text = |name| both(format!("questions.{name}")) + &both(format!("questions.{name}.words"));
     Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question.name))))
 }

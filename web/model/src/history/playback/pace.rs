@@ -6,7 +6,7 @@
 use crate::history::ahead::Ahead;
 use crate::history::importance::{Importance, importance};
 use crate::history::timeline::Timeline;
-use crate::texts::{Texts, captions, seat};
+use crate::texts::{Key, Texts, captions, seat};
 use std::cmp::Reverse;
 use std::mem::{Discriminant, discriminant};
 use std::ops::Range;
@@ -215,7 +215,7 @@ impl Preview {
             from: timeline.moment(),
             limit: timeline.driver().scenario().map_or(PASSAGE.1, limit),
             hold,
-            idle: reading([texts.t("cap.idle").as_str()]),
+            idle: reading([texts.t(Key::CaptionIdle).as_str()]),
             latency: (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64,
             kinds: Vec::new(),
             moves: Vec::new(),

@@ -8,6 +8,7 @@ use crate::drawing::{Anchor, Group, point};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::disk::names::{self, Compression};
 use zebu_core::id::Zxid;
@@ -53,7 +54,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let shelf = Area { right: side.left - sheet.size * 0.5, ..rows.body };
     let places = ((shelf.width() / (sheet.size * if sheet.is_narrow { 5.5 } else { 8.0 })) as usize).min(wanted).max(2);
     let heading = sheet::span(header, shelf.left + sheet.size * 0.3, rows.body.width());
-    sheet.write(&mut root, heading, sheet.small, Anchor::Start, ("soft-text", &scene.texts.t("files.heading")));
+    sheet.write(&mut root, heading, sheet.small, Anchor::Start, ("soft-text", &scene.texts.t(Key::FilesHeading)));
 
     rows.draw(&sheet, &mut root, &|row, server| {
         add_files(&sheet, row, &files(scene, server), shelf, places, wanted > places);
@@ -69,7 +70,7 @@ fn files(scene: &Scene<'_>, server: &ServerView) -> Vec<File> {
         zxid,
         name: names::snapshot(zxid, Compression::None),
         state,
-        content: texts.fill("files.snapshot", &[("zxid", &zxid)]),
+        content: texts.fill(Key::FilesSnapshot, &[("zxid", &zxid)]),
         records: 0,
         read,
         reserved: None,
@@ -86,16 +87,16 @@ fn files(scene: &Scene<'_>, server: &ServerView) -> Vec<File> {
             state: EntryState::Committed,
             content: if first == last { first.to_string() } else { format!("{first} – {last}") },
             records,
-            read: replayed.map(|read| texts.fill("files.replayed", &[("n", &read.replayed)])),
+            read: replayed.map(|read| texts.fill(Key::FilesReplayed, &[("n", &read.replayed)])),
             reserved: (index + 1 == disk.logs.len() && shows_size).then_some(disk.log_size >> 20),
         });
     }
     for &zxid in &disk.snapshots {
-        let loaded = read.filter(|read| read.snapshot == zxid).map(|_| texts.t("files.loaded"));
+        let loaded = read.filter(|read| read.snapshot == zxid).map(|_| texts.t(Key::FilesLoaded));
         files.push(snapshot(zxid, EntryState::InSnapshot, loaded));
     }
     let refused = refused.filter(|zxid| !disk.snapshots.contains(zxid));
-    files.extend(refused.map(|zxid| snapshot(zxid, EntryState::Discarded, Some(texts.t("files.damaged")))));
+    files.extend(refused.map(|zxid| snapshot(zxid, EntryState::Discarded, Some(texts.t(Key::FilesDamaged)))));
 
     order::sort_by_key(&mut files, |file| file.zxid);
     // A second snapshot of the same zxid replaces the first.
@@ -121,13 +122,13 @@ fn recent_start(scene: &Scene<'_>, wanted: &ServerView) -> (Option<ReadView>, Op
 fn add_files(sheet: &Sheet<'_>, row: &mut Group, files: &[File], mut shelf: Area, places: usize, is_crowded: bool) {
     let texts = sheet.scene.texts;
     if files.is_empty() {
-        return sheet.write(row, shelf, sheet.small, Anchor::Start, ("soft-text", &texts.t("files.none")));
+        return sheet.write(row, shelf, sheet.small, Anchor::Start, ("soft-text", &texts.t(Key::FilesNone)));
     }
 
     let fits = |from: &usize| files.iter().skip(*from).map(File::places).sum::<usize>() <= places;
     let older = (0..files.len()).find(fits).unwrap_or(0);
     if older > 0 {
-        let mut count = Group::new("older", "").label(texts.fill("files.older", &[("n", &older)]));
+        let mut count = Group::new("older", "").label(texts.fill(Key::FilesOlder, &[("n", &older)]));
         sheet.write_detail(
             &mut count,
             sheet::span(shelf, shelf.left, sheet.small * 1.6),
@@ -174,7 +175,7 @@ impl File {
             let growth = self.records.min(MOST_MARKS) as f64 / MOST_MARKS as f64;
             written.right = whole.left + (whole.width() * (0.25 + 0.35 * growth)).max(size * 5.2);
             let rest = Area { left: written.right, ..whole }.grown(-size * 0.2);
-            let [long, short] = ["files.reserved", "files.size"].map(|key| texts.fill(key, &[("n", &megabytes)]));
+            let [long, short] = [Key::FilesReserved, Key::FilesSize].map(|key| texts.fill(key, &[("n", &megabytes)]));
             group.rect("file-reserved", whole, size * 0.3);
             sheet.write_detail(&mut group, rest, ("", if sheet.fits(&long, rest.width()) { &long } else { &short }));
         }
@@ -203,7 +204,7 @@ fn epochs_or_unsynced(sheet: &Sheet<'_>, server: &ServerView, area: Area) -> Gro
     let sheet = Sheet { size: sheet.small, ..*sheet };
     if !unsynced.is_empty() {
         let (area, records) = (sheet::flattened(area, sheet.size * 3.0), unsynced.join(", "));
-        let title = texts.t(if sheet.is_narrow { "files.unsynced.short" } else { "files.unsynced" });
+        let title = texts.t(if sheet.is_narrow { Key::FilesUnsyncedShort } else { Key::FilesUnsynced });
         return sheet
             .card("unsynced", area, EntryState::Proposed, &title, &records)
             .class("diagram-alarm")

@@ -8,6 +8,7 @@ use crate::action::View;
 use crate::drawing::Group;
 use crate::geometry::Area;
 use crate::pictures::Scene;
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::{ConfigView, MembersView, WorldView};
@@ -23,7 +24,7 @@ struct Frame {
 
 pub fn draw(scene: &Scene<'_>) -> Group {
     let Some((frames, sentence)) = reconfiguration(scene).or_else(|| decisions(scene)) else {
-        return roster::empty(scene, View::Majorities, &scene.texts.t("majorities.none"));
+        return roster::empty(scene, View::Majorities, &scene.texts.t(Key::MajoritiesNone));
     };
     let mut members = roster::members(scene);
     let is_in = |member: &Member<'_>| frames.each_ref().map(|frame| frame.members.contains(&member.server.id));
@@ -56,7 +57,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         }
     }
     for (index, member) in members.iter().enumerate() {
-        let detail = if is_in(member) == [true, true] { scene.texts.t("majorities.both") } else { String::new() };
+        let detail = if is_in(member) == [true, true] { scene.texts.t(Key::MajoritiesBoth) } else { String::new() };
         root.add(member.standing(&sheet, place(index), ("good-text", &detail)));
     }
     root.add(sheet.verdict("verdict", footer, None, ("bold-text", &sentence)));
@@ -86,15 +87,15 @@ impl Frame {
 fn reconfiguration(scene: &Scene<'_>) -> Option<([Frame; 2], String)> {
     let now = configuration(scene.view)?;
     let (old, new, sentence) = match &now.proposed {
-        Some(proposed) => (&now.committed, proposed, "majorities.changing"),
-        None => (&configuration(scene.before?)?.committed, &now.committed, "majorities.changed"),
+        Some(proposed) => (&now.committed, proposed, Key::MajoritiesChanging),
+        None => (&configuration(scene.before?)?.committed, &now.committed, Key::MajoritiesChanged),
     };
     if old.voters == new.voters {
         return None;
     }
 
     let answered = quorums::acknowledged_by(scene.events, new.version);
-    let frame = |key: &str, config: &ConfigView| {
+    let frame = |key: Key, config: &ConfigView| {
         let own = |all: &Vec<ServerId>| all.iter().copied().filter(|id| config.voters.contains(id)).collect();
         Frame {
             title: scene.texts.fill(key, &[("need", &config.quorum), ("n", &config.voters.len())]),
@@ -102,7 +103,7 @@ fn reconfiguration(scene: &Scene<'_>) -> Option<([Frame; 2], String)> {
             acknowledged: answered.as_ref().map(|all| (own(all), config.quorum)),
         }
     };
-    Some(([frame("majorities.old", old), frame("majorities.new", new)], scene.texts.t(sentence)))
+    Some(([frame(Key::MajoritiesOld, old), frame(Key::MajoritiesNew, new)], scene.texts.t(sentence)))
 }
 
 fn configuration(view: &WorldView) -> Option<&MembersView> {
@@ -127,19 +128,19 @@ fn decisions(scene: &Scene<'_>) -> Option<([Frame; 2], String)> {
     };
 
     let frame = |quorum: Quorum<'_>| Frame { title: quorum.title(texts), members: quorum.members, acknowledged: None };
-    let Some(first) = first else { return Some(([frame(second), Frame::default()], texts.t("majorities.one"))) };
+    let Some(first) = first else { return Some(([frame(second), Frame::default()], texts.t(Key::MajoritiesOne))) };
 
     let common = first.members.iter().filter(|id| second.members.contains(id)).count();
     let (one, other, voters) = (first.members.len(), second.members.len(), roster::voters(scene.view));
     // The voters may have changed between the two, or a rule may be broken on purpose.
     let is_forced = one + other > voters && common >= one + other - voters && one.max(other) <= voters;
     let sentence = if is_forced {
-        texts.fill("majorities.overlap", &[("one", &one), ("other", &other), ("n", &voters)])
+        texts.fill(Key::MajoritiesOverlap, &[("one", &one), ("other", &other), ("n", &voters)])
     } else {
-        texts.fill("majorities.common", &[("n", &common)])
+        texts.fill(Key::MajoritiesCommon, &[("n", &common)])
     };
     let (mut first, mut second) = (frame(first), frame(second));
-    first.title = texts.fill("majorities.first", &[("what", &first.title)]);
-    second.title = texts.fill("majorities.then", &[("what", &second.title)]);
+    first.title = texts.fill(Key::MajoritiesFirst, &[("what", &first.title)]);
+    second.title = texts.fill(Key::MajoritiesThen, &[("what", &second.title)]);
     Some(([first, second], sentence))
 }

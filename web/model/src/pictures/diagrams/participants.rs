@@ -8,6 +8,7 @@ use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::view::ServerView;
@@ -30,17 +31,17 @@ enum Mark {
 impl Mark {
     fn draw(self, sheet: &Sheet<'_>, area: Area, detail: &str) -> Group {
         let (key, state, class) = match self {
-            Mark::Asked => ("commit.asked", EntryState::InSnapshot, "e0"),
-            Mark::WaitsForLock => ("commit.waits", EntryState::Proposed, "diagram-alarm"),
-            Mark::Yes => ("commit.yes", EntryState::InSnapshot, "diagram-good"),
-            Mark::No => ("commit.no", EntryState::InSnapshot, "diagram-alarm"),
-            Mark::PreCommit => ("commit.pre-commit", EntryState::InSnapshot, "diagram-good"),
-            Mark::Undecided => ("commit.undecided", EntryState::Proposed, "e0"),
-            Mark::Blocked => ("cmp.stage.blocked", EntryState::Proposed, "diagram-alarm"),
-            Mark::Commit => ("commit.commit", EntryState::Committed, "diagram-good"),
-            Mark::Abort => ("commit.abort", EntryState::Committed, "diagram-alarm"),
+            Mark::Asked => (Key::CommitAsked, EntryState::InSnapshot, "e0"),
+            Mark::WaitsForLock => (Key::CommitWaits, EntryState::Proposed, "diagram-alarm"),
+            Mark::Yes => (Key::CommitYes, EntryState::InSnapshot, "diagram-good"),
+            Mark::No => (Key::CommitNo, EntryState::InSnapshot, "diagram-alarm"),
+            Mark::PreCommit => (Key::CommitPreCommit, EntryState::InSnapshot, "diagram-good"),
+            Mark::Undecided => (Key::CommitUndecided, EntryState::Proposed, "e0"),
+            Mark::Blocked => (Key::ProtocolStageBlocked, EntryState::Proposed, "diagram-alarm"),
+            Mark::Commit => (Key::CommitCommit, EntryState::Committed, "diagram-good"),
+            Mark::Abort => (Key::CommitAbort, EntryState::Committed, "diagram-alarm"),
         };
-        sheet.card(key, area, state, &sheet.scene.texts.t(key), detail).class(class)
+        sheet.card(key.name(), area, state, &sheet.scene.texts.t(key), detail).class(class)
     }
 }
 
@@ -65,7 +66,7 @@ struct Transaction<'a> {
 pub fn draw(scene: &Scene<'_>) -> Group {
     let (texts, transactions) = (scene.texts, transactions(scene));
     let Some(newest) = transactions.last() else {
-        return roster::empty(scene, View::Participants, &texts.t("commit.none"));
+        return roster::empty(scene, View::Participants, &texts.t(Key::CommitNone));
     };
 
     let phases = if scene.world.spec().protocol == Protocol::ThreePhaseCommit { 3 } else { 2 };
@@ -80,9 +81,9 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     };
     let above = |area: Area| sheet::span(header, area.left, area.width());
 
-    sheet.write_detail(&mut root, above(data), ("soft-text", &texts.t("commit.data")));
+    sheet.write_detail(&mut root, above(data), ("soft-text", &texts.t(Key::CommitData)));
     for (index, Transaction { id, write, .. }) in transactions.iter().enumerate() {
-        let long = texts.fill("commit.transaction", &[("id", id), ("write", write)]);
+        let long = texts.fill(Key::CommitTransaction, &[("id", id), ("write", write)]);
         let title = if sheet.fits(&long, block(index).width()) { long } else { format!("{id} · {write}") };
         sheet.write(&mut root, above(block(index)), sheet.size, Anchor::Middle, ("bold-text", &title));
         let x = block(index).right + sheet.size * 0.5;
@@ -153,7 +154,7 @@ impl Transaction<'_> {
     fn track(&self, sheet: &Sheet<'_>, server: &ServerView, area: Area, phases: usize) -> Group {
         let Progress { vote, pre_commit, decision, source } = self.progress(server);
         let (texts, gap) = (sheet.scene.texts, sheet.size * 0.7);
-        let marks = if !sheet.fits(&texts.t("commit.pre-commit"), area.width() / phases as f64 - gap * 1.3) {
+        let marks = if !sheet.fits(&texts.t(Key::CommitPreCommit), area.width() / phases as f64 - gap * 1.3) {
             vec![decision.filter(|mark| *mark != Mark::Undecided).or(pre_commit).or(vote)]
         } else if phases == 3 {
             vec![vote, pre_commit, decision]
@@ -161,8 +162,8 @@ impl Transaction<'_> {
             vec![vote, decision]
         };
         let detail = match source {
-            Some(id) if id == server.id => texts.t("commit.took-over"),
-            Some(id) => texts.fill("commit.told", &[("id", &id)]),
+            Some(id) if id == server.id => texts.t(Key::CommitTookOver),
+            Some(id) => texts.fill(Key::CommitTold, &[("id", &id)]),
             None => String::new(),
         };
 
@@ -187,11 +188,11 @@ impl Transaction<'_> {
     }
 
     /// The key of the sentence about what is wrong with it.
-    fn trouble(&self, scene: &Scene<'_>) -> Option<&'static str> {
+    fn trouble(&self, scene: &Scene<'_>) -> Option<Key> {
         if self.has(scene, Mark::Commit) && self.has(scene, Mark::Abort) {
-            return Some("commit.split");
+            return Some(Key::CommitSplit);
         }
-        self.has(scene, Mark::Blocked).then_some("commit.blocked")
+        self.has(scene, Mark::Blocked).then_some(Key::CommitBlocked)
     }
 
     fn verdict(&self, sheet: &Sheet<'_>, area: Area) -> Group {
@@ -203,7 +204,7 @@ impl Transaction<'_> {
         let yes: Vec<_> =
             self.steps.iter().filter(|(_, step)| step.kind == StepKind::VotesYes).map(|(id, _)| *id).collect();
         let sentence =
-            texts.fill("commit.votes", &[("id", &self.id), ("have", &yes.len()), ("need", &self.participants)]);
+            texts.fill(Key::CommitVotes, &[("id", &self.id), ("have", &yes.len()), ("need", &self.participants)]);
         let tally = Tally { answered: &yes, need: self.participants, voters: self.participants };
         sheet.verdict("verdict", area, Some(tally), ("bold-text", &sentence))
     }
@@ -219,7 +220,7 @@ fn stored(sheet: &Sheet<'_>, server: &ServerView, write: &str, area: Area) -> Gr
     };
 
     let mut group = Group::new("data", "");
-    let locked = locks.map(|_| sheet.scene.texts.t("commit.locked")).unwrap_or_default();
+    let locked = locks.map(|_| sheet.scene.texts.t(Key::CommitLocked)).unwrap_or_default();
     let words = Area { left: area.left + sheet.size * 1.6, ..area };
     sheet.write_pair(&mut group, words, Anchor::Start, ("bold-text", &value), ("alarm-text", &locked));
     if locks.is_some() {

@@ -9,6 +9,7 @@ use crate::drawing::{Anchor, Group};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::view::protocol::{Fact, ProtocolStep, StepKind};
@@ -29,7 +30,7 @@ struct Attempt<'a> {
 pub fn draw(scene: &Scene<'_>) -> Group {
     let (texts, mut attempts) = (scene.texts, attempts(scene));
     if attempts.is_empty() {
-        return roster::empty(scene, View::Promises, &texts.t("promises.none"));
+        return roster::empty(scene, View::Promises, &texts.t(Key::PromisesNone));
     }
 
     let servers = scene.view.servers.len();
@@ -45,10 +46,10 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let place = |index| sheet::column(grid, index, attempts.len().max(2).min(room), sheet.size * 0.5);
     let above = |area: Area| sheet::span(header, area.left, area.width());
 
-    sheet.write(&mut root, above(state), sheet.small, Anchor::Start, ("soft-text", &texts.t("promises.now")));
+    sheet.write(&mut root, above(state), sheet.small, Anchor::Start, ("soft-text", &texts.t(Key::PromisesNow)));
     for (index, attempt) in attempts.iter().enumerate() {
         let mut heading = Group::new(attempt.number, attempt.colour());
-        let title = texts.fill("promises.number", &[("n", &attempt.number)]);
+        let title = texts.fill(Key::PromisesNumber, &[("n", &attempt.number)]);
         sheet.write(&mut heading, above(place(index)), sheet.size, Anchor::Middle, ("epoch-text", &title));
         root.add(heading);
     }
@@ -84,12 +85,12 @@ impl Attempt<'_> {
         let texts = sheet.scene.texts;
         let own = || self.steps.iter().filter(|(at, _)| *at == server.id).map(|(_, step)| *step);
         let (step, key, state) = own().find_map(|step| match step.kind {
-            StepKind::Prepares => Some((step, "promises.asks", EntryState::InSnapshot)),
-            StepKind::FreeToPropose | StepKind::Adopts => Some((step, "promises.proposes", EntryState::InSnapshot)),
-            StepKind::Promises => Some((step, "promises.promised", EntryState::Proposed)),
-            StepKind::Accepts => Some((step, "promises.accepted", EntryState::Committed)),
+            StepKind::Prepares => Some((step, Key::PromisesAsks, EntryState::InSnapshot)),
+            StepKind::FreeToPropose | StepKind::Adopts => Some((step, Key::PromisesProposes, EntryState::InSnapshot)),
+            StepKind::Promises => Some((step, Key::PromisesPromised, EntryState::Proposed)),
+            StepKind::Accepts => Some((step, Key::PromisesAccepted, EntryState::Committed)),
             StepKind::RefusesPrepare | StepKind::RefusesAccept => {
-                Some((step, "promises.refused", EntryState::Proposed))
+                Some((step, Key::PromisesRefused, EntryState::Proposed))
             }
             _ => None,
         })?;
@@ -99,10 +100,10 @@ impl Attempt<'_> {
         let promise = own().find(|step| step.kind == StepKind::Promises);
         let named = promise.and_then(|step| step.value.strip_suffix(')')?.split_once(", "));
         let detail = match (step.kind, named) {
-            _ if is_refusal => texts.t("promises.too-low"),
-            (StepKind::Prepares, _) => texts.t("promises.asks-for"),
-            (StepKind::Adopts, _) => texts.t("promises.adopted"),
-            (_, Some((_, value))) => texts.fill("promises.named", &[("value", &value)]),
+            _ if is_refusal => texts.t(Key::PromisesTooLow),
+            (StepKind::Prepares, _) => texts.t(Key::PromisesAsksFor),
+            (StepKind::Adopts, _) => texts.t(Key::PromisesAdopted),
+            (_, Some((_, value))) => texts.fill(Key::PromisesNamed, &[("value", &value)]),
             (_, None) => String::new(),
         };
 
@@ -114,14 +115,14 @@ impl Attempt<'_> {
 
 /// What a server knows, holds or wants at this moment.
 fn knowledge(sheet: &Sheet<'_>, server: &ServerView, area: Area) -> Group {
-    let say = |key: &str, value: &str| sheet.scene.texts.fill(key, &[("value", &value)]);
+    let say = |key: Key, value: &str| sheet.scene.texts.fill(key, &[("value", &value)]);
     let fact = |fact, key| roster::fact(server, fact).map(|value| say(key, value));
-    let chosen = fact(Fact::Chosen, "promises.learned");
+    let chosen = fact(Fact::Chosen, Key::PromisesLearned);
     let class = if chosen.is_some() { "good-text" } else { "bold-text" };
-    let own = fact(Fact::OwnValue, if chosen.is_some() { "promises.wanted" } else { "promises.wants" });
-    let held = server.log.last().map(|cell| say("promises.holds", &cell.label));
+    let own = fact(Fact::OwnValue, if chosen.is_some() { Key::PromisesWanted } else { Key::PromisesWants });
+    let held = server.log.last().map(|cell| say(Key::PromisesHolds, &cell.label));
 
-    let mut lines = [chosen.or(held), own, fact(Fact::Promised, "promises.bound")].into_iter().flatten();
+    let mut lines = [chosen.or(held), own, fact(Fact::Promised, Key::PromisesBound)].into_iter().flatten();
     let (main, detail) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
     let mut group = Group::new("now", "");
     sheet.write_pair(&mut group, area, Anchor::Start, (class, &main), ("soft-text", &detail));
@@ -144,9 +145,9 @@ fn verdict(sheet: &Sheet<'_>, area: Area) -> Group {
     let answered = best.map(acceptors).unwrap_or_default();
 
     let (class, key) = match answered.len() {
-        0 => ("bold-text", "promises.nothing"),
-        have if have < need => ("bold-text", "promises.not-chosen"),
-        _ => ("good-text", "promises.chosen"),
+        0 => ("bold-text", Key::PromisesNothing),
+        have if have < need => ("bold-text", Key::PromisesNotChosen),
+        _ => ("good-text", Key::PromisesChosen),
     };
     let (value, voters) = (best.map_or("", |cell| &cell.label), roster::voters(view));
     let sentence = texts.fill(key, &[("value", &value), ("have", &answered.len()), ("n", &voters)]);

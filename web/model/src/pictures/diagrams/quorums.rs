@@ -2,7 +2,7 @@
 
 use super::events::{self, MOST_EVENTS};
 use crate::history::event_index::Entry;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::TraceEvent;
@@ -30,10 +30,10 @@ pub struct Quorum<'a> {
 impl Quorum<'_> {
     pub fn title(&self, texts: &Texts) -> String {
         let (key, what) = match self.decision {
-            Decision::Elected(leader) => ("majorities.elected", leader.to_string()),
-            Decision::Committed(zxid) => ("majorities.committed", zxid.to_string()),
-            Decision::Promised(number) => ("majorities.promised", number.into()),
-            Decision::Accepted(value) => ("majorities.accepted", value.into()),
+            Decision::Elected(leader) => (Key::MajoritiesElected, leader.to_string()),
+            Decision::Committed(zxid) => (Key::MajoritiesCommitted, zxid.to_string()),
+            Decision::Promised(number) => (Key::MajoritiesPromised, number.into()),
+            Decision::Accepted(value) => (Key::MajoritiesAccepted, value.into()),
         };
         texts.fill(key, &[("n", &self.members.len()), ("what", &what)])
     }

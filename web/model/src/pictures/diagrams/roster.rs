@@ -8,6 +8,7 @@ use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
 use crate::pictures::servers::islands::{self, is_voter};
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
@@ -89,33 +90,33 @@ impl Member<'_> {
 
     fn fault(&self, scene: &Scene<'_>) -> Option<String> {
         let faults = [
-            (self.is_stopped(), "roster.stopped"),
-            (self.server.paused, "roster.paused"),
-            (self.is_cut_off, "roster.cut-off"),
+            (self.is_stopped(), Key::RosterStopped),
+            (self.server.paused, Key::RosterPaused),
+            (self.is_cut_off, Key::RosterCutOff),
         ];
-        let own = faults.iter().find(|(holds, _)| *holds).map(|(_, key)| scene.texts.t(key));
+        let own = faults.iter().find(|(holds, _)| *holds).map(|(_, key)| scene.texts.t(*key));
         own.or_else(|| match &self.unreached[..] {
             [] => None,
-            [id] => Some(scene.texts.fill("roster.cut-link", &[("id", id)])),
-            several => Some(scene.texts.fill("roster.cut-links", &[("n", &several.len())])),
+            [id] => Some(scene.texts.fill(Key::RosterCutLink, &[("id", id)])),
+            several => Some(scene.texts.fill(Key::RosterCutLinks, &[("n", &several.len())])),
         })
     }
 
     fn role(&self, scene: &Scene<'_>) -> String {
         match (self.server.protocol.as_ref().map(|own| own.role), self.server.state) {
             (None | Some(Role::Leader | Role::Follower | Role::Looking), DisplayState::Down) => String::new(),
-            (Some(Role::Leader), _) | (None, DisplayState::Leading) => scene.texts.t("roster.leader"),
-            (Some(role), _) => scene.texts.t(&format!("cmp.role.{}", role.name())),
-            (None, DisplayState::Following) => scene.texts.t("cmp.role.follower"),
-            (None, DisplayState::Looking) => scene.texts.t("cmp.role.looking"),
-            (None, DisplayState::Observing) => scene.texts.t("roster.observer"),
+            (Some(Role::Leader), _) | (None, DisplayState::Leading) => scene.texts.t(Key::RosterLeader),
+            (Some(role), _) => scene.texts.named(&format!("protocol.role.{}", role.name())),
+            (None, DisplayState::Following) => scene.texts.t(Key::ProtocolRoleFollower),
+            (None, DisplayState::Looking) => scene.texts.t(Key::ProtocolRoleLooking),
+            (None, DisplayState::Observing) => scene.texts.t(Key::RosterObserver),
         }
     }
 
     fn epoch(&self, scene: &Scene<'_>) -> Option<String> {
         let key = match scene.world.spec().protocol {
-            Protocol::ZooKeeper | Protocol::PaperZab => "roster.epoch",
-            Protocol::Raft { .. } => "roster.term",
+            Protocol::ZooKeeper | Protocol::PaperZab => Key::RosterEpoch,
+            Protocol::Raft { .. } => Key::RosterTerm,
             Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit | Protocol::Paxos { .. } => return None,
         };
         Some(scene.texts.fill(key, &[("n", &self.server.epoch)]))
@@ -125,7 +126,7 @@ impl Member<'_> {
     fn name(&self, sheet: &Sheet<'_>, touch: Area, face: Area, sign: Point) -> Group {
         let (scene, id) = (sheet.scene, self.server.id);
         let state = self.fault(scene).unwrap_or_else(|| self.role(scene));
-        let label = scene.texts.fill("roster.name", &[("id", &id), ("state", &state)]);
+        let label = scene.texts.fill(Key::RosterName, &[("id", &id), ("state", &state)]);
         let mut name = Group::new("name", "roster-name")
             .class_if(self.epoch(scene).is_some(), epoch_class(self.server.epoch))
             .class_if(self.is_stopped(), "roster-stopped")
@@ -216,7 +217,7 @@ impl Rows {
     pub fn draw(&self, sheet: &Sheet<'_>, root: &mut Group, fill: &dyn Fn(&mut Group, &ServerView)) {
         let heading = Area::new(self.all.left, self.all.top - sheet.size * 1.5, sheet.size * 3.6, sheet.size * 1.5);
         let anchor = if sheet.is_narrow { Anchor::Start } else { Anchor::End };
-        sheet.write(root, heading, sheet.small, anchor, ("soft-text", &sheet.scene.texts.t("roster.server")));
+        sheet.write(root, heading, sheet.small, anchor, ("soft-text", &sheet.scene.texts.t(Key::RosterServer)));
 
         let mut island = 0;
         for (index, member) in members(sheet.scene).iter().enumerate() {

@@ -7,7 +7,7 @@ use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::collections::order;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};
 use zebu_core::sim::fault::Upcoming;
@@ -24,13 +24,13 @@ const MOST_ROWS: usize = 9;
 #[derive(Clone, Copy)]
 struct Countdown {
     /// The key of the text that says what it is for.
-    purpose: &'static str,
+    purpose: Key,
     left: u64,
     whole: Option<u64>,
 }
 
 impl Countdown {
-    fn new(scene: &Scene<'_>, purpose: &'static str, ends: Instant, whole: Option<u64>) -> Countdown {
+    fn new(scene: &Scene<'_>, purpose: Key, ends: Instant, whole: Option<u64>) -> Countdown {
         Countdown { purpose, left: ends.0.saturating_sub(scene.view.at.0), whole }
     }
 
@@ -51,7 +51,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let hidden = clients.split_off(clients.len().min(MOST_ROWS.saturating_sub(servers.len()).max(1))).len();
 
     let Some(longest) = servers.iter().filter_map(timer_of).map(Countdown::length).max() else {
-        return roster::empty(scene, View::Timers, &texts.t("timers.none"));
+        return roster::empty(scene, View::Timers, &texts.t(Key::TimersNone));
     };
     // A long session that is in no danger goes beyond the scale. It would make the other bars too short.
     let on_scale = |client: &&ClientView| {
@@ -65,7 +65,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let mut root = sheet::root(View::Timers);
     if hidden > 0 {
         let footer = sheet.take_bottom(1.4);
-        sheet.write_detail(&mut root, footer, ("soft-text", &texts.fill("timers.more", &[("n", &hidden)])));
+        sheet.write_detail(&mut root, footer, ("soft-text", &texts.fill(Key::TimersMore, &[("n", &hidden)])));
     }
     let header = sheet.take_top(1.5);
     let rows = Rows::new(&sheet, count);
@@ -86,13 +86,13 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 fn zookeeper_timer(scene: &Scene<'_>, server: &ServerView) -> Option<Countdown> {
     let timer = server.details.timers.first()?;
     let purpose = match timer.what {
-        TimerKind::Votes => "timers.resend",
-        TimerKind::Finalize => "timers.better-vote",
-        TimerKind::Join => "timers.join",
-        TimerKind::Tick => "timers.heartbeat",
-        TimerKind::LeaderSilent => "timers.leader",
-        TimerKind::QuorumSilent => "timers.quorum",
-        TimerKind::Redial => "timers.reconnect",
+        TimerKind::Votes => Key::TimersResend,
+        TimerKind::Finalize => Key::TimersBetterVote,
+        TimerKind::Join => Key::TimersJoin,
+        TimerKind::Tick => Key::TimersHeartbeat,
+        TimerKind::LeaderSilent => Key::TimersLeader,
+        TimerKind::QuorumSilent => Key::TimersQuorum,
+        TimerKind::Redial => Key::TimersReconnect,
     };
     Some(Countdown::new(scene, purpose, timer.at, u64::try_from(timer.whole.as_micros()).ok()))
 }
@@ -105,7 +105,7 @@ fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming])
         let next = own.next()?;
         return Some(Countdown::new(
             scene,
-            if next.quiet { "timers.heartbeat" } else { "timers.timeout" },
+            if next.quiet { Key::TimersHeartbeat } else { Key::TimersTimeout },
             next.at,
             None,
         ));
@@ -113,13 +113,13 @@ fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming])
 
     let whole = timeout.trim_end_matches(" ms").parse::<u64>().ok().map(|ms| ms * 1000);
     let election = own.find(|event| event.what.ends_with("election"))?;
-    Some(Countdown::new(scene, "timers.election", election.at, whole))
+    Some(Countdown::new(scene, Key::TimersElection, election.at, whole))
 }
 
 fn session_timer(scene: &Scene<'_>, client: &ClientView) -> Option<Countdown> {
     let session = roster::leader(scene.view)?.sessions.iter().find(|session| Some(session.id) == client.session)?;
     let whole = u64::try_from(session.timeout_ms).ok().map(|ms| ms * 1000);
-    Some(Countdown::new(scene, "timers.session", session.expires?, whole))
+    Some(Countdown::new(scene, Key::TimersSession, session.expires?, whole))
 }
 
 /// The clients whose session runs or has just expired. Those in danger come first.
@@ -156,7 +156,7 @@ fn timed_out(scene: &Scene<'_>, wanted: &ServerView) -> usize {
 fn session_row(scale: &Scale<'_>, rows: &Rows, client: &ClientView) -> Group {
     let (sheet, scene) = (scale.sheet, scale.sheet.scene);
     let [whole, face, words] = rows.name_areas(sheet.size);
-    let label = scene.texts.fill("place.client", &[("id", &client.id)]);
+    let label = scene.texts.fill(Key::PlaceClient, &[("id", &client.id)]);
     let mut name = Group::new("name", "").button(label.clone(), Action::Menu(Some(Target::Client(client.id))));
     name.rect("touch-area", whole, 0.0);
     name.add(parts::client(client, sheet.small * 0.92).at(face.middle()));
@@ -170,7 +170,7 @@ fn session_row(scale: &Scale<'_>, rows: &Rows, client: &ClientView) -> Group {
     match session_timer(scene, client) {
         Some(timer) => row.add(scale.bar(timer, 0)),
         None => {
-            let expired = scene.texts.t("timers.expired");
+            let expired = scene.texts.t(Key::TimersExpired);
             sheet.write(&mut row, rows.body, sheet.size, Anchor::Start, ("alarm-text outlined-text", &expired));
         }
     }
@@ -224,7 +224,7 @@ impl<'a> Scale<'a> {
         }
 
         let heading = sheet::span(header, self.value.left, self.value.width());
-        sheet.write(&mut axis, heading, sheet.small, Anchor::End, ("soft-text", &texts.t("timers.left")));
+        sheet.write(&mut axis, heading, sheet.small, Anchor::End, ("soft-text", &texts.t(Key::TimersLeft)));
         axis
     }
 
@@ -232,7 +232,7 @@ impl<'a> Scale<'a> {
         let (sheet, texts) = (self.sheet, self.sheet.scene.texts);
         let mut purpose = texts.t(timer.purpose);
         if timeouts > 0 {
-            let key = if timeouts == 1 { "timers.timed-out" } else { "timers.timed-out-often" };
+            let key = if timeouts == 1 { Key::TimersTimedOut } else { Key::TimersTimedOutOften };
             purpose = texts.fill(key, &[("n", &timeouts), ("next", &purpose)]);
         }
         let full = timer.whole.map_or(purpose.clone(), |whole| format!("{purpose} · {}", precise(texts, whole)));
@@ -263,5 +263,9 @@ impl<'a> Scale<'a> {
 
 /// Timeouts that compete differ by milliseconds.
 fn precise(texts: &Texts, micros: u64) -> String {
-    if micros >= 10_000_000 { texts.duration(micros) } else { texts.fill("time.ms", &[("n", &micros.div_ceil(1000))]) }
+    if micros >= 10_000_000 {
+        texts.duration(micros)
+    } else {
+        texts.fill(Key::TimeMs, &[("n", &micros.div_ceil(1000))])
+    }
 }

@@ -8,28 +8,32 @@ use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::servers::islands::is_voter;
 use crate::pictures::vote_board::Board;
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, VoteCriterion};
 use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::wire::notification::Vote;
 
 /// The fields of a vote in the order in which they are compared.
-const FIELDS: [(VoteCriterion, &str); 3] =
-    [(VoteCriterion::Epoch, "votes.epoch"), (VoteCriterion::Zxid, "votes.zxid"), (VoteCriterion::ServerId, "votes.id")];
+const FIELDS: [(VoteCriterion, Key); 3] = [
+    (VoteCriterion::Epoch, Key::VotesEpoch),
+    (VoteCriterion::Zxid, Key::VotesZxid),
+    (VoteCriterion::ServerId, Key::VotesId),
+];
 
 struct Election {
     best: Vote,
     rival: Option<Vote>,
     supporters: Vec<ServerId>,
     /// The key of the sentence about its state.
-    outcome: &'static str,
+    outcome: Key,
 }
 
 pub fn draw(scene: &Scene<'_>) -> Group {
     let board = Board::new(scene.view, &scene.quorum_rule());
     let running = board.as_ref().and_then(|board| Election::running(scene, board));
     let Some(election) = running.or_else(|| Election::ended(scene)).or_else(|| Election::unobserved(scene)) else {
-        return roster::empty(scene, View::Votes, &scene.texts.t("votes.none"));
+        return roster::empty(scene, View::Votes, &scene.texts.t(Key::VotesNone));
     };
 
     let mut sheet = Sheet::new(scene, 38.0, 18.0);
@@ -39,7 +43,8 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         let Some((class, key, candidate)) = election.part_of(scene, server, board.as_ref()) else {
             return ("", String::new());
         };
-        let [long, short] = [key, &format!("{key}.short")].map(|key| scene.texts.fill(key, &[("id", &candidate)]));
+        let [long, short] =
+            ["", ".short"].map(|form| scene.texts.fill_named(&format!("{key}{form}"), &[("id", &candidate)]));
         (class, if text::width(&long, small) <= width { long } else { short })
     });
 
@@ -74,7 +79,7 @@ impl Election {
             best,
             rival: rival(best, held, &mut events::notes(scene.events)),
             supporters: leading().map(|row| row.voter).filter(votes).collect(),
-            outcome: "votes.running",
+            outcome: Key::VotesRunning,
         })
     }
 
@@ -87,7 +92,7 @@ impl Election {
             _ => None,
         })?;
         let rival = rival(best, runner_up.into_iter().collect(), &mut notes);
-        Some(Election { best, rival, supporters, outcome: "votes.elected" })
+        Some(Election { best, rival, supporters, outcome: Key::VotesElected })
     }
 
     /// Of an election before the known events, the leader still has the vote that won.
@@ -95,7 +100,7 @@ impl Election {
         let leader = roster::leader(scene.view)?;
         let following = scene.view.servers.iter().filter(|server| server.leader == Some(leader.id));
         let supporters = following.filter(|server| is_voter(server)).map(|server| server.id).collect();
-        Some(Election { best: leader.vote?, rival: None, supporters, outcome: "votes.unobserved" })
+        Some(Election { best: leader.vote?, rival: None, supporters, outcome: Key::VotesUnobserved })
     }
 
     /// What a server does in it: a style class, the key of a text, and the server's candidate.
@@ -104,17 +109,17 @@ impl Election {
         scene: &Scene<'_>,
         server: &ServerView,
         board: Option<&Board>,
-    ) -> Option<(&'static str, &'static str, ServerId)> {
+    ) -> Option<(&'static str, Key, ServerId)> {
         let candidate = server.vote.map(|vote| vote.leader).filter(|id| *id != ServerId::NONE)?;
         let is_void = board.is_some_and(|board| board.ballots.iter().any(|row| row.voter == server.id && row.void));
         let supports = self.supporters.contains(&server.id) && candidate == self.best.leader;
         let (class, key) = match server.state {
             DisplayState::Looking if !is_voter(server) => return None,
-            _ if is_void => ("alarm-text", "votes.void"),
-            DisplayState::Looking => (if supports { "good-text" } else { "bold-text" }, "votes.votes-for"),
-            _ if supports => ("good-text", "votes.voted-for"),
-            DisplayState::Following if has_joined_later(scene, server.id) => ("bold-text", "votes.joined"),
-            DisplayState::Following | DisplayState::Observing => ("bold-text", "votes.follows"),
+            _ if is_void => ("alarm-text", Key::VotesVoid),
+            DisplayState::Looking => (if supports { "good-text" } else { "bold-text" }, Key::VotesVotesFor),
+            _ if supports => ("good-text", Key::VotesVotedFor),
+            DisplayState::Following if has_joined_later(scene, server.id) => ("bold-text", Key::VotesJoined),
+            DisplayState::Following | DisplayState::Observing => ("bold-text", Key::VotesFollows),
             DisplayState::Leading | DisplayState::Down => return None,
         };
         Some((class, key, candidate))
@@ -134,11 +139,11 @@ impl Election {
         for (vote, class, from) in sides {
             let card = part(area, from, from + 0.26);
             let Some(vote) = vote else {
-                sheet.write_detail(&mut group, part(area, from, 1.0), ("soft-text", &texts.t("votes.no-rival")));
+                sheet.write_detail(&mut group, part(area, from, 1.0), ("soft-text", &texts.t(Key::VotesNoRival)));
                 continue;
             };
-            let title =
-                texts.fill(if sheet.is_narrow { "votes.title.short" } else { "votes.title" }, &[("id", &vote.leader)]);
+            let title = texts
+                .fill(if sheet.is_narrow { Key::VotesTitleShort } else { Key::VotesTitle }, &[("id", &vote.leader)]);
             group.rect(class, card, size * 0.5);
             sheet.write(
                 &mut group,
@@ -156,11 +161,11 @@ impl Election {
             let mut field = Group::new(name, "");
             let (class, sign, result) = if deciding == Some(criterion) {
                 field.rect("vote-deciding", line.grown(-size * 0.1), size * 0.5);
-                ("good-text", ">", "votes.decides")
+                ("good-text", ">", Key::VotesDecides)
             } else if is_decided {
-                ("soft-text", "", "votes.ignored")
+                ("soft-text", "", Key::VotesIgnored)
             } else {
-                ("bold-text", "=", "votes.equal")
+                ("bold-text", "=", Key::VotesEqual)
             };
             is_decided |= deciding == Some(criterion);
 

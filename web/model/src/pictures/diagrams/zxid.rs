@@ -7,6 +7,7 @@ use crate::drawing::{Anchor, Group, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::Zxid;
 
@@ -17,10 +18,10 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let (texts, zxids) = (scene.texts, compared(scene));
     let hex = |zxid: &Zxid| format!("{:#x}", zxid.0);
     let sentence = match &zxids[..] {
-        [] => return roster::empty(scene, View::Zxid, &texts.t("logs.none")),
+        [] => return roster::empty(scene, View::Zxid, &texts.t(Key::LogsNone)),
         [only] => format!("{only} = {}", hex(only)),
         [.., older, newer] => {
-            let key = if older.epoch() == newer.epoch() { "zxid.by-counter" } else { "zxid.by-epoch" };
+            let key = if older.epoch() == newer.epoch() { Key::ZxidByCounter } else { Key::ZxidByEpoch };
             texts.fill(key, &[("newer", &hex(newer)), ("older", &hex(older))])
         }
     };
@@ -29,12 +30,13 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let mut root = sheet::root(View::Zxid);
     let small = sheet.small;
     roster::strip(&mut sheet, &mut root, &|server, width| {
-        let long = texts.fill("zxid.last", &[("zxid", &server.logged)]);
+        let long = texts.fill(Key::ZxidLast, &[("zxid", &server.logged)]);
         ("bold-text", if text::width(&long, small) <= width { long } else { server.logged.to_string() })
     });
     let (header, footer) = (sheet.take_top(2.5), sheet.take_bottom(2.6));
 
-    let headings = [("zxid.name", "zxid.whole"), ("zxid.epoch", "zxid.upper"), ("zxid.counter", "zxid.lower")];
+    let headings =
+        [(Key::ZxidName, Key::ZxidWhole), (Key::ZxidEpoch, Key::ZxidUpper), (Key::ZxidCounter, Key::ZxidLower)];
     for (area, (name, bits)) in columns(header).into_iter().zip(headings) {
         sheet.write_pair(&mut root, area, Anchor::Middle, ("bold-text", &texts.t(name)), ("soft-text", &texts.t(bits)));
     }

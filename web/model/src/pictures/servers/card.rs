@@ -9,8 +9,8 @@ use crate::geometry::{Area, Point};
 use crate::live::knowledge;
 use crate::pictures::epoch::epoch_class;
 use crate::texts::captions::phase_key;
-use crate::texts::protocols;
 use crate::texts::states::{state_key, state_word};
+use crate::texts::{Key, protocols};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;
@@ -165,22 +165,22 @@ impl Canvas<'_> {
         };
 
         match (server.state, &server.protocol) {
-            (DisplayState::Down, _) => t.t("server.stopped"),
-            _ if server.paused => t.t("server.paused"),
-            _ if self.is_alone(server.id) => t.t("roster.cut-off"),
+            (DisplayState::Down, _) => t.t(Key::ServerStopped),
+            _ if server.paused => t.t(Key::ServerPaused),
+            _ if self.is_alone(server.id) => t.t(Key::RosterCutOff),
             (_, Some(protocol)) => protocols::role(t, protocol),
-            _ if is_observer(server) => t.t("server.observer"),
-            (DisplayState::Leading, None) => t.t(if is_joining { "server.elected" } else { "server.leader" }),
-            _ if !island.voters.contains(&server.id) => t.t("server.no-voter"),
-            (DisplayState::Looking, None) => with("server.votes", vote),
-            _ if is_joining => with("server.joins", server.leader),
-            (DisplayState::Following | DisplayState::Observing, None) => with("state.follows", server.leader),
+            _ if is_observer(server) => t.t(Key::ServerObserver),
+            (DisplayState::Leading, None) => t.t(if is_joining { Key::ServerElected } else { Key::ServerLeader }),
+            _ if !island.voters.contains(&server.id) => t.t(Key::ServerNoVoter),
+            (DisplayState::Looking, None) => with(Key::ServerVotes, vote),
+            _ if is_joining => with(Key::ServerJoins, server.leader),
+            (DisplayState::Following | DisplayState::Observing, None) => with(Key::StateFollows, server.leader),
         }
     }
 
     /// For a server whose zxids are not known.
     fn short_name(&self, server: &ServerView, state: &str) -> String {
-        self.scene.texts.fill("stage.server.short-label", &[("id", &server.id), ("state", &state)])
+        self.scene.texts.fill(Key::StageServerShortLabel, &[("id", &server.id), ("state", &state)])
     }
 
     fn accessible_name(&self, server: &ServerView, role: &str) -> String {
@@ -197,16 +197,16 @@ impl Canvas<'_> {
             _ => format!("{role}, {}", self.value(server, 1.0, 100.0).0),
         };
         t.fill(
-            "stage.server.label",
+            Key::StageServerLabel,
             &[("id", id), ("state", &state), ("epoch", epoch), ("logged", logged), ("committed", committed)],
         )
     }
 
     fn power_button(&self, server: &ServerView) -> Group {
         let (key, command) = match server.state {
-            DisplayState::Down => ("server.start", Command::Restart { server: server.id }),
-            _ if server.paused => ("do.resume", Command::Resume { server: server.id }),
-            _ => ("server.stop", Command::Kill { server: server.id }),
+            DisplayState::Down => (Key::ServerStart, Command::Restart { server: server.id }),
+            _ if server.paused => (Key::CommandResume, Command::Resume { server: server.id }),
+            _ => (Key::ServerStop, Command::Kill { server: server.id }),
         };
         let stops = matches!(command, Command::Kill { .. });
         let label = self.scene.texts.fill(key, &[("id", &server.id)]);

@@ -6,7 +6,7 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::{Scene, tree};
-use crate::texts::{Texts, recipes, responses};
+use crate::texts::{Key, Texts, recipes, responses};
 use zebu_core::collections::order;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
@@ -82,8 +82,9 @@ impl Canvas<'_> {
             }
             (None, Some((key, class))) => (String::new(), (t.t(key), class)),
             (None, None) => {
-                let moved =
-                    self.reconnected_to_write(client).map(|id| (t.fill("request.moved", &[("id", &id)]), "good-text"));
+                let moved = self
+                    .reconnected_to_write(client)
+                    .map(|id| (t.fill(Key::RequestMoved, &[("id", &id)]), "good-text"));
                 (request(t, client), moved.unwrap_or_else(|| result(t, client)))
             }
         };
@@ -95,25 +96,25 @@ impl Canvas<'_> {
             .class_if(belief.is_some_and(|(_, is_wrong)| is_wrong), "is-mistaken")
             .class_if(self.scene.highlight.fades_client(client.id), "is-faded")
             .button(
-                t.fill("stage.client.label", &[("id", &client.id), ("state", &state)]),
+                t.fill(Key::StageClientLabel, &[("id", &client.id), ("state", &state)]),
                 Action::Menu(Some(Target::Client(client.id))),
             );
 
         group.add(parts::client(client, self.size));
-        let request = if request.is_empty() { t.t("client.who") } else { request };
+        let request = if request.is_empty() { t.t(Key::ClientWho) } else { request };
         self.words(&mut group, place, &request, &result, class);
         group
     }
 
     /// What has happened to its connection since its last request succeeded. That success would now mislead.
-    fn connection_news(&self, client: &ClientView) -> Option<(&'static str, &'static str)> {
+    fn connection_news(&self, client: &ClientView) -> Option<(Key, &'static str)> {
         let is_idle =
             client.waiting.is_none() && client.recipe.is_none() && !client.ended && !client.paused && !client.cut;
         if !is_idle || client.session.is_none() || client.transcript.last().is_some_and(|entry| entry.failed) {
             return None;
         }
         if !client.connected {
-            return Some(("request.no-connection", "alarm-text"));
+            return Some((Key::RequestNoConnection, "alarm-text"));
         }
 
         let has_reconnected = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
@@ -125,7 +126,7 @@ impl Canvas<'_> {
             }
             _ => None,
         })?;
-        has_reconnected.then_some(("request.reconnected", "bold-text"))
+        has_reconnected.then_some((Key::RequestReconnected, "bold-text"))
     }
 
     /// The server that it had to connect to before its last write succeeded. A partition doesn't stop clients.
@@ -142,11 +143,11 @@ impl Canvas<'_> {
             }
             _ => None,
         });
-        server.filter(|_| result(t, client).0 == t.t("request.done"))
+        server.filter(|_| result(t, client).0 == t.t(Key::RequestDone))
     }
 
     fn new_client(&mut self, place: &ClientPlace) -> Group {
-        let (label, arm) = (self.scene.texts.t("request.new-client"), self.size * 0.4);
+        let (label, arm) = (self.scene.texts.t(Key::RequestNewClient), self.size * 0.4);
         let mut group = Group::new("new", "new-client")
             .at(place.at)
             .button(label.clone(), Action::Menu(Some(Target::Client(place.id))));
@@ -190,7 +191,7 @@ impl Canvas<'_> {
 
     fn count_hidden(&mut self, layer: &mut Group, hidden: usize) {
         let (size, (width, height)) = (self.small_type(), self.layout.size);
-        let words = self.scene.texts.fill("request.more-clients", &[("n", &hidden)]);
+        let words = self.scene.texts.fill(Key::RequestMoreClients, &[("n", &hidden)]);
         let length = text::width(&words, size);
         let rows = (3..(height / size * 2.0) as u32).map(|row| height - f64::from(row) * size / 2.0);
         let columns = [width - length / 2.0 - size, width / 2.0, length / 2.0 + size];
@@ -217,16 +218,16 @@ fn request(t: &Texts, client: &ClientView) -> String {
 fn result(t: &Texts, client: &ClientView) -> (String, &'static str) {
     let alarm = |key| (t.t(key), "alarm-text");
     match (&client.recipe, client.transcript.last()) {
-        _ if client.ended => alarm("client.ended"),
-        _ if client.paused => alarm("rc.ui.frozen"),
-        _ if client.cut => alarm("rc.ui.off"),
+        _ if client.ended => alarm(Key::ClientEnded),
+        _ if client.paused => alarm(Key::RecipePanelFrozen),
+        _ if client.cut => alarm(Key::RecipePanelOff),
         (Some(recipe), _) if recipe.state == State::Holding => (recipes::state(t, recipe.state), "good-text"),
         (Some(recipe), _) if recipe.state != State::Over => (recipes::state(t, recipe.state), "bold-text"),
-        _ if client.waiting.is_some() && !client.connected => (t.t("request.waiting-for-server"), "bold-text"),
-        _ if client.waiting.is_some() => (t.t("request.waiting"), "bold-text"),
+        _ if client.waiting.is_some() && !client.connected => (t.t(Key::RequestWaitingForServer), "bold-text"),
+        _ if client.waiting.is_some() => (t.t(Key::RequestWaiting), "bold-text"),
         (_, Some(entry)) if entry.failed => (error(t, entry.answer.as_deref().unwrap_or_default()), "alarm-text"),
         (_, Some(entry)) => (answer(t, entry), "good-text"),
-        (_, None) => (t.t(if client.connected { "client.connected" } else { "client.connecting" }), "soft-text"),
+        (_, None) => (t.t(if client.connected { Key::ClientConnected } else { Key::ClientConnecting }), "soft-text"),
     }
 }
 
@@ -234,10 +235,10 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
     let is_write =
         matches!(entry.line.split(' ').next(), Some("set" | "create" | "delete" | "reconfig" | "multi" | "sync"));
     match &entry.answer {
-        None => t.t(if entry.event { "request.notified" } else { "request.waiting" }),
+        None => t.t(if entry.event { Key::RequestNotified } else { Key::RequestWaiting }),
         // Paxos may have chosen the value of another client.
         Some(answer) if answer.starts_with("chosen") => responses::response(t, answer),
-        Some(_) if is_write => t.t("request.done"),
+        Some(_) if is_write => t.t(Key::RequestDone),
         Some(answer) => {
             answer.rsplit_once(" (version ").map_or_else(|| responses::response(t, answer), |(value, _)| value.into())
         }
@@ -246,18 +247,18 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
 
 fn error(t: &Texts, answer: &str) -> String {
     let known = [
-        (ZkError::ConnectionLoss.text(), "request.connection-lost"),
-        (ZkError::NoNode.text(), "request.no-znode"),
-        (ZkError::NodeExists.text(), "request.exists"),
-        (ZkError::NoAuth.text(), "request.not-permitted"),
-        (ZkError::BadVersion.text(), "request.wrong-version"),
-        (ZkError::SessionExpired.text(), "client.ended"),
-        ("the leader was lost", "request.leader-lost"),
-        ("no majority", "request.no-majority"),
-        ("aborted", "cmp.stage.aborted"),
+        (ZkError::ConnectionLoss.text(), Key::RequestConnectionLost),
+        (ZkError::NoNode.text(), Key::RequestNoZnode),
+        (ZkError::NodeExists.text(), Key::RequestExists),
+        (ZkError::NoAuth.text(), Key::RequestNotPermitted),
+        (ZkError::BadVersion.text(), Key::RequestWrongVersion),
+        (ZkError::SessionExpired.text(), Key::ClientEnded),
+        ("the leader was lost", Key::RequestLeaderLost),
+        ("no majority", Key::RequestNoMajority),
+        ("aborted", Key::ProtocolStageAborted),
     ];
     known
         .iter()
         .find(|(error, _)| answer.starts_with(error))
-        .map_or_else(|| responses::response(t, answer), |(_, key)| t.t(key))
+        .map_or_else(|| responses::response(t, answer), |(_, key)| t.t(*key))
 }

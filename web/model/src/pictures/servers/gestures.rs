@@ -6,7 +6,7 @@ use crate::action::Action;
 use crate::action::view_options::ViewAction;
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
 use crate::geometry::{Area, Point};
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use std::rc::Rc;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
@@ -133,10 +133,10 @@ impl Gesture {
         let (size, (width, height)) = (stage.layout.type_size, stage.layout.size);
         let Some(card) = stage.layout.server(server) else { return };
         let (class, words) = match self.landing(stage, server) {
-            Landing::Moves if stage.has_controls => ("dragged-card", t.t("gesture.move")),
+            Landing::Moves if stage.has_controls => ("dragged-card", t.t(Key::GestureMove)),
             Landing::Moves => ("dragged-card", String::new()),
-            Landing::Leaves => ("dragged-card leaves", t.fill("gesture.leave", &[("id", &server)])),
-            Landing::Joins(others) => ("dragged-card", t.fill("gesture.join", &[("servers", &t.servers(others))])),
+            Landing::Leaves => ("dragged-card leaves", t.fill(Key::GestureLeave, &[("id", &server)])),
+            Landing::Joins(others) => ("dragged-card", t.fill(Key::GestureJoin, &[("servers", &t.servers(others))])),
         };
         root.rect(class, Area::around(self.end(), card.width(), card.height()), size * 0.6);
         root.text("server-number", self.end(), size * 1.6, Anchor::Middle, &server.to_string());

@@ -7,7 +7,7 @@ use crate::geometry::Area;
 use crate::live::knowledge;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
-use crate::texts::protocols;
+use crate::texts::{Key, protocols};
 use zebu_core::id::Zxid;
 use zebu_core::sim::load::LOAD_ZNODE;
 use zebu_core::sim::view::protocol::{Fact, Role, Stage};
@@ -68,7 +68,7 @@ impl Canvas<'_> {
 
         let name = last_name(path);
         let Some(znode) = server.tree.iter().find(|znode| znode.path == path) else {
-            let key = if self.lists_all_znodes() { "server.no-znode" } else { "server.not-listed" };
+            let key = if self.lists_all_znodes() { Key::ServerNoZnode } else { Key::ServerNotListed };
             let [long, short] = [path, &name].map(|path| t.fill(key, &[("path", &path)]));
             return (text::first_fitting(&[&long, &short], size, room), "soft-text");
         };
@@ -85,8 +85,8 @@ impl Canvas<'_> {
             .filter(|_| !self.lists_all_znodes())
             .and_then(|mirror| knowledge::znode_count(mirror, server.id));
         count.map_or_else(
-            || self.scene.texts.t("server.no-data"),
-            |count| self.scene.texts.fill("live.figure.znodes", &[("n", &count)]),
+            || self.scene.texts.t(Key::ServerNoData),
+            |count| self.scene.texts.fill(Key::LiveFigureZnodes, &[("n", &count)]),
         )
     }
 
@@ -131,7 +131,7 @@ impl Canvas<'_> {
             shown.push((zxid, state, content, width));
         }
 
-        let name = self.scene.texts.t("server.log");
+        let name = self.scene.texts.t(Key::ServerLog);
         let name_width = text::width(&name, size) + gap;
         let mut log = Group::new("log", "server-log");
         let mut left = row.left;
@@ -169,7 +169,7 @@ impl Canvas<'_> {
             && snapshot > Zxid::ZERO
             && server.log.first().is_none_or(|first| first.zxid > snapshot)
         {
-            let content = if details { snapshot.to_string() } else { self.scene.texts.t("server.snapshot") };
+            let content = if details { snapshot.to_string() } else { self.scene.texts.t(Key::ServerSnapshot) };
             entries.push((snapshot, EntryState::InSnapshot, content));
         }
         if let Some(dropped) = self.dropped(server) {
@@ -216,10 +216,10 @@ impl Canvas<'_> {
     pub(super) fn transaction(&self, label: &str) -> String {
         match path_of(label) {
             Some(path) if path.len() > 8 => label.replacen(path, &last_name(path), 1),
-            None if label.starts_with(LOAD_ZNODE) => self.scene.texts.t("site.write"),
-            None if label == "error" => self.scene.texts.t("logs.refusal"),
-            None if is_session(label) => self.scene.texts.t("server.session"),
-            None if label.starts_with("/zookeeper/config") => self.scene.texts.t("server.members"),
+            None if label.starts_with(LOAD_ZNODE) => self.scene.texts.t(Key::SiteWrite),
+            None if label == "error" => self.scene.texts.t(Key::LogsRefusal),
+            None if is_session(label) => self.scene.texts.t(Key::ServerSession),
+            None if label.starts_with("/zookeeper/config") => self.scene.texts.t(Key::ServerMembers),
             Some(_) | None => label.into(),
         }
     }

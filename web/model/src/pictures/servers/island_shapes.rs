@@ -9,6 +9,7 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
@@ -44,10 +45,10 @@ impl Canvas<'_> {
     }
 
     /// The key of the text for an epoch. Paxos and the commit protocols have none.
-    pub(super) fn epoch_word(&self) -> Option<&'static str> {
+    pub(super) fn epoch_word(&self) -> Option<Key> {
         match self.scene.world.spec().protocol {
-            Protocol::ZooKeeper | Protocol::PaperZab => Some("island.epoch"),
-            Protocol::Raft { .. } => Some("island.term"),
+            Protocol::ZooKeeper | Protocol::PaperZab => Some(Key::IslandEpoch),
+            Protocol::Raft { .. } => Some(Key::IslandTerm),
             Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit | Protocol::Paxos { .. } => None,
         }
     }
@@ -80,7 +81,7 @@ impl Canvas<'_> {
         let start = point(place.area.left + size * 0.8, place.area.top + size * (TITLE / 2.0 + 0.15));
         let (running, all) = (island.running_voters().len(), island.voters.len());
         let count = |key| t.fill(key, &[("n", &running), ("all", &all)]);
-        let short = count("island.count");
+        let short = count(Key::IslandCount);
 
         let mut room = place.area.width() - size * 1.4;
         if let Some((name, state)) = self.epoch_name(island, room - text::width(&short, size) - size * 1.4) {
@@ -98,13 +99,13 @@ impl Canvas<'_> {
         let has_healed = island.servers.len() == self.scene.view.servers.len()
             && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
         let verdict = match is_minority {
-            true => t.t("island.minority"),
-            false if !unknown.is_empty() => t.fill("island.unknown", &[("n", &unknown.len())]),
-            false if has_healed => t.t("island.healed"),
-            false if names_majority && running < all => t.t("island.majority"),
+            true => t.t(Key::IslandMinority),
+            false if !unknown.is_empty() => t.fill(Key::IslandUnknown, &[("n", &unknown.len())]),
+            false if has_healed => t.t(Key::IslandHealed),
+            false if names_majority && running < all => t.t(Key::IslandMajority),
             false => String::new(),
         };
-        let long = count(if all < self.scene.view.servers.len() { "island.voters" } else { "island.servers" });
+        let long = count(if all < self.scene.view.servers.len() { Key::IslandVoters } else { Key::IslandServers });
         let title = text::first_fitting(&[&(long + &verdict), &(short.clone() + &verdict), &short], size, room);
         group.text(
             if is_minority { "island-count alarm-text" } else { "island-count bold-text" },
@@ -128,13 +129,13 @@ impl Canvas<'_> {
         let with = |key| t.fill(key, &[("epoch", &name)]);
 
         let (names, state) = match known {
-            Some(epoch) if self.is_new(epoch) => ([with("island.new-epoch"), name], EntryState::Committed),
+            Some(epoch) if self.is_new(epoch) => ([with(Key::IslandNewEpoch), name], EntryState::Committed),
             Some(_) => ([name.clone(), name], EntryState::Committed),
-            None if island.leader.is_some() => ([t.t("island.starting"), name], EntryState::Proposed),
-            None if self.deployment.is_some() => ([t.t("chart.leaderless"), name], EntryState::Proposed),
-            None if epoch == Epoch(0) => ([t.t("island.no-leader"), name], EntryState::Proposed),
+            None if island.leader.is_some() => ([t.t(Key::IslandStarting), name], EntryState::Proposed),
+            None if self.deployment.is_some() => ([t.t(Key::ChartLeaderless), name], EntryState::Proposed),
+            None if epoch == Epoch(0) => ([t.t(Key::IslandNoLeader), name], EntryState::Proposed),
             None if room < self.size * 18.5 => ([name.clone(), name], EntryState::Proposed),
-            None => ([with("island.last-epoch"), name], EntryState::Proposed),
+            None => ([with(Key::IslandLastEpoch), name], EntryState::Proposed),
         };
         Some((names.into_iter().find(|name| text::width(name, self.size) <= room)?, state))
     }
@@ -153,7 +154,7 @@ impl Canvas<'_> {
         }
 
         match self.marks.has_controls {
-            true => borders.button(self.scene.texts.t("island.heal"), Action::Command(Command::HealAll)),
+            true => borders.button(self.scene.texts.t(Key::IslandHeal), Action::Command(Command::HealAll)),
             false => borders,
         }
     }

@@ -6,6 +6,7 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::geometry::{Area, LINE, Point};
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::UnsteadyLink;
 use zebu_core::sim::view::{DisplayState, Place};
@@ -42,8 +43,8 @@ impl Canvas<'_> {
                 continue;
             }
 
-            let state = if faults.is_empty() { self.scene.texts.t("stage.link.open") } else { faults.join(", ") };
-            let label = self.scene.texts.fill("stage.link.label", &[("a", &a), ("b", &b), ("state", &state)]);
+            let state = if faults.is_empty() { self.scene.texts.t(Key::StageLinkOpen) } else { faults.join(", ") };
+            let label = self.scene.texts.fill(Key::StageLinkLabel, &[("a", &a), ("b", &b), ("state", &state)]);
             let key = format!("{a}-{b}");
             let mut line = self.line(&key, &link, !faults.is_empty());
             if self.deployment.is_some() && link.cuts == 2 {
@@ -113,16 +114,16 @@ impl Canvas<'_> {
             self.faults.links.iter().filter(|way| is_this((way.from, way.to))).map(number).max()
         };
         let numbers = [
-            ("stage.link.slow", delays.max()),
-            ("fl.note.jitter", most(|way| way.jitter_ms)),
-            ("fl.note.loss", most(|way| way.loss_percent)),
-            ("fl.note.copies", most(|way| way.copy_percent)),
+            (Key::StageLinkSlow, delays.max()),
+            (Key::FaultsNoteJitter, most(|way| way.jitter_ms)),
+            (Key::FaultsNoteLoss, most(|way| way.loss_percent)),
+            (Key::FaultsNoteCopies, most(|way| way.copy_percent)),
         ];
 
         let cut = match link.cuts {
             0 => None,
-            1 => Some(t.fill("link.one-way", &[("from", &from), ("to", &to)])),
-            _ => Some(t.t("stage.link.cut")),
+            1 => Some(t.fill(Key::LinkOneWay, &[("from", &from), ("to", &to)])),
+            _ => Some(t.t(Key::StageLinkCut)),
         };
         let numbers =
             numbers.into_iter().filter_map(|(key, number)| Some(t.fill(key, &[("n", &number.filter(|n| *n > 0)?)])));

@@ -25,6 +25,7 @@ use crate::geometry::Taken;
 use crate::history::messages::Side;
 use crate::pictures::Scene;
 use crate::pictures::quorum_rule::QuorumRule;
+use crate::texts::Key;
 pub use clients::home;
 pub use holdings::subject;
 use islands::Island;
@@ -130,7 +131,7 @@ impl Stage {
 
 impl Canvas<'_> {
     fn draw(&mut self, islands: &[Island<'_>]) -> Group {
-        let label = self.scene.texts.fill("app.stage.label", &[("n", &self.scene.view.servers.len())]);
+        let label = self.scene.texts.fill(Key::AppStageLabel, &[("n", &self.scene.view.servers.len())]);
         let mut root = Group::new(View::Servers.name(), "").label(label);
 
         // What is drawn first has the first choice of the free room.

@@ -5,6 +5,7 @@ use super::holdings::{has_decided, is_session};
 use super::islands::{Island, is_established};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
+use crate::texts::Key;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{DisplayState, ServerView};
@@ -33,8 +34,9 @@ impl Canvas<'_> {
 
     fn note_words(&self, server: &ServerView, island: &Island<'_>) -> Option<(&'static str, String)> {
         let t = self.scene.texts;
-        let dropped = || Some(t.fill("server.dropped", &[("write", &self.transaction(&self.dropped(server)?.label))]));
-        let given_up = || self.is_given_up(server).then(|| t.t("server.given-up"));
+        let dropped =
+            || Some(t.fill(Key::ServerDropped, &[("write", &self.transaction(&self.dropped(server)?.label))]));
+        let given_up = || self.is_given_up(server).then(|| t.t(Key::ServerGivenUp));
         let alarm = self
             .timeout(server)
             .or_else(given_up)
@@ -52,14 +54,14 @@ impl Canvas<'_> {
         let left = timer.at.0.saturating_sub(self.scene.view.at.0);
         let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
         let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
-        let key = if left < 1000 { "server.timeout.now" } else { "server.timeout" };
+        let key = if left < 1000 { Key::ServerTimeoutNow } else { Key::ServerTimeout };
         is_urgent.then(|| self.scene.texts.fill(key, &[("time", &self.scene.texts.duration(left))]))
     }
 
     fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
         let t = self.scene.texts;
         let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
-        Some(t.fill("server.old-epoch", &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
+        Some(t.fill(Key::ServerOldEpoch, &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
     }
 
     /// Whether its leader has closed the connection to a paused server, which can't notice that.
@@ -75,13 +77,13 @@ impl Canvas<'_> {
 
     fn slow_disk(&self, server: &ServerView) -> Option<String> {
         let millis = self.faults.servers.iter().find(|faulty| faulty.server == server.id)?.disk_ms;
-        (millis > 0).then(|| self.scene.texts.fill("server.slow-disk", &[("n", &millis)]))
+        (millis > 0).then(|| self.scene.texts.fill(Key::ServerSlowDisk, &[("n", &millis)]))
     }
 
     /// An epoch that a server has promised, but not entered.
     fn promise(&self, server: &ServerView) -> Option<String> {
         let is_open = server.protocol.is_none() && server.accepted > server.current;
-        is_open.then(|| self.scene.texts.fill("server.promised", &[("n", &server.accepted)]))
+        is_open.then(|| self.scene.texts.fill(Key::ServerPromised, &[("n", &server.accepted)]))
     }
 
     /// After many reads: how the work was shared.
@@ -100,7 +102,7 @@ impl Canvas<'_> {
         let reads = readers.filter(|reader| *reader == server.id).count();
         let is_whole =
             server.serving && server.log.first().is_some_and(|first| first.zxid <= before || server.snapshot <= before);
-        is_whole.then(|| self.scene.texts.fill("server.work", &[("reads", &reads), ("writes", &writes)]))
+        is_whole.then(|| self.scene.texts.fill(Key::ServerWork, &[("reads", &reads), ("writes", &writes)]))
     }
 
     /// The server before the recent events.
@@ -116,7 +118,7 @@ impl Canvas<'_> {
 
         let has_led = self.earlier(server).is_some_and(|before| is_established(before) && self.epoch_word().is_some());
         if has_led && server.state != DisplayState::Leading {
-            return Some(self.scene.texts.t("server.has-led"));
+            return Some(self.scene.texts.t(Key::ServerHasLed));
         }
 
         let key = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
@@ -124,13 +126,13 @@ impl Canvas<'_> {
                 if *learner == server.id && server.serving =>
             {
                 match kind {
-                    SyncKind::Diff => (*sent > 0).then_some("server.caught-up"),
-                    SyncKind::Trunc => Some("server.truncated"),
-                    SyncKind::Snap => Some("server.got-snapshot"),
+                    SyncKind::Diff => (*sent > 0).then_some(Key::ServerCaughtUp),
+                    SyncKind::Trunc => Some(Key::ServerTruncated),
+                    SyncKind::Snap => Some(Key::ServerGotSnapshot),
                 }
             }
             TraceEvent::Started { server: started } if *started == server.id && entry.at.0 > 0 => {
-                Some("server.started")
+                Some(Key::ServerStarted)
             }
             _ => None,
         })?;

@@ -7,6 +7,7 @@ use crate::action::View;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
 use crate::pictures::quorum_rule::QuorumRule;
+use crate::texts::Key;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::TraceEvent;
@@ -60,9 +61,9 @@ impl Canvas<'_> {
         let [long, short] = ["", ".short"].map(|form| {
             let values: [(&str, &dyn std::fmt::Display); 3] =
                 [("have", &tally.names.len()), ("need", &tally.need), ("about", &about)];
-            self.scene.texts.fill(&format!("quorum.{}{form}", tally.kind), &values)
+            self.scene.texts.fill_named(&format!("quorum.{}{form}", tally.kind), &values)
         });
-        let needs = self.scene.texts.fill("quorum.needs", &[("need", &tally.need)]);
+        let needs = self.scene.texts.fill(Key::QuorumNeeds, &[("need", &tally.need)]);
         let meter = parts::meter_width(tally.slots, size) + size * 0.5;
         let choices = [
             (meter, &long, self.size),

@@ -5,6 +5,7 @@ use super::layout::Detail;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::live::{knowledge, wording as live};
+use crate::texts::Key;
 use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::stream::Presence;
 
@@ -35,16 +36,18 @@ impl Canvas<'_> {
         match mirror.presence(server.id) {
             Presence::Streamed | Presence::Down => None,
             Presence::Unknown(why) => Some(Outside {
-                role: t.t("server.unknown"),
+                role: t.t(Key::ServerUnknown),
                 is_unknown: true,
                 main: ("server-value", host().unwrap_or_else(|| "?".into())),
                 small: vec![t.t(live::unread_key(why))],
                 note: live::hearsay(t, mirror, server.id),
             }),
             Presence::Sampled => {
-                let note = Some(
-                    host().map_or_else(|| t.t("server.sampled"), |host| format!("{host} · {}", t.t("server.sampled"))),
-                );
+                let note =
+                    Some(host().map_or_else(
+                        || t.t(Key::ServerSampled),
+                        |host| format!("{host} · {}", t.t(Key::ServerSampled)),
+                    ));
                 let (main, small) = self.sample_lines(server);
                 Some(Outside { role: self.sampled_role(server), is_unknown: false, main, small, note })
             }
@@ -54,25 +57,25 @@ impl Canvas<'_> {
     fn sampled_role(&self, server: &ServerView) -> String {
         let t = self.scene.texts;
         match (server.state, server.leader) {
-            (DisplayState::Leading, _) => t.t("server.leader"),
-            (DisplayState::Observing, _) => t.t("server.observer"),
-            (DisplayState::Following, Some(leader)) => t.fill("state.follows", &[("id", &leader)]),
-            (DisplayState::Following, None) => t.t("state.following"),
-            (DisplayState::Looking | DisplayState::Down, _) => t.t("island.no-leader"),
+            (DisplayState::Leading, _) => t.t(Key::ServerLeader),
+            (DisplayState::Observing, _) => t.t(Key::ServerObserver),
+            (DisplayState::Following, Some(leader)) => t.fill(Key::StateFollows, &[("id", &leader)]),
+            (DisplayState::Following, None) => t.t(Key::StateFollowing),
+            (DisplayState::Looking | DisplayState::Down, _) => t.t(Key::IslandNoLeader),
         }
     }
 
     fn sample_lines(&self, server: &ServerView) -> ((&'static str, String), Vec<String>) {
         let t = self.scene.texts;
         let Some(sample) = self.scene.mirror.and_then(|mirror| mirror.server(server.id)?.sample()) else {
-            return (("soft-text", t.t("server.not-serving")), Vec::new());
+            return (("soft-text", t.t(Key::ServerNotServing)), Vec::new());
         };
 
         let lag = sample
             .lag
             .filter(|_| server.state != DisplayState::Leading)
-            .map(|lag| t.fill("server.lag", &[("n", &lag)]));
-        let rest = [t.fill("server.connections", &[("n", &sample.connections)]), t.duration(sample.latency_us.0)];
+            .map(|lag| t.fill(Key::ServerLag, &[("n", &lag)]));
+        let rest = [t.fill(Key::ServerConnections, &[("n", &sample.connections)]), t.duration(sample.latency_us.0)];
         let parts: Vec<String> = lag.into_iter().chain(rest).collect();
         let small = (1..=parts.len()).rev().map(|count| parts[..count].join(" · ")).collect();
         ((if sample.is_behind { "alarm-text" } else { "server-value" }, format!("zxid {}", sample.zxid)), small)

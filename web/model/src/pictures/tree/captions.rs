@@ -2,7 +2,7 @@
 
 use super::activity::{self, Activity, Request};
 use super::{Facts, Line, names, recipes};
-use crate::texts::{Texts, responses};
+use crate::texts::{Key, Texts, responses};
 use zebu_core::error::ZkError;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::{SessionChange, TraceEvent};
@@ -14,7 +14,7 @@ pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
     let troubles: Vec<_> = troubles(facts, client).into_iter().flatten().map(|key| scene.texts.t(key)).collect();
     let mut lines = Vec::new();
     if !troubles.is_empty() {
-        lines.push(Line::new("alarm-text", troubles.join(&scene.texts.t("list.comma"))));
+        lines.push(Line::new("alarm-text", troubles.join(&scene.texts.t(Key::ListComma))));
     }
 
     match (&activity.request, &client.recipe) {
@@ -28,7 +28,7 @@ pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
     lines.extend(reconnection);
 
     if let Some((seconds, _)) = session_left(facts, client) {
-        let [usual, urgent, short] = ["znodes.session.left", "znodes.session.expires", "time.s"]
+        let [usual, urgent, short] = [Key::ZnodesSessionLeft, Key::ZnodesSessionExpires, Key::TimeS]
             .map(|key| scene.texts.fill(key, &[("n", &format!("{seconds:.1}"))]));
         lines.push(
             if troubles.is_empty() { Line::new("soft-text", usual).minor() } else { Line::new("alarm-text", urgent) }
@@ -36,7 +36,7 @@ pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
         );
     }
     if let Some(server) = client.server.filter(|_| !is_placed) {
-        lines.push(Line::new("soft-text", scene.texts.fill("znodes.client.at", &[("id", &server)])).minor());
+        lines.push(Line::new("soft-text", scene.texts.fill(Key::ZnodesClientAt, &[("id", &server)])).minor());
     }
     lines
 }
@@ -51,7 +51,7 @@ pub(super) fn session_left(facts: &Facts<'_>, client: &ClientView) -> Option<(f6
 }
 
 /// The texts for what is wrong with the client, and with its session.
-fn troubles(facts: &Facts<'_>, client: &ClientView) -> [Option<&'static str>; 2] {
+fn troubles(facts: &Facts<'_>, client: &ClientView) -> [Option<Key>; 2] {
     let is_over =
         facts.newest.is_whole && client.session.is_some_and(|id| !facts.newest.tree.sessions().contains_key(&id));
     let ending = || {
@@ -59,22 +59,22 @@ fn troubles(facts: &Facts<'_>, client: &ClientView) -> [Option<&'static str>; 2]
             TraceEvent::Note { what: ProtocolEvent::SessionExpired { session }, .. }
                 if Some(*session) == client.session =>
             {
-                Some("znodes.session.expired")
+                Some(Key::ZnodesSessionExpired)
             }
             TraceEvent::Session { session, what: SessionChange::Closed, .. } if Some(*session) == client.session => {
-                Some("znodes.session.closed")
+                Some(Key::ZnodesSessionClosed)
             }
             _ => None,
         })
     };
-    let session = is_over.then(|| ending().unwrap_or("znodes.session.ended"));
+    let session = is_over.then(|| ending().unwrap_or(Key::ZnodesSessionEnded));
 
     let own = match client {
         ClientView { ended: true, .. } if is_over => None,
-        ClientView { ended: true, .. } => Some("znodes.client.stopped"),
-        ClientView { paused: true, .. } => Some("znodes.client.paused"),
-        ClientView { cut: true, .. } => Some("znodes.client.cut"),
-        ClientView { connected: false, session: Some(_), .. } => Some("znodes.client.disconnected"),
+        ClientView { ended: true, .. } => Some(Key::ZnodesClientStopped),
+        ClientView { paused: true, .. } => Some(Key::ZnodesClientPaused),
+        ClientView { cut: true, .. } => Some(Key::ZnodesClientCut),
+        ClientView { connected: false, session: Some(_), .. } => Some(Key::ZnodesClientDisconnected),
         ClientView { .. } => None,
     };
     [own, session]
@@ -85,8 +85,8 @@ fn reconnection(facts: &Facts<'_>, client: &ClientView) -> Option<Line> {
     let texts = facts.scene.texts;
     let text = facts.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
         TraceEvent::Session { client: of, what, .. } if *of == client.id && client.connected => match what {
-            SessionChange::Resumed { server } => Some(texts.fill("znodes.session.resumed", &[("id", server)])),
-            SessionChange::Expired => Some(texts.t("znodes.session.new")),
+            SessionChange::Resumed { server } => Some(texts.fill(Key::ZnodesSessionResumed, &[("id", server)])),
+            SessionChange::Expired => Some(texts.t(Key::ZnodesSessionNew)),
             SessionChange::Opened | SessionChange::Disconnected | SessionChange::Closed => None,
         },
         _ => None,
@@ -101,14 +101,14 @@ fn refusals(facts: &Facts<'_>, of: &ClientView) -> Option<Line> {
         _ => None,
     });
     let count = errors.filter(|error| activity::is_refusal(*error)).count();
-    (count > 1).then(|| Line::new("", facts.scene.texts.fill("znodes.result.failures", &[("n", &count)])))
+    (count > 1).then(|| Line::new("", facts.scene.texts.fill(Key::ZnodesResultFailures, &[("n", &count)])))
 }
 
 fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
     let operation = request.line.split(' ').next().unwrap_or_default();
     let (class, result) = match (request.answer, request.error) {
-        (None, _) => ("soft-text", texts.t("znodes.result.pending")),
-        (Some(_), Some(ZkError::NoAuth)) => ("alarm-text", texts.t("znodes.result.no-permission")),
+        (None, _) => ("soft-text", texts.t(Key::ZnodesResultPending)),
+        (Some(_), Some(ZkError::NoAuth)) => ("alarm-text", texts.t(Key::ZnodesResultNoPermission)),
         (Some(answer), _) if request.has_failed => ("alarm-text", responses::response(texts, answer)),
         (Some(answer), _) => ("good-text", success(texts, operation, answer)),
     };
@@ -119,7 +119,7 @@ fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
     );
     let asked = Line::new("", request.line.into()).or(short);
     if request.is_stale {
-        return [asked, Line::new("tree-news-text", texts.fill("znodes.result.stale", &[("result", &result)]))];
+        return [asked, Line::new("tree-news-text", texts.fill(Key::ZnodesResultStale, &[("result", &result)]))];
     }
     [asked, Line::new(class, result)]
         .map(|line| if request.is_recent { line } else { Line { class: "soft-text", ..line } })
@@ -129,12 +129,12 @@ fn success(texts: &Texts, operation: &str, answer: &str) -> String {
     match operation {
         "get" | "ls" => {
             let value = answer.rsplit_once(" (version").map_or(answer, |(value, _)| value);
-            texts.fill("znodes.result.read", &[("value", &value)])
+            texts.fill(Key::ZnodesResultRead, &[("value", &value)])
         }
-        "stat" => texts.t("znodes.result.exists"),
+        "stat" => texts.t(Key::ZnodesResultExists),
         "getAcl" | "getAllChildrenNumber" | "getEphemerals" | "multi" | "multiRead" | "whoami" => {
             responses::response(texts, answer)
         }
-        _ => texts.t("znodes.result.done"),
+        _ => texts.t(Key::ZnodesResultDone),
     }
 }

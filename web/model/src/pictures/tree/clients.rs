@@ -5,6 +5,7 @@ use super::{Facts, LINE, Line, captions, recipes};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
+use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::ClientId;
@@ -186,7 +187,7 @@ fn can_share(facts: &Facts<'_>, one: &Member<'_>, other: &Member<'_>) -> bool {
 }
 
 fn disc(facts: &Facts<'_>, client: &ClientView, lines: &[Line], size: f64) -> Group {
-    let name = facts.scene.texts.fill("znodes.client", &[("id", &client.id)]);
+    let name = facts.scene.texts.fill(Key::ZnodesClient, &[("id", &client.id)]);
     let label = lines.iter().fold(name, |label, line| format!("{label}, {}", line.text));
     let mut group = Group::new(client.id, "tree-client")
         .class_if(facts.scene.highlight.fades_client(client.id), "is-faded")

@@ -3,6 +3,7 @@
 use super::replicas::Replica;
 use super::{activity, names, ties, znode};
 use crate::pictures::Scene;
+use crate::texts::Key;
 use zebu_core::tree::{Node, NodeKind, Tree};
 
 /// The most characters of a value that are shown.
@@ -19,7 +20,7 @@ pub struct Details {
     /// Its value, if a text field can hold it unchanged.
     pub editable: String,
     /// The key of each fact's name, and the fact.
-    pub facts: Vec<(&'static str, String)>,
+    pub facts: Vec<(Key, String)>,
 }
 
 impl Details {
@@ -35,9 +36,9 @@ impl Details {
         let watchers = activity::watchers(scene, path).into_iter();
         let watchers: Vec<_> =
             watchers.map(|(client, kind)| format!("{client} ({})", texts.t(ties::watch_text(kind)))).collect();
-        let mut facts = vec![("znodes.fact.value", value.clone())];
+        let mut facts = vec![(Key::ZnodesFactValue, value.clone())];
         facts.extend(node.into_iter().flat_map(|node| properties(scene, tree, path, node)));
-        facts.push(("znodes.fact.watchers", watchers.join(&texts.t("list.comma"))));
+        facts.push((Key::ZnodesFactWatchers, watchers.join(&texts.t(Key::ListComma))));
         facts.retain(|(_, fact)| !fact.is_empty());
 
         Some(Details {
@@ -58,22 +59,22 @@ impl Details {
     }
 }
 
-fn properties(scene: &Scene<'_>, tree: &Tree, path: &str, node: &Node) -> [(&'static str, String); 4] {
+fn properties(scene: &Scene<'_>, tree: &Tree, path: &str, node: &Node) -> [(Key, String); 4] {
     let (texts, stat) = (scene.texts, node.stat());
     let mut kind = vec![znode::kind_name(texts, node.kind())];
-    kind.extend(names::sequence(path).map(|_| texts.t("znodes.kind.sequential")));
+    kind.extend(names::sequence(path).map(|_| texts.t(Key::ZnodesKindSequential)));
     if let NodeKind::Ephemeral(session) = node.kind() {
         let owner =
             activity::client_of(scene, session).map_or_else(|| session.to_string(), |client| client.to_string());
-        kind.push(texts.fill("znodes.owner", &[("id", &owner)]));
+        kind.push(texts.fill(Key::ZnodesOwner, &[("id", &owner)]));
     }
 
     let acl =
-        znode::restricted_acl(tree, node).map_or_else(|| texts.t("znodes.acl.open"), |entries| entries.join(", "));
+        znode::restricted_acl(tree, node).map_or_else(|| texts.t(Key::ZnodesAclOpen), |entries| entries.join(", "));
     [
-        ("znodes.fact.kind", kind.join(&texts.t("list.comma"))),
-        ("znodes.fact.version", stat.version.to_string()),
-        ("znodes.fact.zxids", texts.fill("znodes.zxids", &[("created", &stat.czxid), ("changed", &stat.mzxid)])),
-        ("znodes.fact.acl", acl),
+        (Key::ZnodesFactKind, kind.join(&texts.t(Key::ListComma))),
+        (Key::ZnodesFactVersion, stat.version.to_string()),
+        (Key::ZnodesFactZxids, texts.fill(Key::ZnodesZxids, &[("created", &stat.czxid), ("changed", &stat.mzxid)])),
+        (Key::ZnodesFactAcl, acl),
     ]
 }

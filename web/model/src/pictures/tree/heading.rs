@@ -8,13 +8,14 @@ use super::{Facts, LINE, Line};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::tree::NodeKind;
 
 /// The title, and as many notes as have room after it. The area has one row or more.
 pub(super) fn draw(facts: &Facts<'_>, replica: &Replica<'_>, notes: Vec<Line>, area: Area) -> Group {
     let (texts, size, server) = (facts.scene.texts, facts.size, replica.server);
-    let key = if area.width() > size * 30.0 { "znodes.title" } else { "znodes.title.short" };
+    let key = if area.width() > size * 30.0 { Key::ZnodesTitle } else { Key::ZnodesTitleShort };
     let title = Line::new("bold-text", texts.fill(key, &[("id", &server.id)]));
 
     let mut heading = Group::new("heading", "tree-heading").class(epoch_class(server.epoch));
@@ -41,30 +42,30 @@ pub(super) fn notes(facts: &Facts<'_>, panel: &Panel<'_>, drawn: &Drawn) -> Vec<
     };
     let mut notes = Vec::new();
     if let Some(down) = facts.named_servers().iter().find(|id| Replica::of(scene, **id).is_none()) {
-        notes.push(Line::new("alarm-text", texts.fill("znodes.instead", &[("id", down)])));
+        notes.push(Line::new("alarm-text", texts.fill(Key::ZnodesInstead, &[("id", down)])));
     }
     if !replica.is_whole && replica.branches.is_none() {
-        notes.push(Line::new("tree-news-text", texts.t("znodes.partial")));
+        notes.push(Line::new("tree-news-text", texts.t(Key::ZnodesPartial)));
     }
 
     let is_summary = drawn.layout.placed.iter().any(|placed| placed.hidden > 0 || placed.prefix.starts_with('…'));
     let search = replica.branches.and_then(|branches| branches.excerpt.found.as_ref());
     if let Some(search) = search.filter(|search| !search.is_complete) {
-        notes.push(part("znodes.searched", search.searched, replica.znode_count(scene)));
+        notes.push(part(Key::ZnodesSearched, search.searched, replica.znode_count(scene)));
     }
     match panel.selection.found {
         Some(0) if !replica.is_whole && search.is_none_or(|search| !search.is_complete) => {
-            notes.push(Line::new("alarm-text", texts.t("znodes.found.none-known")));
+            notes.push(Line::new("alarm-text", texts.t(Key::ZnodesFoundNoneKnown)));
         }
-        Some(0) => notes.push(Line::new("alarm-text", texts.t("znodes.found.none"))),
-        Some(found) => notes.push(part("znodes.found", znodes().filter(|znode| znode.is_found).count(), found)),
+        Some(0) => notes.push(Line::new("alarm-text", texts.t(Key::ZnodesFoundNone))),
+        Some(found) => notes.push(part(Key::ZnodesFound, znodes().filter(|znode| znode.is_found).count(), found)),
         None if is_summary || !replica.is_whole => {
-            notes.push(part("znodes.shown", znodes().count(), replica.znode_count(scene)))
+            notes.push(part(Key::ZnodesShown, znodes().count(), replica.znode_count(scene)))
         }
         None => {}
     }
     if drawn.clients < panel.members.len() {
-        notes.push(part("znodes.shown.clients", drawn.clients, panel.members.len()));
+        notes.push(part(Key::ZnodesShownClients, drawn.clients, panel.members.len()));
     }
 
     notes.extend((replica.server.id != facts.newest.server.id).then(|| replica.status(scene, &facts.newest)));
@@ -82,15 +83,15 @@ fn notifications(facts: &Facts<'_>) -> Option<Line> {
     ties.filter(|(_, tie)| matches!(tie, Tie::Notified(..))).nth(1)?;
 
     let count = facts.scene.events.iter().filter(|entry| matches!(*entry.what, TraceEvent::WatchFired { .. })).count();
-    Some(Line::new("tree-news-text", facts.scene.texts.fill("znodes.notifications", &[("n", &count)])))
+    Some(Line::new("tree-news-text", facts.scene.texts.fill(Key::ZnodesNotifications, &[("n", &count)])))
 }
 
 /// Explains a shape if the znodes have no room for the names of their kinds.
-fn shape_text(kind: NodeKind) -> Option<&'static str> {
+fn shape_text(kind: NodeKind) -> Option<Key> {
     match kind {
         NodeKind::Persistent => None,
-        NodeKind::Ephemeral(_) => Some("znodes.shape.ephemeral"),
-        NodeKind::Container => Some("znodes.shape.container"),
-        NodeKind::Ttl(_) => Some("znodes.shape.ttl"),
+        NodeKind::Ephemeral(_) => Some(Key::ZnodesShapeEphemeral),
+        NodeKind::Container => Some(Key::ZnodesShapeContainer),
+        NodeKind::Ttl(_) => Some(Key::ZnodesShapeTtl),
     }
 }

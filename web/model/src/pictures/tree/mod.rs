@@ -23,6 +23,7 @@ use crate::action::View;
 use crate::drawing::{Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
+use crate::texts::Key;
 use activity::Activity;
 use overview::Overview;
 use panel::{Fit, Panel};
@@ -51,7 +52,7 @@ const MOST_LAGGING: usize = 10;
 /// Draws the tree.
 pub(super) fn draw(scene: &Scene<'_>) -> Group {
     let mut root = Group::new(View::Tree.name(), "tree-picture");
-    let Some(facts) = Facts::new(scene) else { return scene.sentence(View::Tree, &scene.texts.t("znodes.none")) };
+    let Some(facts) = Facts::new(scene) else { return scene.sentence(View::Tree, &scene.texts.t(Key::ZnodesNone)) };
 
     let named = facts.named_servers().into_iter().filter_map(|id| Replica::of(scene, id));
     // Until the chosen server's znodes have been read, the picture stays.

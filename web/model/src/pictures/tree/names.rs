@@ -1,7 +1,7 @@
 //! Paths, names and values of znodes: their order, and their short forms.
 
 use crate::drawing::text;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use std::cmp::Ordering;
 use zebu_core::client::command_line;
 use zebu_core::collections::order;
@@ -63,8 +63,8 @@ pub(super) fn start_of_value(texts: &Texts, data: &[u8], length: Option<usize>, 
     let text = command_line::text(start, characters);
     let is_binary = start.contains(&0) || text.contains(char::REPLACEMENT_CHARACTER);
     match length {
-        Some(length) if is_binary => texts.fill("znodes.binary", &[("n", &length)]),
-        None if is_binary => texts.t("znodes.binary.long"),
+        Some(length) if is_binary => texts.fill(Key::ZnodesBinary, &[("n", &length)]),
+        None if is_binary => texts.t(Key::ZnodesBinaryLong),
         Some(length) if length > data.len() && !text.ends_with('…') => text + "…",
         Some(_) | None => text,
     }

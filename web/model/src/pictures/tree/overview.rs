@@ -9,6 +9,7 @@ use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
 use crate::live::knowledge;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use crate::texts::states::state_key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
@@ -51,11 +52,11 @@ impl Overview<'_> {
             (Some(replica), _) if replica.is_whole || scene.world.leader() == Some(server.id) => {
                 replica.status(scene, &self.facts.newest)
             }
-            _ if is_down => Line::new("alarm-text", scene.texts.t("znodes.down")),
-            (_, Presence::Unknown(_)) => Line::new("soft-text", scene.texts.t("server.unknown")),
+            _ if is_down => Line::new("alarm-text", scene.texts.t(Key::ZnodesDown)),
+            (_, Presence::Unknown(_)) => Line::new("soft-text", scene.texts.t(Key::ServerUnknown)),
             _ => Line::new("soft-text", scene.texts.t(state_key(server.state))),
         };
-        let label = scene.texts.fill("znodes.choose", &[("id", &server.id), ("status", &status.text)]);
+        let label = scene.texts.fill(Key::ZnodesChoose, &[("id", &server.id), ("status", &status.text)]);
         let newest = &self.facts.newest;
         let lags =
             replica.is_some_and(|own| own.is_whole && newest.is_whole && own.tree.digest() != newest.tree.digest());
@@ -94,7 +95,7 @@ impl Overview<'_> {
             _ => {
                 let count = scene.mirror.and_then(|mirror| knowledge::znode_count(mirror, server.id));
                 let words =
-                    count.map_or_else(|| "?".into(), |count| scene.texts.fill("live.figure.znodes", &[("n", &count)]));
+                    count.map_or_else(|| "?".into(), |count| scene.texts.fill(Key::LiveFigureZnodes, &[("n", &count)]));
                 let words = text::first_fitting(&[&words, &count.unwrap_or_default().to_string()], size, below.width());
                 card.text("soft-text", below.middle(), size, Anchor::Middle, &words);
             }

@@ -11,6 +11,7 @@ use super::{Facts, captions, contains, names};
 use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, point};
 use crate::geometry::{Area, Point};
+use crate::texts::Key;
 use zebu_core::tree::path;
 
 /// The least height of the lines between znodes and clients, in type sizes.
@@ -165,7 +166,7 @@ impl<'a> Panel<'a> {
             }
 
             let area = placed.more(*area, size);
-            let label = texts.fill("znodes.more", &[("n", &placed.hidden), ("path", &znode.path)]);
+            let label = texts.fill(Key::ZnodesMore, &[("n", &placed.hidden), ("path", &znode.path)]);
             let unfold = TreeAction::Unfold(znode.path.clone(), self.next_hidden(&znode.path, shown));
             let mut more =
                 Group::new(format!("more {}", znode.path), "tree-more").at(area.middle()).button(label, unfold.into());

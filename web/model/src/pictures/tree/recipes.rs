@@ -3,6 +3,7 @@
 use super::replicas::Replica;
 use super::{Line, activity, names};
 use crate::pictures::Scene;
+use crate::texts::Key;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::ClientView;
@@ -30,7 +31,7 @@ pub(super) fn is_mistaken(scene: &Scene<'_>, tree: &Tree, client: &ClientView) -
 }
 
 /// For a holder of a lock or of an office: the key of the text for what it believes, and whether that is wrong.
-pub(in crate::pictures) fn belief(scene: &Scene<'_>, client: &ClientView) -> Option<(&'static str, bool)> {
+pub(in crate::pictures) fn belief(scene: &Scene<'_>, client: &ClientView) -> Option<(Key, bool)> {
     let recipe = client.recipe.as_ref().filter(|recipe| recipe.token.is_some() && recipe.state == State::Holding)?;
     let is_wrong = Replica::newest(scene).is_some_and(|newest| is_mistaken(scene, newest.tree, client));
     (!client.ended && recipe.kind != Kind::Consumer).then(|| (holding(recipe, is_wrong).1, is_wrong))
@@ -49,17 +50,17 @@ fn subject(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView) -> Option<Line> 
     let title = |key| Some(Line::new("soft-text", scene.texts.t(key)).minor());
     let (node, is_over) = (tree.get(&recipe.path), matches!(recipe.state, State::Over | State::Failed));
     match recipe.kind {
-        Kind::Barrier if node.is_none() => state("good-text", "znodes.barrier.open"),
-        Kind::Lock if node.is_none() => state("soft-text", "znodes.lock.free"),
+        Kind::Barrier if node.is_none() => state("good-text", Key::ZnodesBarrierOpen),
+        Kind::Lock if node.is_none() => state("soft-text", Key::ZnodesLockFree),
         Kind::QueueLock | Kind::ReadLock | Kind::WriteLock if node?.children().is_empty() => {
-            state("soft-text", "znodes.lock.free")
+            state("soft-text", Key::ZnodesLockFree)
         }
         _ if is_over => None,
-        Kind::DoubleBarrier if node?.children().contains("ready") => state("good-text", "znodes.barrier.complete"),
-        Kind::Barrier | Kind::DoubleBarrier => state("alarm-text", "znodes.barrier.closed"),
-        Kind::QueueLock => title("znodes.for.lock-queue"),
-        Kind::ReadLock | Kind::WriteLock => title("znodes.for.shared-lock"),
-        Kind::Member | Kind::Members => title("znodes.for.members"),
+        Kind::DoubleBarrier if node?.children().contains("ready") => state("good-text", Key::ZnodesBarrierComplete),
+        Kind::Barrier | Kind::DoubleBarrier => state("alarm-text", Key::ZnodesBarrierClosed),
+        Kind::QueueLock => title(Key::ZnodesForLockQueue),
+        Kind::ReadLock | Kind::WriteLock => title(Key::ZnodesForSharedLock),
+        Kind::Member | Kind::Members => title(Key::ZnodesForMembers),
         // The clients' texts or the children say it.
         Kind::Lock
         | Kind::Election
@@ -80,9 +81,9 @@ fn item(scene: &Scene<'_>, tree: &Tree, recipe: &RecipeView, path: &str) -> Opti
     }
     Some(match owner(scene, tree, &names::child(&names::child(&recipe.path, "taken"), names::name(path))) {
         Some(client) => {
-            Line::new("good-text", scene.texts.fill("znodes.item.taken", &[("id", &client)])).or(client.to_string())
+            Line::new("good-text", scene.texts.fill(Key::ZnodesItemTaken, &[("id", &client)])).or(client.to_string())
         }
-        None => Line::new("soft-text", scene.texts.t("znodes.item.free")),
+        None => Line::new("soft-text", scene.texts.t(Key::ZnodesItemFree)),
     })
 }
 
@@ -95,44 +96,44 @@ pub(super) fn doing(scene: &Scene<'_>, tree: &Tree, client: &ClientView, recipe:
             let (class, key) = holding(recipe, is_mistaken(scene, tree, client));
             says(class, key)
         }
-        (State::Failed, _) => says("alarm-text", "znodes.does.failed"),
-        (State::Over, Kind::Barrier) => says("good-text", "znodes.does.passed"),
-        (State::Over, Kind::DoubleBarrier) => says("good-text", "znodes.does.left"),
+        (State::Failed, _) => says("alarm-text", Key::ZnodesDoesFailed),
+        (State::Over, Kind::Barrier) => says("good-text", Key::ZnodesDoesPassed),
+        (State::Over, Kind::DoubleBarrier) => says("good-text", Key::ZnodesDoesLeft),
         (State::Over, _) => {
             match recipe.node.as_deref().and_then(names::sequence).filter(|_| recipe.kind == Kind::Naming) {
-                Some(number) => Line::new("good-text", scene.texts.fill("znodes.does.number", &[("n", &number)])),
-                None => says("soft-text", "znodes.does.finished"),
+                Some(number) => Line::new("good-text", scene.texts.fill(Key::ZnodesDoesNumber, &[("n", &number)])),
+                None => says("soft-text", Key::ZnodesDoesFinished),
             }
         }
-        (State::Leaving, Kind::DoubleBarrier) => says("bold-text", "znodes.does.waits-to-leave"),
-        (State::Leaving, _) => says("", "znodes.does.releases"),
-        (State::Waiting, Kind::DoubleBarrier) => says("", "znodes.does.waits-for-others"),
+        (State::Leaving, Kind::DoubleBarrier) => says("bold-text", Key::ZnodesDoesWaitsToLeave),
+        (State::Leaving, _) => says("", Key::ZnodesDoesReleases),
+        (State::Waiting, Kind::DoubleBarrier) => says("", Key::ZnodesDoesWaitsForOthers),
         (State::Waiting, _) => match predecessor(scene, tree, recipe) {
-            Some(other) => Line::new("", scene.texts.fill("znodes.does.waits-for", &[("id", &other)])),
-            None => says("", "znodes.does.waits"),
+            Some(other) => Line::new("", scene.texts.fill(Key::ZnodesDoesWaitsFor, &[("id", &other)])),
+            None => says("", Key::ZnodesDoesWaits),
         },
-        (_, Kind::Config) => says("bold-text", "znodes.does.uses"),
-        (_, Kind::Members) => says("bold-text", "znodes.does.sees"),
-        (_, Kind::Collector) => says("bold-text", "znodes.does.collects"),
-        (_, Kind::Assigner) => says("", "znodes.does.assigns"),
-        (_, Kind::Producer) => says("", "znodes.does.produces"),
+        (_, Kind::Config) => says("bold-text", Key::ZnodesDoesUses),
+        (_, Kind::Members) => says("bold-text", Key::ZnodesDoesSees),
+        (_, Kind::Collector) => says("bold-text", Key::ZnodesDoesCollects),
+        (_, Kind::Assigner) => says("", Key::ZnodesDoesAssigns),
+        (_, Kind::Producer) => says("", Key::ZnodesDoesProduces),
         (State::Away, _) => return Vec::new(),
-        (_, Kind::Member) if recipe.node.is_some() => says("", "znodes.does.member"),
-        (State::Trying | State::Watching | State::Idle, _) => says("soft-text", "znodes.does.tries"),
+        (_, Kind::Member) if recipe.node.is_some() => says("", Key::ZnodesDoesMember),
+        (State::Trying | State::Watching | State::Idle, _) => says("soft-text", Key::ZnodesDoesTries),
     };
 
-    let token = recipe.token.map(|token| Line::new("", scene.texts.fill("znodes.token", &[("zxid", &token)])));
+    let token = recipe.token.map(|token| Line::new("", scene.texts.fill(Key::ZnodesToken, &[("zxid", &token)])));
     let has_rival = scene.view.clients.iter().any(|other| is_mistaken(scene, tree, other));
     [line].into_iter().chain(token.filter(|_| has_rival || recipe.kind == Kind::Election)).collect()
 }
 
 /// The style and the text for a client that believes that it holds something.
-fn holding(recipe: &RecipeView, is_mistaken: bool) -> (&'static str, &'static str) {
+fn holding(recipe: &RecipeView, is_mistaken: bool) -> (&'static str, Key) {
     let (sure, unsure, mistaken) = match recipe.kind {
-        Kind::Election => ("znodes.does.master", "znodes.does.master.unsure", "znodes.does.master.mistaken"),
-        Kind::Consumer => ("znodes.does.works", "znodes.does.works", "znodes.does.works"),
-        Kind::DoubleBarrier => ("znodes.does.inside", "znodes.does.inside", "znodes.does.inside"),
-        _ => ("znodes.does.holds", "znodes.does.holds.unsure", "znodes.does.holds.mistaken"),
+        Kind::Election => (Key::ZnodesDoesMaster, Key::ZnodesDoesMasterUnsure, Key::ZnodesDoesMasterMistaken),
+        Kind::Consumer => (Key::ZnodesDoesWorks, Key::ZnodesDoesWorks, Key::ZnodesDoesWorks),
+        Kind::DoubleBarrier => (Key::ZnodesDoesInside, Key::ZnodesDoesInside, Key::ZnodesDoesInside),
+        _ => (Key::ZnodesDoesHolds, Key::ZnodesDoesHoldsUnsure, Key::ZnodesDoesHoldsMistaken),
     };
     match (recipe.state, is_mistaken) {
         (State::Unsure, _) => ("tree-news-text", unsure),

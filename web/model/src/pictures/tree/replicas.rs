@@ -4,6 +4,7 @@ use super::Line;
 use crate::live::branches::Branches;
 use crate::live::knowledge;
 use crate::pictures::Scene;
+use crate::texts::Key;
 use std::cmp::Ordering;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::{ServerView, ZnodeView};
@@ -72,14 +73,14 @@ impl<'a> Replica<'a> {
     pub fn status(&self, scene: &Scene<'_>, newest: &Replica<'_>) -> Line {
         let (texts, leader) = (scene.texts, scene.world.leader());
         if Some(self.server.id) == leader {
-            return Line::new("epoch-text", texts.t("znodes.leader"));
+            return Line::new("epoch-text", texts.t(Key::ZnodesLeader));
         }
         if !self.is_whole || !newest.is_whole {
-            return Line::new("soft-text", texts.t("znodes.not-compared"));
+            return Line::new("soft-text", texts.t(Key::ZnodesNotCompared));
         }
         if self.tree.digest() == newest.tree.digest() {
-            let key = if leader.is_some() { "znodes.same" } else { "znodes.no-leader" };
-            return Line::new("soft-text", texts.t(key)).or(texts.t("znodes.same.short"));
+            let key = if leader.is_some() { Key::ZnodesSame } else { Key::ZnodesNoLeader };
+            return Line::new("soft-text", texts.t(key)).or(texts.t(Key::ZnodesSameShort));
         }
 
         // The changes can be counted only while the log reaches back far enough.
@@ -87,12 +88,12 @@ impl<'a> Replica<'a> {
         let lacking = log.iter().rev().take_while(|entry| entry.zxid > self.server.committed);
         let count = lacking.filter(|entry| entry.committed).count();
         let (key, short) = match count {
-            0 => ("znodes.differs", "znodes.differs"),
+            0 => (Key::ZnodesDiffers, Key::ZnodesDiffers),
             _ if log.first().is_some_and(|first| first.zxid > self.server.committed) => {
-                ("znodes.behind", "znodes.behind")
+                (Key::ZnodesBehind, Key::ZnodesBehind)
             }
-            1 => ("znodes.behind.one", "znodes.behind"),
-            _ => ("znodes.behind.many", "znodes.behind"),
+            1 => (Key::ZnodesBehindOne, Key::ZnodesBehind),
+            _ => (Key::ZnodesBehindMany, Key::ZnodesBehind),
         };
         Line::new("tree-news-text", texts.fill(key, &[("n", &count)])).or(texts.t(short))
     }

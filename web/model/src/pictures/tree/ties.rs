@@ -5,7 +5,7 @@ use super::layout::{COLUMN_GAP, Shown};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::wire::client::{EventKind, WatchType};
 
 /// The room between the znodes and the clients.
@@ -113,7 +113,7 @@ impl Ties<'_> {
             Tie::Requests => "tie-request",
             Tie::Refused => "tie-refused",
         };
-        let name = if let Tie::Watches(kind) = tie { watch_text(kind) } else { class };
+        let name = if let Tie::Watches(kind) = tie { watch_text(kind).name() } else { class };
         Group::new(format!("{name} {client} {}", znode.path), class).class_if(self.fades(activity, shown), "is-faded")
     }
 
@@ -190,31 +190,31 @@ fn is_brief(clients: &[(&Activity<'_>, Point)], shown: &Shown<'_>, tie: Tie) -> 
 fn label_texts(texts: &Texts, tie: Tie, is_brief: bool) -> Vec<String> {
     match tie {
         Tie::Owns | Tie::Requests => Vec::new(),
-        Tie::Refused => vec![texts.t("znodes.refused")],
+        Tie::Refused => vec![texts.t(Key::ZnodesRefused)],
         Tie::Watches(kind) => vec![texts.t(watch_text(kind))],
         Tie::Notified(_, count @ 2..) => {
-            vec![texts.fill("znodes.notified.times", &[("n", &count)]), format!("{count}×")]
+            vec![texts.fill(Key::ZnodesNotifiedTimes, &[("n", &count)]), format!("{count}×")]
         }
-        Tie::Notified(..) if is_brief => vec![texts.t("znodes.notified")],
+        Tie::Notified(..) if is_brief => vec![texts.t(Key::ZnodesNotified)],
         Tie::Notified(kind, _) => {
             let key = match kind {
-                EventKind::Created => "znodes.notified.created",
-                EventKind::Deleted => "znodes.notified.deleted",
-                EventKind::DataChanged => "znodes.notified.changed",
-                EventKind::ChildrenChanged => "znodes.notified.children",
+                EventKind::Created => Key::ZnodesNotifiedCreated,
+                EventKind::Deleted => Key::ZnodesNotifiedDeleted,
+                EventKind::DataChanged => Key::ZnodesNotifiedChanged,
+                EventKind::ChildrenChanged => Key::ZnodesNotifiedChildren,
             };
-            vec![texts.t(key), texts.t("znodes.notified")]
+            vec![texts.t(key), texts.t(Key::ZnodesNotified)]
         }
     }
 }
 
 /// The key of the name of a kind of watch.
-pub(super) fn watch_text(kind: WatchType) -> &'static str {
+pub(super) fn watch_text(kind: WatchType) -> Key {
     match kind {
-        WatchType::Data | WatchType::Any => "znodes.watch.data",
-        WatchType::Children => "znodes.watch.children",
-        WatchType::Persistent => "znodes.watch.persistent",
-        WatchType::PersistentRecursive => "znodes.watch.recursive",
+        WatchType::Data | WatchType::Any => Key::ZnodesWatchData,
+        WatchType::Children => Key::ZnodesWatchChildren,
+        WatchType::Persistent => Key::ZnodesWatchPersistent,
+        WatchType::PersistentRecursive => Key::ZnodesWatchRecursive,
     }
 }
 

@@ -5,7 +5,7 @@ use super::{Facts, LINE, Line, activity, names, recipes};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::client::{access, command_line};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::ClientId;
@@ -90,7 +90,7 @@ impl Znode {
             owner,
             children,
             lines: Vec::new(),
-            corner: (presence == Presence::New).then(|| scene.texts.t("znodes.new")),
+            corner: (presence == Presence::New).then(|| scene.texts.t(Key::ZnodesNew)),
             is_held,
             is_found: false,
             differs,
@@ -100,11 +100,11 @@ impl Znode {
             Some(read) => znode.add_read_value(scene.texts, read),
             None => znode.add_value(scene.texts, node, old),
         }
-        znode.lines.extend(holds_real_lock.then(|| Line::new("good-text", scene.texts.t("apps.holds"))));
+        znode.lines.extend(holds_real_lock.then(|| Line::new("good-text", scene.texts.t(Key::AppsHolds))));
         // The Stat counts the children that were ever created.
         let had_more = node.is_some_and(|node| node.stored_stat().cversion.unsigned_abs() as usize > known_children);
         if had_more && !replica.is_whole && read.is_none() {
-            znode.lines.push(Line::new("soft-text", scene.texts.t("znodes.children.unknown")));
+            znode.lines.push(Line::new("soft-text", scene.texts.t(Key::ZnodesChildrenUnknown)));
         }
         znode.add_presence(facts);
         znode.add_past(scene, old);
@@ -122,7 +122,9 @@ impl Znode {
     }
 
     fn add_read_value(&mut self, texts: &Texts, read: &zebu_live::znodes::Znode) {
-        let Some(data) = &read.data else { return self.lines.push(Line::new("alarm-text", texts.t("znodes.denied"))) };
+        let Some(data) = &read.data else {
+            return self.lines.push(Line::new("alarm-text", texts.t(Key::ZnodesDenied)));
+        };
         let length = read.stat.data_length.unsigned_abs() as usize;
         let value = names::start_of_value(texts, &data.0, Some(length), VALUE);
         self.lines.extend((!value.is_empty()).then(|| Line::new("znode-value", format!("= {value}")).or(value)));
@@ -141,7 +143,7 @@ impl Znode {
             self.lines.push(Line::new("znode-value", format!("= {value}")).or(value));
         }
         if let Some(old) = replaced {
-            let keys = [if changes > 1 { "znodes.was.changes" } else { "znodes.was" }, "znodes.was"];
+            let keys = [if changes > 1 { Key::ZnodesWasChanges } else { Key::ZnodesWas }, Key::ZnodesWas];
             let [long, short] = keys.map(|key| texts.fill(key, &[("n", &changes), ("value", &old)]));
             self.lines.push(Line::new("tree-news-text", long).or(short));
         }
@@ -154,8 +156,9 @@ impl Znode {
                 let former = old
                     .and_then(|old| activity::client_of(scene, old.owner?))
                     .filter(|former| Some(*former) != self.owner);
-                former
-                    .map(|former| Line::new("tree-news-text", scene.texts.fill("znodes.was.owner", &[("id", &former)])))
+                former.map(|former| {
+                    Line::new("tree-news-text", scene.texts.fill(Key::ZnodesWasOwner, &[("id", &former)]))
+                })
             }
             (Presence::Deleted, NodeKind::Ephemeral(_)) => {
                 Some(Line::new("soft-text", kind_name(scene.texts, self.kind)))
@@ -168,14 +171,14 @@ impl Znode {
 
     fn add_presence(&mut self, facts: &Facts<'_>) {
         let (class, key) = match self.presence {
-            Presence::Deleted => ("alarm-text", "znodes.deleted"),
-            Presence::Missing => ("tree-news-text", "znodes.missing"),
-            Presence::Absent => ("soft-text", "znodes.absent"),
+            Presence::Deleted => ("alarm-text", Key::ZnodesDeleted),
+            Presence::Missing => ("tree-news-text", Key::ZnodesMissing),
+            Presence::Absent => ("soft-text", Key::ZnodesAbsent),
             Presence::Present | Presence::New if !self.differs => return,
             Presence::Present | Presence::New if facts.newest.tree.exists(&self.path) => {
-                ("tree-news-text", "znodes.outdated")
+                ("tree-news-text", Key::ZnodesOutdated)
             }
-            Presence::Present | Presence::New => ("tree-news-text", "znodes.extra"),
+            Presence::Present | Presence::New => ("tree-news-text", Key::ZnodesExtra),
         };
         self.lines.push(Line::new(class, facts.scene.texts.t(key)));
     }
@@ -185,7 +188,7 @@ impl Znode {
         if self.kind == NodeKind::Persistent && (self.children > 0 || node.stat().cversion > 0 || has_purpose) {
             return;
         }
-        let sequential = names::sequence(&self.path).map(|_| scene.texts.t("znodes.kind.sequential"));
+        let sequential = names::sequence(&self.path).map(|_| scene.texts.t(Key::ZnodesKindSequential));
         let words = [kind_name(scene.texts, self.kind)].into_iter().chain(sequential).chain(time_left(scene, node));
         self.lines.extend(words.map(|words| Line::new("soft-text", words).minor()));
     }
@@ -218,7 +221,7 @@ impl Znode {
     /// All that is written in it, for screen readers.
     pub fn label(&self, texts: &Texts) -> String {
         let lines = self.lines.iter().map(|line| line.text.clone());
-        let owner = self.owner.map(|owner| texts.fill("znodes.owner", &[("id", &owner)]));
+        let owner = self.owner.map(|owner| texts.fill(Key::ZnodesOwner, &[("id", &owner)]));
         [self.path.clone()].into_iter().chain(lines).chain(owner).collect::<Vec<_>>().join(", ")
     }
 
@@ -275,17 +278,17 @@ fn outline(group: &mut Group, kind: NodeKind, frame: Area, size: f64) {
 /// The name of a kind of znode.
 pub fn kind_name(texts: &Texts, kind: NodeKind) -> String {
     match kind {
-        NodeKind::Persistent => texts.t("znodes.kind.persistent"),
-        NodeKind::Ephemeral(_) => texts.t("znodes.kind.ephemeral"),
-        NodeKind::Container => texts.t("znodes.kind.container"),
+        NodeKind::Persistent => texts.t(Key::ZnodesKindPersistent),
+        NodeKind::Ephemeral(_) => texts.t(Key::ZnodesKindEphemeral),
+        NodeKind::Container => texts.t(Key::ZnodesKindContainer),
         NodeKind::Ttl(millis) => {
-            texts.fill("znodes.kind.ttl", &[("time", &texts.duration(millis.unsigned_abs().saturating_mul(1000)))])
+            texts.fill(Key::ZnodesKindTtl, &[("time", &texts.duration(millis.unsigned_abs().saturating_mul(1000)))])
         }
     }
 }
 
 /// The text for why the leader has just deleted a znode. Only the request that created it still shows its kind.
-fn removal(scene: &Scene<'_>, of: &str) -> Option<&'static str> {
+fn removal(scene: &Scene<'_>, of: &str) -> Option<Key> {
     scene.recent.iter().find(|entry| match &*entry.what {
         TraceEvent::Note { what: ProtocolEvent::ContainerRemoved { path }, .. } => path == of,
         _ => false,
@@ -293,13 +296,13 @@ fn removal(scene: &Scene<'_>, of: &str) -> Option<&'static str> {
 
     let reason = activity::past(scene).find_map(|entry| match &*entry.what {
         TraceEvent::Answered { line, answer, .. } if answer == of => match command_line::parse(line) {
-            Ok(Request::CreateTtl { .. }) => Some("znodes.removed.ttl"),
-            Ok(Request::Create { .. }) => Some("znodes.removed.container"),
+            Ok(Request::CreateTtl { .. }) => Some(Key::ZnodesRemovedTtl),
+            Ok(Request::Create { .. }) => Some(Key::ZnodesRemovedContainer),
             _ => None,
         },
         _ => None,
     });
-    Some(reason.unwrap_or("znodes.removed"))
+    Some(reason.unwrap_or(Key::ZnodesRemoved))
 }
 
 /// What is left of a time to live, which counts from the last change.
@@ -312,7 +315,7 @@ fn time_left(scene: &Scene<'_>, node: &Node) -> Option<String> {
     })?;
 
     let left = millis.unsigned_abs().saturating_mul(1000).saturating_sub(scene.view.at.0.saturating_sub(proposal.at.0));
-    Some(scene.texts.fill("znodes.time-left", &[("seconds", &format!("{:.1}", left as f64 / 1e6))]))
+    Some(scene.texts.fill(Key::ZnodesTimeLeft, &[("seconds", &format!("{:.1}", left as f64 / 1e6))]))
 }
 
 /// The entries of a znode's ACL as `scheme:id:permissions`. `None` if anyone may do anything.
@@ -327,21 +330,21 @@ fn permissions(texts: &Texts, tree: &Tree, node: &Node) -> Vec<Line> {
     let in_words = |entry: &String| {
         let (identity, letters) = entry.rsplit_once(':')?;
         let who = match identity.split_once(':')? {
-            ("world", _) => texts.t("znodes.acl.anyone"),
+            ("world", _) => texts.t(Key::ZnodesAclAnyone),
             ("digest", user) => user.split(':').next()?.into(),
             (_, id) => id.into(),
         };
         let key = match letters {
-            "cdrwa" if entries.len() == 1 => "znodes.acl.only",
-            "cdrwa" => "znodes.acl.all",
-            "r" => "znodes.acl.read",
-            _ => "znodes.acl.some",
+            "cdrwa" if entries.len() == 1 => Key::ZnodesAclOnly,
+            "cdrwa" => Key::ZnodesAclAll,
+            "r" => Key::ZnodesAclRead,
+            _ => Key::ZnodesAclSome,
         };
         Some(texts.fill(key, &[("letters", &letters), ("who", &who)]))
     };
 
     if entries.len() > 2 {
-        return vec![Line::new("", texts.fill("znodes.acl.many", &[("n", &entries.len())])).minor()];
+        return vec![Line::new("", texts.fill(Key::ZnodesAclMany, &[("n", &entries.len())])).minor()];
     }
     entries.iter().filter_map(in_words).map(|words| Line::new("", words).minor()).collect()
 }

@@ -9,6 +9,7 @@ use crate::puzzle::ladder::{Puzzle, Step};
 use crate::puzzle::moves;
 use crate::puzzle::referee::{Referee, Refusal, Verdict};
 use crate::state::State;
+use crate::texts::Key;
 use crate::texts::puzzles::fault_names;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
@@ -70,9 +71,9 @@ impl State {
         let Some(referee) = self.timeline.driver().referee() else { return false };
         let faults = fault_names(&self.texts, &referee.challenge.allowed);
         match referee.refusal(command) {
-            _ if self.attempt.is_demonstration => self.notify("puzzle.forbidden.watching", Vec::new()),
-            Some(Refusal::Fault) => self.notify("exercise.forbidden", vec![("faults", faults)]),
-            Some(Refusal::Request) if referee.start.is_some() => self.notify("puzzle.forbidden.request", Vec::new()),
+            _ if self.attempt.is_demonstration => self.notify(Key::PuzzleForbiddenWatching, Vec::new()),
+            Some(Refusal::Fault) => self.notify(Key::ExerciseForbidden, vec![("faults", faults)]),
+            Some(Refusal::Request) if referee.start.is_some() => self.notify(Key::PuzzleForbiddenRequest, Vec::new()),
             Some(Refusal::Request) | None => return false,
         }
         true

@@ -7,7 +7,7 @@ use crate::lessons::scenarios;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::sharing::run_text::Run;
 use crate::state::State;
-use crate::texts::{Lang, Texts};
+use crate::texts::{Key, Lang, Texts};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::trace::TraceEvent;
@@ -147,7 +147,7 @@ fn a_wrong_picture_is_refused_with_its_step_and_a_remedy() {
 
     let mut saved = open(LOGS, "null").run().to_json();
     saved["f"]["steps"][1]["note"] = serde_json::Value::Null;
-    assert!(format!("{:?}", Run::from_json(saved)).contains("storyboard.no-passage"));
+    assert!(format!("{:?}", Run::from_json(saved)).contains(Key::StoryboardNoPassage.name()));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use zebu_core::sim::command::Command;
 use zebu_core::sim::view::LinkView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::groups;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Properties of [`Links`].
 #[derive(Properties, PartialEq)]
@@ -54,18 +54,18 @@ pub fn Links(props: &Props) -> Html {
         || html! { <tr><th></th>{ for servers.iter().map(|s| html! { <th scope="col">{ s.to_string() }</th> }) }</tr> };
     html! {
         <section class="links-pane" aria-labelledby="links-title">
-            <h2 id="links-title">{ t.t("faults.title") }</h2>
+            <h2 id="links-title">{ t.t(Key::FaultsTitle) }</h2>
             <form class="partition" {onsubmit}>
-                <input type="text"  aria-label={t.t("do.partition.label")} title={t.t("do.partition.label")}
+                <input type="text"  aria-label={t.t(Key::CommandPartitionLabel)} title={t.t(Key::CommandPartitionLabel)}
                     value={text} oninput={typed} spellcheck="false" autocomplete="off" maxlength="80"/>
-                <button type="submit" class="btn">{ t.t("do.partition") }</button>
-                <Button label={t.t("fl.lasso")} title={t.t("fl.lasso.hint")} action={Action::Lasso} pressed={Some(*lasso)}/>
-                <Button label={t.t("bar.repair")} action={Action::Command(Command::HealAll)}/>
+                <button type="submit" class="btn">{ t.t(Key::CommandPartition) }</button>
+                <Button label={t.t(Key::FaultsLasso)} title={t.t(Key::FaultsLassoHint)} action={Action::Lasso} pressed={Some(*lasso)}/>
+                <Button label={t.t(Key::BarRepair)} action={Action::Command(Command::HealAll)}/>
             </form>
-            <details class="single"><summary>{ t.t("lk.links.single") }</summary>
+            <details class="single"><summary>{ t.t(Key::FaultsLinksSingle) }</summary>
             <div class="matrices">
                 <figure>
-                    <figcaption>{ t.t("faults.both") }</figcaption>
+                    <figcaption>{ t.t(Key::FaultsBoth) }</figcaption>
                     <table class="matrix">
                         <thead>{ heading() }</thead>
                         <tbody>
@@ -78,7 +78,7 @@ pub fn Links(props: &Props) -> Html {
                     </table>
                 </figure>
                 <figure>
-                    <figcaption>{ t.t("faults.oneway") }</figcaption>
+                    <figcaption>{ t.t(Key::FaultsOneway) }</figcaption>
                     <table class="matrix">
                         <thead>{ heading() }</thead>
                         <tbody>
@@ -108,9 +108,9 @@ fn square(cut: bool, label: String, command: Command) -> Html {
 fn both(t: &Texts, props: &Props, a: ServerId, b: ServerId) -> Html {
     let cut = props.is_cut(a, b) && props.is_cut(b, a);
     let (key, command) = if cut {
-        ("do.heal", Command::Heal { from: a, to: b, both: true })
+        (Key::CommandHeal, Command::Heal { from: a, to: b, both: true })
     } else {
-        ("do.cut", Command::Cut { from: a, to: b, both: true })
+        (Key::CommandCut, Command::Cut { from: a, to: b, both: true })
     };
     square(cut, t.fill(key, &[("a", &a), ("b", &b)]), command)
 }
@@ -119,9 +119,9 @@ fn both(t: &Texts, props: &Props, a: ServerId, b: ServerId) -> Html {
 fn one_way(t: &Texts, props: &Props, from: ServerId, to: ServerId) -> Html {
     let cut = props.is_cut(from, to);
     let (key, command) = if cut {
-        ("do.heal.one", Command::Heal { from, to, both: false })
+        (Key::CommandHealOne, Command::Heal { from, to, both: false })
     } else {
-        ("do.cut.one", Command::Cut { from, to, both: false })
+        (Key::CommandCutOne, Command::Cut { from, to, both: false })
     };
     square(cut, t.fill(key, &[("a", &from), ("b", &to)]), command)
 }

@@ -17,7 +17,7 @@ use zebu_core::sim::fault::{ActiveFaults, Fault, MessageAct, MessageRule, TimerA
 use zebu_core::sim::view::{Flight, Place};
 use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::forms::setup::seed_of;
-use zebu_lab_model::texts::{Texts, faults};
+use zebu_lab_model::texts::{Key, Texts, faults};
 
 /// Kinds that a rule can wait for, as they are called in traces.
 const KINDS: [&str; 14] = [
@@ -66,16 +66,16 @@ pub fn Faults(props: &Props) -> Html {
     let t = &lab.texts;
     html! {
         <section class="faults-pane" aria-labelledby="faults-title" data-testid="faults">
-            <h2 id="faults-title">{ t.t("fl.title") }</h2>
+            <h2 id="faults-title">{ t.t(Key::FaultsMore) }</h2>
             { state(t, props) }
             <details>
-                <summary>{ t.fill("fl.server", &[("id", selected)]) }</summary>
+                <summary>{ t.fill(Key::FaultsServer, &[("id", selected)]) }</summary>
                 { slow_disk(&lab, *selected) }
                 { server(t, props) }
             </details>
-            <details><summary>{ t.t("fl.messages") }</summary>{ messages(t, props) }</details>
-            <details><summary>{ t.t("fl.next") }</summary><RuleForm servers={props.servers.clone()}/></details>
-            <details><summary>{ t.t("fl.chaos") }</summary><ChaosForm running={props.active_faults.random_seed}/></details>
+            <details><summary>{ t.t(Key::FaultsMessages) }</summary>{ messages(t, props) }</details>
+            <details><summary>{ t.t(Key::FaultsNext) }</summary><RuleForm servers={props.servers.clone()}/></details>
+            <details><summary>{ t.t(Key::FaultsChaos) }</summary><ChaosForm running={props.active_faults.random_seed}/></details>
         </section>
     }
 }
@@ -86,7 +86,7 @@ fn state(t: &Texts, props: &Props) -> Html {
     let mut lines: Vec<String> = Vec::new();
     for l in &active_faults.links {
         lines.push(t.fill(
-            "fl.state.link",
+            Key::FaultsStateLink,
             &[
                 ("a", &l.from),
                 ("b", &l.to),
@@ -100,38 +100,40 @@ fn state(t: &Texts, props: &Props) -> Html {
     for s in &active_faults.servers {
         let mut parts: Vec<String> = Vec::new();
         if s.disk_ms > 0 {
-            parts.push(t.fill("fl.state.disk", &[("ms", &s.disk_ms)]));
+            parts.push(t.fill(Key::FaultsStateDisk, &[("ms", &s.disk_ms)]));
         }
-        for (on, key) in [(s.full, "fl.state.full"), (s.fails, "fl.state.fails"), (s.loses_tail, "fl.state.tail")] {
+        for (on, key) in
+            [(s.full, Key::FaultsStateFull), (s.fails, Key::FaultsStateFails), (s.loses_tail, Key::FaultsStateTail)]
+        {
             if on {
                 parts.push(t.t(key));
             }
         }
         if s.ahead_us.abs() >= 1000 {
-            parts.push(t.fill("fl.state.ahead", &[("ms", &(s.ahead_us / 1000))]));
+            parts.push(t.fill(Key::FaultsStateAhead, &[("ms", &(s.ahead_us / 1000))]));
         }
         if s.clock_percent != 100 {
-            parts.push(t.fill("fl.state.rate", &[("n", &s.clock_percent)]));
+            parts.push(t.fill(Key::FaultsStateRate, &[("n", &s.clock_percent)]));
         }
         if s.stretched_ms > 0 {
-            parts.push(t.fill("fl.state.late", &[("ms", &s.stretched_ms)]));
+            parts.push(t.fill(Key::FaultsStateLate, &[("ms", &s.stretched_ms)]));
         }
         lines.push(format!("{}: {}", s.server, parts.join(", ")));
     }
     if !active_faults.held.is_empty() {
-        lines.push(t.fill("fl.state.held", &[("n", &active_faults.held.len())]));
+        lines.push(t.fill(Key::FaultsStateHeld, &[("n", &active_faults.held.len())]));
     }
     lines.extend(active_faults.rules.iter().map(|rule| faults::rule(t, rule)));
     html! {
         <>
             if let Some(seed) = active_faults.random_seed {
-                <p class="chaos-on" role="status" data-testid="chaos">{ t.fill("fl.state.chaos", &[("seed", &seed)]) }</p>
+                <p class="chaos-on" role="status" data-testid="chaos">{ t.fill(Key::FaultsStateChaos, &[("seed", &seed)]) }</p>
             }
             if !lines.is_empty() {
                 <ul class="fault-state small" data-testid="fault-state">{ for lines.iter().map(|line| html! { <li>{ line }</li> }) }</ul>
             }
             if !active_faults.rules.is_empty() {
-                { button(t.t("fl.forget"), Fault::ForgetRules) }
+                { button(t.t(Key::FaultsForget), Fault::ForgetRules) }
             }
         </>
     }
@@ -140,7 +142,7 @@ fn state(t: &Texts, props: &Props) -> Html {
 /// Unlike a timed fault, this works in every protocol.
 fn slow_disk(lab: &Lab, server: ServerId) -> Html {
     let action = Callback::from(move |millis| Action::Command(Command::DiskDelay { server, millis }));
-    number_field::SYNC.form(lab, lab.texts.t("fl.disk.slow"), action)
+    number_field::SYNC.form(lab, lab.texts.t(Key::FaultsDiskSlow), action)
 }
 
 fn server(t: &Texts, props: &Props) -> Html {
@@ -148,25 +150,25 @@ fn server(t: &Texts, props: &Props) -> Html {
     let server = *selected;
     let state = active_faults.servers.iter().find(|s| s.server == server);
     let (slow, full) = (state.is_some_and(|s| s.disk_ms > 0), state.is_some_and(|s| s.full));
-    let label = |key: &str| t.t(key);
+    let label = |key: Key| t.t(key);
     let normal_disk = Action::Command(Command::DiskDelay { server, millis: 0 });
-    let full_label = if full { label("fl.disk.room") } else { label("fl.disk.full") };
+    let full_label = if full { label(Key::FaultsDiskRoom) } else { label(Key::FaultsDiskFull) };
     let timer = |act| Fault::Timer { server, act };
     html! {
         <div class="fault-buttons">
-            if slow { <Button class="small" label={label("fl.disk.normal")} action={normal_disk}/> }
-            { button(label("fl.disk.tail"), Fault::LoseTail { server }) }
+            if slow { <Button class="small" label={label(Key::FaultsDiskNormal)} action={normal_disk}/> }
+            { button(label(Key::FaultsDiskTail), Fault::LoseTail { server }) }
             { button(full_label, Fault::DiskFull { server, full: !full }) }
-            <Button class="small" label={label("fl.disk.fail")} action={Action::Command(Command::DiskFail { server })}/>
-            { button(label("fl.clock.ahead"), Fault::ClockJump { server, millis: 2000 }) }
-            { button(label("fl.clock.back"), Fault::ClockJump { server, millis: -2000 }) }
-            { button(label("fl.clock.fast"), Fault::ClockRate { server, percent: 200 }) }
-            { button(label("fl.clock.slow"), Fault::ClockRate { server, percent: 50 }) }
-            { button(label("fl.clock.right"), Fault::ClockRate { server, percent: 100 }) }
-            { button(label("fl.timer.now"), timer(TimerAct::Fire)) }
-            { button(label("fl.timer.late"), timer(TimerAct::Stretch { millis: 500 })) }
+            <Button class="small" label={label(Key::FaultsDiskFail)} action={Action::Command(Command::DiskFail { server })}/>
+            { button(label(Key::FaultsClockAhead), Fault::ClockJump { server, millis: 2000 }) }
+            { button(label(Key::FaultsClockBack), Fault::ClockJump { server, millis: -2000 }) }
+            { button(label(Key::FaultsClockFast), Fault::ClockRate { server, percent: 200 }) }
+            { button(label(Key::FaultsClockSlow), Fault::ClockRate { server, percent: 50 }) }
+            { button(label(Key::FaultsClockRight), Fault::ClockRate { server, percent: 100 }) }
+            { button(label(Key::FaultsTimerNow), timer(TimerAct::Fire)) }
+            { button(label(Key::FaultsTimerLate), timer(TimerAct::Stretch { millis: 500 })) }
             { for servers.iter().filter(|s| **s != server).map(|with| {
-                button(t.fill("fl.timer.with", &[("id", with)]), timer(TimerAct::Align { with: *with }))
+                button(t.fill(Key::FaultsTimerWith, &[("id", with)]), timer(TimerAct::Align { with: *with }))
             }) }
         </div>
     }
@@ -184,18 +186,18 @@ pub fn message_name(f: &Flight) -> String {
 fn messages(t: &Texts, props: &Props) -> Html {
     let Props { active_faults, messages, .. } = props;
     if messages.is_empty() {
-        return html! { <p class="quiet small">{ t.t("fl.messages.none") }</p> };
+        return html! { <p class="quiet small">{ t.t(Key::FaultsMessagesNone) }</p> };
     }
     html! {
         <ul class="message-list" data-testid="messages">
             { for messages.iter().take(MESSAGES).map(|f| {
                 let held = active_faults.held.contains(&f.id);
                 let open = Action::Menu(Some(Target::Message(f.id)));
-                let label = t.fill("fl.message", &[("what", &message_name(f))]);
+                let label = t.fill(Key::FaultsMessage, &[("what", &message_name(f))]);
                 html! {
                     <li key={f.id}><Button class={classes!("small", held.then_some("held"))} {label} action={open}>
                         <span class="mono">{ message_name(f) }</span>
-                        if held { <span class="quiet">{ t.t("fl.message.held") }</span> }
+                        if held { <span class="quiet">{ t.t(Key::FaultsMessageHeld) }</span> }
                     </Button></li>
                 }
             }) }
@@ -220,7 +222,7 @@ pub fn message_menu(t: &Texts, f: &Flight, held: bool) -> Html {
             { one(MessageAct::Delay { millis: 200 }) }
             { one(MessageAct::Duplicate) }
             { one(MessageAct::Drop) }
-            <p class="quiet small menu-why">{ t.t("tr.act.drop.why") }</p>
+            <p class="quiet small menu-why">{ t.t(Key::FaultEventActDropWhy) }</p>
         </>
     }
 }
@@ -264,23 +266,23 @@ pub fn RuleForm(props: &RuleProps) -> Html {
     let end = |node: &NodeRef, name: String| {
         html! {
             <label>{ name.clone() }<select ref={node.clone()} aria-label={name}>
-                <option value="" selected=true>{ t.t("tr.anybody") }</option>
+                <option value="" selected=true>{ t.t(Key::FaultEventAnybody) }</option>
                 { for servers.iter().map(|s| html! { <option value={s.to_string()}>{ s.to_string() }</option> }) }
             </select></label>
         }
     };
     html! {
         <form class="rule-form" {onsubmit}>
-            <label>{ t.t("fl.rule.act") }<select ref={act} aria-label={t.t("fl.rule.act")}>
+            <label>{ t.t(Key::FaultsRuleAct) }<select ref={act} aria-label={t.t(Key::FaultsRuleAct)}>
                 { for acts.iter().enumerate().map(|(i, (name, act))| html! { <option value={*name} selected={i == 0}>{ faults::act(t, *act) }</option> }) }
             </select></label>
-            <label>{ t.t("fl.rule.kind") }<select ref={kind} aria-label={t.t("fl.rule.kind")}>
-                <option value="">{ t.t("tr.any") }</option>
+            <label>{ t.t(Key::FaultsRuleKind) }<select ref={kind} aria-label={t.t(Key::FaultsRuleKind)}>
+                <option value="">{ t.t(Key::FaultEventAny) }</option>
                 { for KINDS.iter().map(|k| html! { <option value={*k} selected={*k == "COMMIT"}>{ *k }</option> }) }
             </select></label>
-            { end(&from, t.t("fl.rule.from")) }
-            { end(&to, t.t("fl.rule.to")) }
-            <button type="submit" class="btn small">{ t.t("fl.rule.add") }</button>
+            { end(&from, t.t(Key::FaultsRuleFrom)) }
+            { end(&to, t.t(Key::FaultsRuleTo)) }
+            <button type="submit" class="btn small">{ t.t(Key::FaultsRuleAdd) }</button>
         </form>
     }
 }
@@ -309,11 +311,11 @@ pub fn ChaosForm(props: &ChaosProps) -> Html {
     };
     html! {
         <form class="rule-form" {onsubmit}>
-            <label>{ t.t("setup.seed") }<input ref={seed} type="text" aria-label={t.t("fl.chaos.seed")} inputmode="numeric" maxlength="24"
+            <label>{ t.t(Key::SetupSeed) }<input ref={seed} type="text" aria-label={t.t(Key::FaultsChaosSeed)} inputmode="numeric" maxlength="24"
                 value={running.unwrap_or(1).to_string()}/></label>
-            <button type="submit" class="btn small">{ t.t("fl.chaos.start") }</button>
+            <button type="submit" class="btn small">{ t.t(Key::FaultsChaosStart) }</button>
             if running.is_some() {
-                { button(t.t("fl.chaos.stop"), Fault::StopRandom) }
+                { button(t.t(Key::FaultsChaosStop), Fault::StopRandom) }
             }
         </form>
     }
@@ -361,18 +363,19 @@ pub fn LinkForm(props: &LinkProps) -> Html {
             send.emit(Action::Menu(None));
         })
     };
-    let names = ["fl.link.delay", "fl.link.jitter", "fl.link.loss", "fl.link.copies"].map(|key| t.t(key));
+    let names =
+        [Key::FaultsLinkDelay, Key::FaultsLinkJitter, Key::FaultsLinkLoss, Key::FaultsLinkCopies].map(|key| t.t(key));
     html! {
         <form class="rule-form" {onsubmit}>
             { for names.iter().zip(&fields).zip(now).map(|((name, field), n)| html! {
                 <label>{ name }<input ref={field.clone()} type="number" min="0" max="10000" aria-label={name.clone()} value={n.to_string()}/></label>
             }) }
-            <label>{ t.t("fl.link.way") }<select ref={way} aria-label={t.t("fl.link.way")}>
+            <label>{ t.t(Key::FaultsLinkWay) }<select ref={way} aria-label={t.t(Key::FaultsLinkWay)}>
                 <option value="both" selected=true>{ format!("{a} ⇄ {b}") }</option>
                 <option value="forth">{ format!("{a} → {b}") }</option>
                 <option value="back">{ format!("{b} → {a}") }</option>
             </select></label>
-            <button type="submit" class="btn small">{ t.t("fl.link.set") }</button>
+            <button type="submit" class="btn small">{ t.t(Key::FaultsLinkSet) }</button>
         </form>
     }
 }

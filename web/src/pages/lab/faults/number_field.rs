@@ -7,7 +7,7 @@ use yew::prelude::*;
 use zebu_core::sim::deployment::MOST_CLIENTS;
 use zebu_core::sim::fault::LONGEST_MS;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// A field. If it is empty, its placeholder counts.
 #[derive(Clone, Copy)]
@@ -24,7 +24,7 @@ pub(super) struct NumberField {
 enum Empty {
     Number(u32),
     /// No number, with the key of the text that says so.
-    Nothing(&'static str),
+    Nothing(Key),
 }
 
 const HOUR_MS: u32 = 3_600_000;
@@ -35,8 +35,8 @@ pub(super) const DOWN: NumberField = NumberField::new("down", 1000, (10, LONGEST
 pub(super) const UP: NumberField = NumberField { name: "up", ..DOWN };
 pub(super) const CLIENTS: NumberField = NumberField::new("clients", 1, (1, MOST_CLIENTS), Empty::Number(300));
 pub(super) const DURATION: NumberField =
-    NumberField::new("duration", 1000, (1, HOUR_MS), Empty::Nothing("timed.no-end"));
-pub(super) const AFTER: NumberField = NumberField::new("after", 1000, (0, HOUR_MS), Empty::Nothing("timed.now"));
+    NumberField::new("duration", 1000, (1, HOUR_MS), Empty::Nothing(Key::TimedNoEnd));
+pub(super) const AFTER: NumberField = NumberField::new("after", 1000, (0, HOUR_MS), Empty::Nothing(Key::TimedNow));
 pub(super) const SKIP: NumberField = NumberField::new("skip", 1, (1, 600), Empty::Number(30));
 
 impl NumberField {
@@ -52,7 +52,7 @@ impl NumberField {
             Empty::Nothing(key) => texts.t(key),
         };
         html! {
-            <label key={self.name}>{ texts.t(&format!("timed.field.{}", self.name)) }
+            <label key={self.name}>{ texts.named(&format!("timed.field.{}", self.name)) }
                 <input type="number" name={self.name} min={typed(self.range.0)} max={typed(self.range.1)}
                     step={if self.unit == 1 { "1" } else { "any" }} {placeholder}/>
             </label>

@@ -10,7 +10,7 @@ use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
 use zebu_lab_model::action::{Action, Panel, Target, TimeAction};
 use zebu_lab_model::route::deployments;
 use zebu_lab_model::state::State;
-use zebu_lab_model::texts::failures;
+use zebu_lab_model::texts::{Key, failures};
 
 /// What the button below the picture skips.
 const SKIP_SECONDS: u32 = 10;
@@ -29,10 +29,10 @@ pub fn panel(state: &State, send: &Dispatch) -> Html {
     let skip = Callback::from(|seconds| Action::Time(TimeAction::Skip(seconds)));
     html! {
         <section class="timed-pane">
-            <h2>{ lab.texts.t("timed.title") }</h2>
+            <h2>{ lab.texts.t(Key::TimedTitle) }</h2>
             <TimedFaultForm {subjects} {locations}/>
             { scheduled(state, &|_| true) }
-            { SKIP.form(&lab, lab.texts.t("timed.skip"), skip) }
+            { SKIP.form(&lab, lab.texts.t(Key::TimedSkip), skip) }
         </section>
     }
 }
@@ -49,7 +49,7 @@ pub fn menu(state: &State, target: Target) -> Html {
             if matches!(target, Target::Site(_)) {
                 { form }
             } else {
-                <details class="timed-menu"><summary>{ state.texts.t("timed.title") }</summary>{ form }</details>
+                <details class="timed-menu"><summary>{ state.texts.t(Key::TimedTitle) }</summary>{ form }</details>
             }
             { own }
         </>
@@ -65,18 +65,18 @@ pub fn bar(state: &State) -> Html {
     html! {
         <>
             if is_timed && state.scenario().is_none() {
-                <Button label={texts.fill("timed.skip.button", &[("n", &SKIP_SECONDS)])}
-                    title={texts.fill("timed.skip.title", &[("n", &SKIP_SECONDS)])}
+                <Button label={texts.fill(Key::TimedSkipButton, &[("n", &SKIP_SECONDS)])}
+                    title={texts.fill(Key::TimedSkipTitle, &[("n", &SKIP_SECONDS)])}
                     action={Action::Time(TimeAction::Skip(SKIP_SECONDS))}/>
             }
             if let Some(deployment) = deployment {
                 <a class="btn ghost edit-deployment" href={deployments::link(std::slice::from_ref(deployment))}>
-                    { texts.t("timed.deployment") }
+                    { texts.t(Key::TimedDeployment) }
                 </a>
             }
             if count > 0 && state.has_panels() {
-                <Button class="ghost fault-count" label={texts.fill("timed.count", &[("n", &count)])}
-                    title={texts.t("timed.list")} action={Action::Show(Panel::Faults)}/>
+                <Button class="ghost fault-count" label={texts.fill(Key::TimedCount, &[("n", &count)])}
+                    title={texts.t(Key::TimedList)} action={Action::Show(Panel::Faults)}/>
             }
         </>
     }
@@ -109,7 +109,7 @@ fn locations(state: &State) -> Vec<Location> {
 fn scheduled(state: &State, is_listed: &dyn Fn(&ScheduledFault) -> bool) -> Html {
     let listed = state.timed_faults().iter().enumerate().filter(|(_, fault)| is_listed(fault));
     html! {
-        <ul class="scheduled-faults" aria-label={state.texts.t("timed.list")}>
+        <ul class="scheduled-faults" aria-label={state.texts.t(Key::TimedList)}>
             { for listed.map(|(index, fault)| row(state, index, fault)) }
         </ul>
     }
@@ -119,9 +119,9 @@ fn row(state: &State, index: usize, fault: &ScheduledFault) -> Html {
     let (texts, has_begun) = (&state.texts, fault.begins <= state.view.at);
     let [begins, ends] = [fault.begins, fault.ends.unwrap_or(fault.begins)].map(|at| texts.duration(at.0));
     let key = match fault.ends {
-        _ if fault.what.is_momentary() => "timed.at",
-        Some(_) => "timed.from-to",
-        None => "timed.from",
+        _ if fault.what.is_momentary() => Key::TimedAt,
+        Some(_) => Key::TimedFromTo,
+        None => Key::TimedFrom,
     };
 
     html! {
@@ -130,7 +130,7 @@ fn row(state: &State, index: usize, fault: &ScheduledFault) -> Html {
                 { failures::describe(texts, &fault.what) }
                 <span class="quiet small">{ texts.fill(key, &[("begins", &begins), ("ends", &ends)]) }</span>
             </p>
-            <Button class="small" label={texts.t(if has_begun { "timed.end" } else { "timed.cancel" })}
+            <Button class="small" label={texts.t(if has_begun { Key::TimedEnd } else { Key::TimedCancel })}
                 action={Action::Fault(FaultCommand::EndFault(index))}/>
         </li>
     }

@@ -8,7 +8,7 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFault};
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::{Texts, capital, failures};
+use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
 /// The name of a kind of [`Failure`], and the fields of its numbers.
 type Kind = (&'static str, &'static [NumberField]);
@@ -39,8 +39,8 @@ impl Subject {
         match self {
             Subject::Location(location) => capital(&failures::location(texts, location)),
             Subject::Link(ends) => ends.each_ref().map(|end| failures::location(texts, end)).join(" – "),
-            Subject::Client(id) => texts.fill("request.client", &[("id", id)]),
-            Subject::Load => texts.t("timed.load"),
+            Subject::Client(id) => texts.fill(Key::RequestClient, &[("id", id)]),
+            Subject::Load => texts.t(Key::TimedLoad),
         }
     }
 
@@ -85,18 +85,18 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
     let choices = [use_state(String::new), use_state(String::new), use_state(String::new)];
 
     let names = subjects.iter().map(|subject| subject.name(texts)).collect();
-    let (index, subject_list) = choose(texts.t("timed.where"), names, &choices[0]);
+    let (index, subject_list) = choose(texts.t(Key::TimedWhere), names, &choices[0]);
     let Some(subject) = subjects.get(index).cloned() else { return html! {} };
 
     let mut ends = subject.other_ends(locations);
     let kinds = subject.kinds(!ends.is_empty());
-    let names = kinds.iter().map(|(name, _)| texts.t(&format!("timed.kind.{name}"))).collect();
-    let (index, kind_list) = choose(texts.t("timed.what"), names, &choices[1]);
+    let names = kinds.iter().map(|(name, _)| texts.named(&format!("timed.kind.{name}"))).collect();
+    let (index, kind_list) = choose(texts.t(Key::TimedWhat), names, &choices[1]);
     let (name, sizes) = kinds[index];
 
     ends.retain(|_| OF_LINK.iter().any(|(of_link, _)| *of_link == name));
     let names = ends.iter().map(|end| capital(&failures::location(texts, end))).collect();
-    let (index, end_list) = choose(texts.t("timed.other-end"), names, &choices[2]);
+    let (index, end_list) = choose(texts.t(Key::TimedOtherEnd), names, &choices[2]);
     let other_end = ends.get(index).cloned();
 
     let failure = move |numbers: &[u32]| subject.failure(name, other_end.as_ref(), numbers);
@@ -118,7 +118,7 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
             if !ends.is_empty() { { end_list } }
             <div class="timed-fields">{ for sizes.iter().map(|field| field.view(texts)) }</div>
             <div class="timed-fields">{ for times.iter().map(|field| field.view(texts)) }</div>
-            <button type="submit" class="btn primary">{ texts.t("timed.add") }</button>
+            <button type="submit" class="btn primary">{ texts.t(Key::TimedAdd) }</button>
         </form>
     }
 }

@@ -6,6 +6,7 @@ use yew::prelude::*;
 use zebu_core::sim::check::Rule;
 use zebu_core::sim::view::CheckView;
 use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::Key;
 
 /// The invariants about sessions and responses.
 const SESSIONS: [Rule; 4] =
@@ -39,8 +40,8 @@ pub fn Checks(props: &Props) -> Html {
         let known = rule(c);
         let tla = known.and_then(Rule::tla);
         let ill = c.broken.is_some();
-        let state = if ill { t.t("see.check.ill") } else { t.t("see.check.well") };
-        let text = t.t(&format!("check.{}", c.name));
+        let state = if ill { t.t(Key::ChecksIll) } else { t.t(Key::ChecksWell) };
+        let text = t.named(&format!("check.{}", c.name));
         // The chip shows the name in the specification, then its meaning.
         let (name, title) = match tla {
             Some(tla) => (tla.to_string(), format!("{text}: {state}")),
@@ -54,21 +55,21 @@ pub fn Checks(props: &Props) -> Html {
     };
     html! {
         <section class="checks" data-testid="checks">
-            <h3>{ if broken.is_empty() { t.t("checks.title") } else { t.t("checks.broken") } }</h3>
+            <h3>{ if broken.is_empty() { t.t(Key::ChecksTitle) } else { t.t(Key::ChecksBroken) } }</h3>
             { for broken.iter().map(|c| {
                 let moment = moments.iter().find(|(r, _)| Some(*r) == rule(c)).map(|(_, m)| *m);
                 html! {
                     <div class="broken-rule" data-broken={c.name.clone()}>
-                        <p><b>{ t.t(&format!("check.{}", c.name)) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
+                        <p><b>{ t.named(&format!("check.{}", c.name)) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
                         if let Some(moment) = moment {
-                            <Button label={t.fill("events.go", &[("n", &moment)])} action={Action::Seek(moment)}/>
+                            <Button label={t.fill(Key::EventsGo, &[("n", &moment)])} action={Action::Seek(moment)}/>
                         }
                     </div>
                 }
             }) }
-            <ul class="chips" aria-label={t.t("see.check.nine")}>{ for nine.iter().map(|c| chip(c)) }</ul>
+            <ul class="chips" aria-label={t.t(Key::ChecksNine)}>{ for nine.iter().map(|c| chip(c)) }</ul>
             <details>
-                <summary>{ t.fill("lk.checks", &[("n", &(nine.len() + sessions.len() + rest.len()))]) }</summary>
+                <summary>{ t.fill(Key::ChecksSummary, &[("n", &(nine.len() + sessions.len() + rest.len()))]) }</summary>
                 <ul class="chips">{ for sessions.iter().chain(&rest).map(|c| chip(c)) }</ul>
             </details>
         </section>

@@ -9,7 +9,7 @@ use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::ClientView;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::texts::{Texts, members, responses};
+use zebu_lab_model::texts::{Key, Texts, members, responses};
 
 /// Properties of [`Clients`].
 #[derive(Properties, PartialEq)]
@@ -87,40 +87,40 @@ pub fn Clients(props: &Props) -> Html {
     html! {
         <section class="clients-pane">
             <form class="ask" {onsubmit}>
-                <label>{ t.t("client.who") }
-                    <select onchange={pick} aria-label={t.t("client.who")}>
+                <label>{ t.t(Key::ClientWho) }
+                    <select onchange={pick} aria-label={t.t(Key::ClientWho)}>
                         { for usable.iter().map(|c| html! {
                             <option value={c.id.0.to_string()} selected={c.id == chosen}>{ c.id.to_string() }</option>
                         }) }
                         <option value={free.0.to_string()} selected={chosen == *free}>
-                            { format!("{free} · {}", t.t("client.new")) }
+                            { format!("{free} · {}", t.t(Key::ClientNew)) }
                         </option>
                     </select>
                 </label>
-                <label>{ t.t("client.via") }
-                    <select onchange={pick_server} aria-label={t.t("client.via")}>
-                        <option value="" selected={via.is_none()}>{ t.t("client.via.same") }</option>
+                <label>{ t.t(Key::ClientVia) }
+                    <select onchange={pick_server} aria-label={t.t(Key::ClientVia)}>
+                        <option value="" selected={via.is_none()}>{ t.t(Key::ClientViaSame) }</option>
                         { for servers.iter().map(|s| html! {
                             <option value={s.to_string()} selected={*via == Some(s.0)}>{ s.to_string() }</option>
                         }) }
                     </select>
                 </label>
-                <label class="line">{ t.t("client.line") }
-                    <input ref={field} type="text" aria-label={t.t("client.line")} value={(*line).clone()} oninput={typed} spellcheck="false"
+                <label class="line">{ t.t(Key::ClientLine) }
+                    <input ref={field} type="text" aria-label={t.t(Key::ClientLine)} value={(*line).clone()} oninput={typed} spellcheck="false"
                         autocomplete="off" autocapitalize="off" list="operations" maxlength="400"/>
                 </label>
                 <datalist id="operations">
                     { for ["create /a 1", "create -e /mine here", "create -s /queue- job", "set /a 2", "get -w /a", "ls /", "stat /a",
                         "delete /a", "sync /", "close"].iter().map(|o| html! { <option value={*o}/> }) }
                 </datalist>
-                <button type="submit" class="btn primary">{ t.t("client.send") }</button>
+                <button type="submit" class="btn primary">{ t.t(Key::ClientSend) }</button>
             </form>
             if *recipes {
                 <RecipeForm clients={usable.iter().map(|c| c.id).collect::<Vec<_>>()} free={*free}/>
             }
             if clients.is_empty() {
-                <p class="quiet">{ t.t("client.none") }</p>
-                <p class="quiet mono small">{ t.t("client.examples") }</p>
+                <p class="quiet">{ t.t(Key::ClientNone) }</p>
+                <p class="quiet mono small">{ t.t(Key::ClientExamples) }</p>
             }
             <ul class="client-list">
                 { for clients.iter().rev().map(|c| client(t, c, left, *recipes)) }
@@ -142,19 +142,19 @@ fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
 fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bool) -> Html {
     let ends = left.iter().find(|(id, ..)| Some(*id) == c.session);
     let state = if c.ended {
-        t.t("client.ended")
+        t.t(Key::ClientEnded)
     } else if c.paused {
-        t.t("rc.ui.frozen")
+        t.t(Key::RecipePanelFrozen)
     } else if c.cut {
-        t.t("rc.ui.off")
+        t.t(Key::RecipePanelOff)
     } else if c.connected {
-        t.t("client.connected")
+        t.t(Key::ClientConnected)
     } else {
-        t.t("client.connecting")
+        t.t(Key::ClientConnecting)
     };
     let place = match c.server.filter(|_| !c.ended) {
-        Some(s) => t.fill("client.at", &[("id", &s)]),
-        None => t.t("client.nowhere"),
+        Some(s) => t.fill(Key::ClientAt, &[("id", &s)]),
+        None => t.t(Key::ClientNowhere),
     };
     let skip = c.transcript.len().saturating_sub(LINES);
     html! {
@@ -165,18 +165,18 @@ fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bo
                 <span class={classes!("client-state", (c.connected && !c.paused).then_some("well"))}>{ state }</span>
                 if !c.ended {
                     if recipes { { fault_buttons(t, c) } }
-                    <Button class="tiny" label={t.fill("client.close", &[("id", &c.id)])}
+                    <Button class="tiny" label={t.fill(Key::ClientClose, &[("id", &c.id)])}
                         action={Action::Command(Command::CloseSession { client: c.id })}>{ icons::close() }</Button>
-                    <Button class="tiny" label={t.fill("client.kill", &[("id", &c.id)])}
+                    <Button class="tiny" label={t.fill(Key::ClientKill, &[("id", &c.id)])}
                         action={Action::Command(Command::KillClient { client: c.id })}>{ icons::kill() }</Button>
                 }
             </div>
             if let Some(session) = c.session {
                 <p class="session mono">
-                    { t.fill("client.session", &[("id", &session)]) }
+                    { t.fill(Key::ClientSession, &[("id", &session)]) }
                     if let Some((_, left, of)) = ends {
                         <i class="session-left" style={format!("--share:{:.2}", *left as f64 / (*of).max(1) as f64)}
-                            title={t.fill("rc.ui.expires", &[("time", &t.duration(*left))])}></i>
+                            title={t.fill(Key::RecipePanelExpires, &[("time", &t.duration(*left))])}></i>
                     }
                 </p>
             }
@@ -188,7 +188,7 @@ fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bo
                         { match &entry.answer {
                             Some(answer) => said(t, answer, |text| html! { <span class="answer">{ text }</span> }),
                             None if entry.event => html! {},
-                            None => html! { <span class="wait">{ t.t("client.waiting") }</span> },
+                            None => html! { <span class="wait">{ t.t(Key::ClientWaiting) }</span> },
                         } }
                     </li>
                 }) }

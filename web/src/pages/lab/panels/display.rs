@@ -6,6 +6,7 @@ use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::action::view_options::{Geometry, ViewAction, ViewOptions};
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Display`].
 #[derive(Properties, PartialEq)]
@@ -26,7 +27,7 @@ pub fn Display(Props { options }: &Props) -> Html {
 
     html! {
         <div class="panel-form">
-            <label>{ t.t("see.geometry") }
+            <label>{ t.t(Key::DisplayGeometry) }
                 <select {onchange}>
                     { for Geometry::ALL.iter().map(|geometry| html! {
                         <option value={geometry.name()} selected={*geometry == options.geometry}>{ t.t(text_key(*geometry)) }</option>
@@ -34,18 +35,18 @@ pub fn Display(Props { options }: &Props) -> Html {
                 </select>
             </label>
             if !options.moved.is_empty() {
-                <Button label={t.t("see.tidy")} action={Action::View(ViewAction::Tidy)}/>
+                <Button label={t.t(Key::DisplayTidy)} action={Action::View(ViewAction::Tidy)}/>
             }
-            <Button label={t.t("server.details")} action={Action::View(ViewAction::Details)} pressed={options.details}/>
-            <Button label={t.t("see.notes")} action={Action::Notes}/>
+            <Button label={t.t(Key::ServerDetails)} action={Action::View(ViewAction::Details)} pressed={options.details}/>
+            <Button label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
         </div>
     }
 }
 
-fn text_key(geometry: Geometry) -> &'static str {
+fn text_key(geometry: Geometry) -> Key {
     match geometry {
-        Geometry::Ring => "see.geometry.ring",
-        Geometry::Row => "see.geometry.row",
-        Geometry::Centres => "see.geometry.centres",
+        Geometry::Ring => Key::DisplayGeometryRing,
+        Geometry::Row => Key::DisplayGeometryRow,
+        Geometry::Centres => Key::DisplayGeometryCentres,
     }
 }

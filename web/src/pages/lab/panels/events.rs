@@ -5,6 +5,7 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::history::event_index::Entry;
 use zebu_lab_model::history::importance::Importance;
+use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::captions::caption;
 
 /// The newest entries that are drawn.
@@ -27,9 +28,9 @@ pub fn EventList(props: &Props) -> Html {
     let Props { entries, now, need } = props;
     let Lab { texts: t, send } = &use_lab();
     html! {
-        <section class="events-pane" aria-label={t.t("events.title")}>
+        <section class="events-pane" aria-label={t.t(Key::EventsTitle)}>
             if entries.is_empty() {
-                <p class="quiet">{ t.t("events.none") }</p>
+                <p class="quiet">{ t.t(Key::EventsNone) }</p>
             }
             <ol class="events" data-testid="event-list">
                 { for entries.iter().rev().map(|e| {
@@ -42,7 +43,7 @@ pub fn EventList(props: &Props) -> Html {
                     html! {
                         <li class={classes!("event", later.then_some("later"),
                                 (e.importance == Importance::Highlight).then_some("landmark"), (e.importance <= Importance::Small).then_some("small"))}>
-                            <button type="button" class="when mono" onclick={go} title={t.fill("events.go", &[("n", &e.event)])}>
+                            <button type="button" class="when mono" onclick={go} title={t.fill(Key::EventsGo, &[("n", &e.event)])}>
                                 { format!("{:.2}", e.at.0 as f64 / 1e6) }
                             </button>
                             <div>

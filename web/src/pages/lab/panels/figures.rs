@@ -3,6 +3,7 @@
 use crate::widgets::context::use_lab;
 use yew::prelude::*;
 use zebu_lab_model::history::messages::{Counts, Write};
+use zebu_lab_model::texts::Key;
 
 /// The newest writes that are listed.
 const LISTED: usize = 12;
@@ -28,22 +29,22 @@ pub fn Figures(props: &Props) -> Html {
     let t = &use_lab().texts;
     let mean = c.waited.checked_div(c.writes.into()).map(|mean| t.duration(mean));
     let rows = [
-        ("see.count.sent", c.sent.to_string(), "sent"),
-        ("see.count.heartbeats", c.heartbeats.to_string(), "heartbeats"),
-        ("see.count.delivered", c.delivered.to_string(), "delivered"),
-        ("see.count.lost", c.lost.to_string(), "lost"),
-        ("see.count.syncs", c.syncs.to_string(), "syncs"),
-        ("see.count.records", c.records.to_string(), "records"),
-        ("see.count.writes", c.writes.to_string(), "writes"),
-        ("see.count.mean", mean.unwrap_or_else(|| "–".into()), "mean"),
+        (Key::FiguresSent, c.sent.to_string(), "sent"),
+        (Key::FiguresHeartbeats, c.heartbeats.to_string(), "heartbeats"),
+        (Key::FiguresDelivered, c.delivered.to_string(), "delivered"),
+        (Key::FiguresLost, c.lost.to_string(), "lost"),
+        (Key::FiguresSyncs, c.syncs.to_string(), "syncs"),
+        (Key::FiguresRecords, c.records.to_string(), "records"),
+        (Key::FiguresWrites, c.writes.to_string(), "writes"),
+        (Key::FiguresMean, mean.unwrap_or_else(|| "–".into()), "mean"),
     ];
     html! {
-        <section class="figures-pane" aria-label={t.t("see.figures")}>
+        <section class="figures-pane" aria-label={t.t(Key::FiguresTitle)}>
             <dl class="facts">
                 { for rows.into_iter().map(|(key, value, name)| html! { <><dt>{ t.t(key) }</dt><dd data-count={name}>{ value }</dd></> }) }
             </dl>
             if !writes.is_empty() {
-                <h3>{ t.t("see.count.each") }</h3>
+                <h3>{ t.t(Key::FiguresEach) }</h3>
                 <ul class="write-list">
                     { for writes.iter().rev().map(|w| html! {
                         <li key={w.moment}><b>{ w.client.to_string() }</b><code>{ &w.line }</code><span class="mono">{ t.duration(w.micros) }</span></li>

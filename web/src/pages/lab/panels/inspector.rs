@@ -9,7 +9,7 @@ use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::time::Instant;
 use zebu_lab_model::forms::inspector::{Fact, Inspected, LISTED, facts, news};
 use zebu_lab_model::pictures::vote_board::Board;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Properties of [`Inspector`].
 #[derive(Properties, PartialEq)]
@@ -34,10 +34,10 @@ pub fn Inspector(Props { inspected }: &Props) -> Html {
         }
         before.2.clone()
     };
-    let mut parts: Vec<&'static str> = facts.iter().map(|f| f.part).collect();
+    let mut parts: Vec<Key> = facts.iter().map(|f| f.part).collect();
     parts.dedup();
     html! {
-        <section class="inspect-pane" aria-label={t.fill("tab.inspect", &[("id", &s.id)])} data-testid="inspector">
+        <section class="inspect-pane" aria-label={t.fill(Key::InspectorTitle, &[("id", &s.id)])} data-testid="inspector">
             <div class="power-row">
                 { power(t, s.id, s.state, s.paused, true) }
             </div>
@@ -46,11 +46,11 @@ pub fn Inspector(Props { inspected }: &Props) -> Html {
                 <h3>{ t.t(part) }</h3>
                 <dl class="facts">
                     { for facts.iter().zip(&changed).filter(|(f, _)| f.part == part).map(|(f, new)| html! {
-                        <><dt>{ t.t(f.key) }</dt><dd class={classes!(new.then_some("new"))} data-fact={f.key}>{ &f.value }</dd></>
+                        <><dt>{ t.t(f.key) }</dt><dd class={classes!(new.then_some("new"))} data-fact={f.key.name()}>{ &f.value }</dd></>
                     }) }
                 </dl>
-                if part == "see.part.sessions" { { sessions(t, inspected, *now) } }
-                if part == "see.part.proposals" { { meters(t, s) } }
+                if part == Key::InspectorPartSessions { { sessions(t, inspected, *now) } }
+                if part == Key::InspectorPartProposals { { meters(t, s) } }
                 </>
             }) }
             { board(t, s) }
@@ -64,21 +64,21 @@ fn sessions(t: &Texts, inspected: &Inspected, now: Instant) -> Html {
     html! {
         <ul class="session-bars">
             { for s.sessions.iter().take(LISTED).enumerate().map(|(place, session)| {
-                let owner = owners.iter().find(|(id, _)| *id == session.id).map(|(_, name)| t.fill("place.client", &[("id", name)]));
+                let owner = owners.iter().find(|(id, _)| *id == session.id).map(|(_, name)| t.fill(Key::PlaceClient, &[("id", name)]));
                 let name = owner.unwrap_or_else(|| session.id.to_string());
                 let ephemerals = match totals {
                     Some(totals) => totals.ephemerals.as_ref().and_then(|counts| counts.get(place).copied()),
                     None => Some(s.tree.iter().filter(|z| z.owner == Some(session.id)).count()),
                 };
-                let ephemerals = ephemerals.map_or_else(|| t.t("past.unknown"), |count| count.to_string());
+                let ephemerals = ephemerals.map_or_else(|| t.t(Key::PastUnknown), |count| count.to_string());
                 let left = session.expires.map(|at| at.0.saturating_sub(now.0));
                 let share = left.map(|left| left as f64 / (f64::from(session.timeout_ms.max(1)) * 1000.0)).map(|x| x.clamp(0.0, 1.0));
                 html! {
                     <li key={session.id.0} data-session={session.id.to_string()}>
-                        <span>{ name }{ " · " }{ t.fill("see.session.ephemerals", &[("n", &ephemerals)]) }</span>
+                        <span>{ name }{ " · " }{ t.fill(Key::InspectorSessionEphemerals, &[("n", &ephemerals)]) }</span>
                         <span class="mono">{ match left {
-                            Some(left) => t.fill("see.session.left", &[("time", &t.duration(left))]),
-                            None => t.fill("see.session.timeout", &[("ms", &session.timeout_ms)]),
+                            Some(left) => t.fill(Key::InspectorSessionLeft, &[("time", &t.duration(left))]),
+                            None => t.fill(Key::InspectorSessionTimeout, &[("ms", &session.timeout_ms)]),
                         } }</span>
                         if let Some(share) = share { <i class={classes!("bar", (share < 0.4).then_some("low"))} style={format!("--share:{share:.2}")}></i> }
                     </li>
@@ -95,7 +95,7 @@ fn meters(t: &Texts, s: &ServerView) -> Html {
             { for s.outstanding.iter().take(LISTED).map(|(zxid, by)| html! {
                 <li key={zxid.0}><b class="mono">{ zxid.to_string() }</b>
                     { votes::cells(t, by.len(), s.quorum) }
-                    <span>{ t.fill("inspect.acks", &[("z", zxid), ("by", &t.ids(by)), ("have", &by.len()), ("need", &s.quorum)]) }</span></li>
+                    <span>{ t.fill(Key::InspectorAcks, &[("z", zxid), ("by", &t.ids(by)), ("have", &by.len()), ("need", &s.quorum)]) }</span></li>
             }) }
         </ul>
     }
@@ -110,7 +110,7 @@ fn board(t: &Texts, s: &ServerView) -> Html {
     let heard = s.ballots.iter().copied().filter(|(v, _)| *v != s.id).chain(own);
     let votes = heard.filter(|(_, v)| v.leader != ServerId::NONE).map(|(voter, vote)| (voter, vote, false)).collect();
     match Board::of(votes, s.quorum) {
-        Some(board) => html! { <><h3>{ t.t("inspect.ballots") }</h3>{ votes::table(t, &board) }</> },
+        Some(board) => html! { <><h3>{ t.t(Key::InspectorBallots) }</h3>{ votes::table(t, &board) }</> },
         None => html! {},
     }
 }

@@ -11,8 +11,8 @@ use zebu_core::sim::view::DisplayState;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, Panel};
 use zebu_lab_model::pictures::ledger::{Cell, Column, Ledger as Model, Row};
-use zebu_lab_model::texts::Texts;
 use zebu_lab_model::texts::states::state_key;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Properties of [`Ledger`].
 #[derive(Properties, PartialEq)]
@@ -47,21 +47,21 @@ pub fn Ledger(props: &Props) -> Html {
             <div class="pane-head">
                 <h2>{ t.t(ledger.title) }</h2>
                 if ledger.sessions {
-                    <Button class="tiny ghost" label={t.t("see.fold")} action={Action::View(ViewAction::Fold)} pressed={*fold}/>
+                    <Button class="tiny ghost" label={t.t(Key::LedgerFold)} action={Action::View(ViewAction::Fold)} pressed={*fold}/>
                 }
                 <ul class="legend" aria-hidden="true">
                     { for ledger.stamps.iter().map(|s| html! {
                         <li><i class={classes!("swatch", s.class())}></i>{ t.t(s.key()) }</li>
                     }) }
                 </ul>
-                <Button class="tiny ghost" label={t.t("panel.close")} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
+                <Button class="tiny ghost" label={t.t(Key::PanelClose)} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
             </div>
             <div class="ledger-scroll" ref={scroller} tabindex="0" role="group" aria-label={t.t(ledger.title)}>
                 <table class={classes!("ledger", many.then_some("many"))}>
                     // All children of a row have keys: then those that stay are found, however many come or go.
                     <thead><tr>
                         <th key="who" class="who">
-                            if ledger.older > 0 { <Button class="tiny ghost" label={t.fill("ledger.older", &[("n", &ledger.older)])} action={Action::View(ViewAction::Older)}/> }
+                            if ledger.older > 0 { <Button class="tiny ghost" label={t.fill(Key::LedgerOlder, &[("n", &ledger.older)])} action={Action::View(ViewAction::Older)}/> }
                         </th>
                         { for ledger.columns.iter().enumerate().map(|(place, c)| head(t, place, c)) }
                     </tr></thead>
@@ -81,21 +81,21 @@ pub fn Ledger(props: &Props) -> Html {
 /// Why there are no columns: nothing was written, or all of it is in snapshots.
 fn nothing(t: &Texts, ledger: &Model) -> String {
     match ledger.rows.iter().filter_map(|r| r.snapshot).max() {
-        Some(z) => t.fill("ledger.snapshot", &[("z", &z)]),
-        None => t.t("ledger.empty"),
+        Some(z) => t.fill(Key::LedgerSnapshot, &[("z", &z)]),
+        None => t.t(Key::LedgerEmpty),
     }
 }
 
 /// A column's head: the zxid, and while it is not committed, how many have acknowledged it.
 fn head(t: &Texts, place: usize, c: &Column) -> Html {
-    let text = if c.folds > 0 { t.fill("see.folded", &[("n", &c.folds)]) } else { c.zxid.to_string() };
+    let text = if c.folds > 0 { t.fill(Key::LedgerFolded, &[("n", &c.folds)]) } else { c.zxid.to_string() };
     html! {
         <th key={place} scope="col" class={classes!("z", c.opens.then_some("opens"), c.colour, (c.folds > 0).then_some("folds"))}>
             { text }
             { for [c.acks, c.joint].into_iter().flatten().map(|(have, need)| html! {
                 <span class="meter" data-acks={format!("{have}/{need}")}>
                     { votes::cells(t, have, need) }
-                    { t.fill(if have < need { "see.meter" } else { "see.meter.full" }, &[("have", &have), ("need", &need)]) }
+                    { t.fill(if have < need { Key::InspectorMeter } else { Key::InspectorMeterFull }, &[("have", &have), ("need", &need)]) }
                 </span>
             }) }
         </th>
@@ -119,15 +119,17 @@ fn LedgerRow(props: &RowProps) -> Html {
     // What arrived as a snapshot has no log: it is one cell.
     let folded = if row.snapshot.is_some() { row.folded() } else { 0 };
     let state = match row.role {
-        Some(role) if !row.paused && row.state != DisplayState::Down => t.t(&format!("cmp.role.{}", role.name())),
-        _ => t.t(if row.paused { "state.paused" } else { state_key(row.state) }),
+        Some(role) if !row.paused && row.state != DisplayState::Down => {
+            t.named(&format!("protocol.role.{}", role.name()))
+        }
+        _ => t.t(if row.paused { Key::StatePaused } else { state_key(row.state) }),
     };
     html! {
         <tr class={classes!(selected.then_some("selected"), (row.state == DisplayState::Down).then_some("down"))}>
             <th key="who" scope="row" class="who">
                 <div class="who-row">
                     { power(t, id, row.state, row.paused, false) }
-                    <button type="button" class="who-name" onclick={choose} title={t.fill("do.select", &[("id", &id)])}>
+                    <button type="button" class="who-name" onclick={choose} title={t.fill(Key::CommandSelect, &[("id", &id)])}>
                         <span class="crown-sign" aria-hidden="true">{ if row.crown { "♛" } else { "" } }</span>
                         <b>{ id.to_string() }</b>
                         <span class="who-state">{ state }</span>
@@ -135,8 +137,8 @@ fn LedgerRow(props: &RowProps) -> Html {
                 </div>
             </th>
             if let Some(z) = row.snapshot.filter(|_| folded > 0) {
-                <td key="snapshot" colspan={folded.to_string()} class="cell folded whole" title={t.fill("ledger.snapshot", &[("z", &z)])}>
-                    { t.fill(if folded > 1 { "ledger.snapshot" } else { "ledger.snapshot.short" }, &[("z", &z)]) }
+                <td key="snapshot" colspan={folded.to_string()} class="cell folded whole" title={t.fill(Key::LedgerSnapshot, &[("z", &z)])}>
+                    { t.fill(if folded > 1 { Key::LedgerSnapshot } else { Key::LedgerSnapshotShort }, &[("z", &z)]) }
                 </td>
             }
             { for columns.iter().zip(&row.cells).enumerate().skip(folded).map(|(place, (column, cell))| cell_of(t, place, column, cell.as_ref())) }

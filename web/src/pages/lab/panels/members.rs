@@ -11,6 +11,7 @@ use zebu_core::sim::command::Command;
 use zebu_core::sim::view::MembersView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::members::{change, config, kind};
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Members`].
 #[derive(Properties, PartialEq)]
@@ -21,10 +22,10 @@ pub struct Props {
     pub members: MembersView,
 }
 
-const CHOICES: [(&str, &str, Option<MemberKind>); 3] = [
-    ("voter", "mc.voter", Some(MemberKind::Participant)),
-    ("observer", "mc.observer", Some(MemberKind::Observer)),
-    ("none", "mc.none", None),
+const CHOICES: [(&str, Key, Option<MemberKind>); 3] = [
+    ("voter", Key::MembersVoter, Some(MemberKind::Participant)),
+    ("observer", Key::MembersObserver, Some(MemberKind::Observer)),
+    ("none", Key::MembersNone, None),
 ];
 
 /// The pane of members.
@@ -52,22 +53,22 @@ pub fn Members(props: &Props) -> Html {
         <section class="members-pane">
             <p data-testid="members">{ config(t, &members.committed) }</p>
             if let Some(proposed) = &members.proposed {
-                <p class="proposed" data-testid="members-proposed">{ t.fill("mc.proposed", &[("what", &config(t, proposed))]) }</p>
+                <p class="proposed" data-testid="members-proposed">{ t.fill(Key::MembersProposed, &[("what", &config(t, proposed))]) }</p>
             }
-            <Button label={t.t("mc.new")} action={Action::Command(Command::NewServer)}/>
+            <Button label={t.t(Key::MembersNew)} action={Action::Command(Command::NewServer)}/>
             <details>
-                <summary>{ t.t("mc.change") }</summary>
+                <summary>{ t.t(Key::MembersChange) }</summary>
                 <form ref={form} {onsubmit}>
                     { for servers.iter().map(|id| html! {
-                        <label key={id.0}>{ t.fill("place.server", &[("id", id)]) }
+                        <label key={id.0}>{ t.fill(Key::PlaceServer, &[("id", id)]) }
                             <select data-member={id.to_string()}>
                                 { for CHOICES.iter().map(|(name, key, wish)| html! {
-                                    <option value={*name} selected={kind(&members.committed, *id) == *wish}>{ t.t(key) }</option>
+                                    <option value={*name} selected={kind(&members.committed, *id) == *wish}>{ t.t(*key) }</option>
                                 }) }
                             </select>
                         </label>
                     }) }
-                    <button type="submit" class="btn primary">{ t.t("mc.go") }</button>
+                    <button type="submit" class="btn primary">{ t.t(Key::MembersGo) }</button>
                 </form>
             </details>
         </section>

@@ -9,7 +9,7 @@ use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::ClientView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::recipes::{example, order};
-use zebu_lab_model::texts::{Texts, recipes};
+use zebu_lab_model::texts::{Key, Texts, recipes};
 
 /// Properties of [`RecipeForm`].
 #[derive(Properties, PartialEq)]
@@ -65,31 +65,31 @@ pub fn RecipeForm(props: &FormProps) -> Html {
     };
     html! {
         <details class="recipe-form">
-            <summary>{ t.t("rc.ui.title") }</summary>
+            <summary>{ t.t(Key::RecipePanelTitle) }</summary>
             <form class="ask" {onsubmit}>
-                <label>{ t.t("client.who") }
-                    <select onchange={pick} aria-label={t.t("client.who")} data-testid="recipe-client">
+                <label>{ t.t(Key::ClientWho) }
+                    <select onchange={pick} aria-label={t.t(Key::ClientWho)} data-testid="recipe-client">
                         { for clients.iter().map(|id| html! {
                             <option value={id.0.to_string()} selected={*id == chosen}>{ id.to_string() }</option>
                         }) }
                         <option value={free.0.to_string()} selected={chosen == *free}>
-                            { format!("{free} · {}", t.t("client.new")) }
+                            { format!("{free} · {}", t.t(Key::ClientNew)) }
                         </option>
                     </select>
                 </label>
-                <label>{ t.t("rc.ui.kind") }
-                    <select onchange={pick_kind} aria-label={t.t("rc.ui.kind")} data-testid="recipe-kind">
+                <label>{ t.t(Key::RecipePanelKind) }
+                    <select onchange={pick_kind} aria-label={t.t(Key::RecipePanelKind)} data-testid="recipe-kind">
                         { for Kind::ALL.iter().map(|k| html! {
                             <option value={k.name()} selected={*k == *kind}>{ recipes::kind(t, *k) }</option>
                         }) }
                     </select>
                 </label>
-                <label class="line">{ t.t("rc.ui.line") }
-                    <input type="text" aria-label={t.t("rc.ui.line")} value={(*line).clone()} oninput={typed} spellcheck="false"
+                <label class="line">{ t.t(Key::RecipePanelLine) }
+                    <input type="text" aria-label={t.t(Key::RecipePanelLine)} value={(*line).clone()} oninput={typed} spellcheck="false"
                         autocomplete="off" autocapitalize="off" maxlength="300" data-testid="recipe-line"/>
                 </label>
-                <button type="submit" class="btn primary" aria-label={t.fill("rc.ui.start.for", &[("id", &chosen)])}>
-                    { t.t("rc.ui.start") }
+                <button type="submit" class="btn primary" aria-label={t.fill(Key::RecipePanelStartFor, &[("id", &chosen)])}>
+                    { t.t(Key::RecipePanelStart) }
                 </button>
             </form>
         </details>
@@ -133,7 +133,7 @@ pub fn RecipeRow(props: &RowProps) -> Html {
     let name = recipes::kind(t, recipe.kind);
     let holds = matches!(recipe.state, State::Holding | State::Unsure);
     let note = recipe.details.as_ref().map(|note| match recipe.state {
-        State::Waiting => t.fill("rc.ui.behind", &[("what", note)]),
+        State::Waiting => t.fill(Key::RecipePanelBehind, &[("what", note)]),
         _ => note.clone(),
     });
     html! {
@@ -146,20 +146,20 @@ pub fn RecipeRow(props: &RowProps) -> Html {
             <p class="recipe-note mono">
                 if let Some(note) = note { <span>{ note }</span> }
                 if let Some(node) = recipe.node.as_ref().filter(|node| Some(*node) != recipe.details.as_ref()) { <span>{ node }</span> }
-                if let Some(token) = recipe.token { <span>{ t.fill("rc.ui.token", &[("zxid", &token)]) }</span> }
+                if let Some(token) = recipe.token { <span>{ t.fill(Key::RecipePanelToken, &[("zxid", &token)]) }</span> }
             </p>
             if runs {
                 <div class="recipe-do">
                     if recipe.kind == Kind::Consumer && recipe.state == State::Holding {
-                        <Button class="tiny" label={t.fill("rc.ui.done.for", &[("id", &id)])} action={notify("done")}>
-                            { t.t("rc.ui.done") }
+                        <Button class="tiny" label={t.fill(Key::RecipePanelDoneFor, &[("id", &id)])} action={notify("done")}>
+                            { t.t(Key::RecipePanelDone) }
                         </Button>
                     }
-                    <Button class="tiny" label={t.fill("rc.ui.stop.for", &[("id", &id), ("recipe", &name)])}
-                        action={notify("stop")}>{ t.t("rc.ui.stop") }</Button>
+                    <Button class="tiny" label={t.fill(Key::RecipePanelStopFor, &[("id", &id), ("recipe", &name)])}
+                        action={notify("stop")}>{ t.t(Key::RecipePanelStop) }</Button>
                     if let Some(line) = order(recipe.kind) {
                         <form {onsubmit}>
-                            <input type="text" value={(*typed).clone().unwrap_or_else(|| line.into())} {oninput} aria-label={t.fill("rc.ui.tell", &[("id", &id)])}
+                            <input type="text" value={(*typed).clone().unwrap_or_else(|| line.into())} {oninput} aria-label={t.fill(Key::RecipePanelTell, &[("id", &id)])}
                                 spellcheck="false" autocomplete="off" autocapitalize="off" maxlength="200"/>
                         </form>
                     }
@@ -173,14 +173,14 @@ pub fn RecipeRow(props: &RowProps) -> Html {
 pub fn fault_buttons(t: &Texts, c: &ClientView) -> Html {
     let client = c.id;
     let (freeze, freeze_icon, freeze_do) = if c.paused {
-        ("rc.ui.thaw", icons::play(), Command::ResumeClient { client })
+        (Key::RecipePanelThaw, icons::play(), Command::ResumeClient { client })
     } else {
-        ("rc.ui.freeze", icons::pause(), Command::PauseClient { client })
+        (Key::RecipePanelFreeze, icons::pause(), Command::PauseClient { client })
     };
     let (cut, cut_icon, cut_do) = if c.cut {
-        ("rc.ui.heal", icons::plug(), Command::HealClient { client })
+        (Key::RecipePanelHeal, icons::plug(), Command::HealClient { client })
     } else {
-        ("rc.ui.cut", icons::unplug(), Command::CutClient { client })
+        (Key::RecipePanelCut, icons::unplug(), Command::CutClient { client })
     };
     html! {
         <>

@@ -2,8 +2,8 @@
 
 use yew::prelude::*;
 use zebu_lab_model::pictures::vote_board::Board;
-use zebu_lab_model::texts::Texts;
 use zebu_lab_model::texts::captions::decided;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// A cell for each answer that a quorum needs. With weights there is no such number.
 pub(super) fn cells(t: &Texts, have: usize, need: usize) -> Html {
@@ -17,8 +17,8 @@ pub fn table(t: &Texts, board: &Board) -> Html {
         <div class="ballots" data-testid="ballots">
             <table>
                 <thead><tr>
-                    <th scope="col">{ t.t("inspect.ballots.voter") }</th><th scope="col">{ t.t("twin.epoch") }</th>
-                    <th scope="col">{ "zxid" }</th><th scope="col">{ t.t("inspect.ballots.vote") }</th>
+                    <th scope="col">{ t.t(Key::InspectorBallotsVoter) }</th><th scope="col">{ t.t(Key::StageTextEpoch) }</th>
+                    <th scope="col">{ "zxid" }</th><th scope="col">{ t.t(Key::InspectorBallotsVote) }</th>
                 </tr></thead>
                 <tbody>
                     { for board.ballots.iter().map(|b| html! {
@@ -32,10 +32,10 @@ pub fn table(t: &Texts, board: &Board) -> Html {
             </table>
             if let Some((best, other, by)) = &board.decided {
                 <p class="because" data-testid="decided">
-                    { t.fill("see.ballots.wins", &[("id", &best.leader), ("why", &decided(t, *by, best, other))]) }
+                    { t.fill(Key::InspectorBallotsWins, &[("id", &best.leader), ("why", &decided(t, *by, best, other))]) }
                 </p>
             }
-            <p class="because">{ t.fill("see.ballots.have", &[("have", &board.have), ("need", &board.need)]) }</p>
+            <p class="because">{ t.fill(Key::InspectorBallotsHave, &[("have", &board.have), ("need", &board.need)]) }</p>
         </div>
     }
 }

@@ -11,6 +11,7 @@ use zebu_lab_model::puzzle::referee::{Miss, Referee, Verdict};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::puzzle::Help;
 use zebu_lab_model::state::question::{Answer, current_answer};
+use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::puzzles::{fault_names, move_name};
 
 pub fn band(state: &State, referee: &Referee) -> Html {
@@ -24,7 +25,7 @@ pub fn band(state: &State, referee: &Referee) -> Html {
 
     html! {
         <section class="caption puzzle" data-testid="challenge" data-verdict={verdict}>
-            <p class="puzzle-goal"><span>{ t.t("puzzle.goal") }</span>{ " " }{ t.own(&referee.challenge.goal) }</p>
+            <p class="puzzle-goal"><span>{ t.t(Key::PuzzleGoal) }</span>{ " " }{ t.own(&referee.challenge.goal) }</p>
             <div class="puzzle-story">
                 if news.is_none() { { caption(state) } }
                 <div class="puzzle-verdict" role="status" data-reached={is_solved.to_string()}>{ news }</div>
@@ -32,9 +33,9 @@ pub fn band(state: &State, referee: &Referee) -> Html {
             </div>
             <div class="puzzle-actions">
                 <p class="puzzle-moves" data-testid="moves">
-                    <b>{ t.fill("puzzle.moves", &[("n", &referee.moves.len())]) }</b>
+                    <b>{ t.fill(Key::PuzzleMoves, &[("n", &referee.moves.len())]) }</b>
                     if let Some(puzzle) = referee.puzzle {
-                        { " · " }{ t.fill("puzzle.fewest", &[("n", &puzzle.fewest_moves())]) }
+                        { " · " }{ t.fill(Key::PuzzleFewest, &[("n", &puzzle.fewest_moves())]) }
                     }
                 </p>
                 { buttons(state, referee, is_solved) }
@@ -54,13 +55,13 @@ fn caption(state: &State) -> Html {
 fn success(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
     let heading = match referee.puzzle.map(Puzzle::fewest_moves).map(|fewest| referee.moves.len().cmp(&fewest)) {
-        _ if state.attempt.is_demonstration => t.t("puzzle.solved.known"),
-        Some(Ordering::Less) => t.t("puzzle.solved.record"),
-        Some(Ordering::Equal) => t.t("puzzle.solved.best"),
-        Some(Ordering::Greater) | None => t.t("puzzle.solved"),
+        _ if state.attempt.is_demonstration => t.t(Key::PuzzleSolvedKnown),
+        Some(Ordering::Less) => t.t(Key::PuzzleSolvedRecord),
+        Some(Ordering::Equal) => t.t(Key::PuzzleSolvedBest),
+        Some(Ordering::Greater) | None => t.t(Key::PuzzleSolved),
     };
     let reason = match referee.puzzle {
-        Some(puzzle) => t.t(&puzzle.key_of("reason")),
+        Some(puzzle) => t.named(&puzzle.key_of("reason")),
         None => t.own(&referee.challenge.proof),
     };
     html! { <p><b>{ heading }</b>{ " " }{ reason }</p> }
@@ -69,29 +70,29 @@ fn success(state: &State, referee: &Referee) -> Html {
 fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
     let t = &state.texts;
     let reason = match (miss, referee.puzzle) {
-        (Miss::Typical, Some(puzzle)) => t.t(&puzzle.key_of("miss")),
-        (Miss::Typical | Miss::Waiting, _) => t.t("puzzle.missed.waiting"),
-        (Miss::Forbidden, _) => t.t("puzzle.missed.forbidden"),
+        (Miss::Typical, Some(puzzle)) => t.named(&puzzle.key_of("miss")),
+        (Miss::Typical | Miss::Waiting, _) => t.t(Key::PuzzleMissedWaiting),
+        (Miss::Forbidden, _) => t.t(Key::PuzzleMissedForbidden),
     };
-    html! { <p><b>{ t.t("puzzle.missed") }</b>{ " " }{ reason }</p> }
+    html! { <p><b>{ t.t(Key::PuzzleMissed) }</b>{ " " }{ reason }</p> }
 }
 
 fn help(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
     let (heading, text) = match (state.attempt.help, referee.puzzle, referee.progress(state.view.at)) {
         (Help::Solution, Some(_), _) if !state.player().is_playing() => {
-            (t.t("puzzle.watch"), t.own(&referee.challenge.proof))
+            (t.t(Key::PuzzleWatch), t.own(&referee.challenge.proof))
         }
-        (Help::Solution, ..) => (t.t("puzzle.known"), t.own(&referee.challenge.proof)),
-        (.., Some((held, needed))) => (t.fill("puzzle.holding", &[("n", &held), ("all", &needed)]), String::new()),
+        (Help::Solution, ..) => (t.t(Key::PuzzleKnown), t.own(&referee.challenge.proof)),
+        (.., Some((held, needed))) => (t.fill(Key::PuzzleHolding, &[("n", &held), ("all", &needed)]), String::new()),
         (Help::Hint, Some(puzzle), _) => {
             let number = state.attempt.hints.saturating_sub(1) % HINTS + 1;
-            let heading = t.fill("puzzle.hint.number", &[("n", &number), ("all", &HINTS)]);
-            (heading, t.t(&puzzle.key_of(&format!("hint.{number}"))))
+            let heading = t.fill(Key::PuzzleHintNumber, &[("n", &number), ("all", &HINTS)]);
+            (heading, t.named(&puzzle.key_of(&format!("hint.{number}"))))
         }
         (Help::Moves, ..) => {
             let names: Vec<String> = referee.moves.iter().filter_map(|command| move_name(t, command)).collect();
-            (t.t("puzzle.played"), names.join(" · "))
+            (t.t(Key::PuzzlePlayed), names.join(" · "))
         }
         (Help::Nothing | Help::Hint, ..) => return introduction(state, referee),
     };
@@ -108,7 +109,7 @@ fn introduction(state: &State, referee: &Referee) -> Html {
     }
 
     let faults = fault_names(t, &referee.challenge.allowed);
-    html! { <p class="puzzle-rules" data-testid="allowed">{ t.fill("puzzle.rules", &[("faults", &faults)]) }</p> }
+    html! { <p class="puzzle-rules" data-testid="allowed">{ t.fill(Key::PuzzleRules, &[("faults", &faults)]) }</p> }
 }
 
 fn buttons(state: &State, referee: &Referee, is_solved: bool) -> Html {
@@ -117,19 +118,19 @@ fn buttons(state: &State, referee: &Referee, is_solved: bool) -> Html {
     html! {
         <>
             if is_solved {
-                if is_own { <Button label={t.t("puzzle.share")} action={Action::Open(Some(Dialog::Share))}/> }
-                <Button label={t.t("puzzle.replay")} action={Action::Puzzle(PuzzleAction::Replay)}/>
+                if is_own { <Button label={t.t(Key::PuzzleShare)} action={Action::Open(Some(Dialog::Share))}/> }
+                <Button label={t.t(Key::PuzzleReplay)} action={Action::Puzzle(PuzzleAction::Replay)}/>
             } else if is_own {
-                <Button label={t.t("puzzle.undo")} action={Action::Time(TimeAction::Undo)}
+                <Button label={t.t(Key::PuzzleUndo)} action={Action::Time(TimeAction::Undo)}
                     disabled={state.timeline().commands().is_empty()}/>
                 if referee.puzzle.is_some() {
-                    <Button label={t.t("puzzle.hint")} action={Action::Puzzle(PuzzleAction::Hint)}/>
+                    <Button label={t.t(Key::PuzzleHint)} action={Action::Puzzle(PuzzleAction::Hint)}/>
                 }
             }
             if is_own {
-                <Button label={t.t("see.challenge.giveup")} action={Action::Puzzle(PuzzleAction::ShowSolution)}/>
+                <Button label={t.t(Key::ChallengeGiveup)} action={Action::Puzzle(PuzzleAction::ShowSolution)}/>
             }
-            <Button class={classes!(is_missed.then_some("primary"))} label={t.t("see.challenge.again")}
+            <Button class={classes!(is_missed.then_some("primary"))} label={t.t(Key::ChallengeAgain)}
                 action={Action::Puzzle(PuzzleAction::TryAgain)}/>
         </>
     }

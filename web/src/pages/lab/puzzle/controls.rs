@@ -7,14 +7,16 @@ use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::puzzle::ladder::LADDER;
 use zebu_lab_model::puzzle::referee::{Referee, Verdict};
 use zebu_lab_model::state::State;
+use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::puzzles::{fault_names, move_name};
 
 /// In place of a lesson's Back and Next.
 pub fn time_buttons(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
-    let place = referee.puzzle.map(|puzzle| t.fill("puzzle.place", &[("n", &puzzle.number()), ("all", &LADDER.len())]));
+    let place =
+        referee.puzzle.map(|puzzle| t.fill(Key::PuzzlePlace, &[("n", &puzzle.number()), ("all", &LADDER.len())]));
     let onward = state.onward().filter(|_| matches!(referee.verdict, Verdict::Solved(_)));
-    let run = if state.player().is_playing() { t.t("puzzle.halt") } else { t.t("puzzle.run") };
+    let run = if state.player().is_playing() { t.t(Key::PuzzleHalt) } else { t.t(Key::PuzzleRun) };
 
     html! {
         <div class="next-row">
@@ -22,8 +24,8 @@ pub fn time_buttons(state: &State, referee: &Referee) -> Html {
             if let Some(onward) = onward {
                 { next_lesson(t, onward) }
             } else {
-                <Button label={t.t("puzzle.next-event")} action={Action::NextScenarioStep}
-                    title={format!("{} (PgDn)", t.t("puzzle.next-event"))}/>
+                <Button label={t.t(Key::PuzzleNextEvent)} action={Action::NextScenarioStep}
+                    title={format!("{} (PgDn)", t.t(Key::PuzzleNextEvent))}/>
                 <Button class="primary" label={run} action={Action::Toggle}/>
             }
         </div>
@@ -35,7 +37,7 @@ pub fn menu(state: &State, target: Target) -> Option<Html> {
     let (t, commands) = (&state.texts, state.offered_moves(target)?);
     if commands.is_empty() {
         let faults = fault_names(t, &state.referee()?.challenge.allowed);
-        return Some(html! { <p class="menu-why">{ t.fill("puzzle.no-move", &[("faults", &faults)]) }</p> });
+        return Some(html! { <p class="menu-why">{ t.fill(Key::PuzzleNoMove, &[("faults", &faults)]) }</p> });
     }
 
     let button = |command| {

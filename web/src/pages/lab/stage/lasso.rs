@@ -7,6 +7,7 @@ use zebu_core::id::ServerId;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::lasso::partition;
 use zebu_lab_model::geometry::Point;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Lasso`].
 #[derive(Properties, PartialEq)]
@@ -61,10 +62,10 @@ pub fn Lasso(props: &Props) -> Html {
     };
     let points = ring.iter().map(|p| format!("{:.0},{:.0}", p.x, p.y)).collect::<Vec<_>>().join(" ");
     html! {
-        <svg class="lasso" ref={sheet} viewBox={format!("0 0 {:.0} {:.0}", size.0, size.1)} role="img" aria-label={t.t("fl.lasso.hint")}
+        <svg class="lasso" ref={sheet} viewBox={format!("0 0 {:.0} {:.0}", size.0, size.1)} role="img" aria-label={t.t(Key::FaultsLassoHint)}
             {onpointerdown} {onpointermove} {onpointerup}>
             <polygon {points}/>
-            <text x={(size.0 / 2.0).to_string()} y={(size.1 - 16.0).to_string()} text-anchor="middle">{ t.t("fl.lasso.hint") }</text>
+            <text x={(size.0 / 2.0).to_string()} y={(size.1 - 16.0).to_string()} text-anchor="middle">{ t.t(Key::FaultsLassoHint) }</text>
         </svg>
     }
 }

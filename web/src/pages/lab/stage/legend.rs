@@ -11,6 +11,7 @@ use zebu_lab_model::drawing::parts::{self, EntryState};
 use zebu_lab_model::drawing::{Anchor, Drawing, Group, point};
 use zebu_lab_model::geometry::{Area, Point};
 use zebu_lab_model::pictures::legend::Legend as Model;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`Legend`].
 #[derive(Properties, PartialEq)]
@@ -23,21 +24,21 @@ pub struct Props {
 pub fn Legend(Props { legend }: &Props) -> Html {
     let t = use_lab().texts;
     html! {
-        <section class="legend-box" data-testid="legend" aria-label={t.t("see.legend")}>
+        <section class="legend-box" data-testid="legend" aria-label={t.t(Key::LegendButton)}>
             <div class="legend-head">
-                <h2>{ t.t("see.legend") }</h2>
-                <Button class="icon-only tiny" label={t.t("see.legend.close")} action={Action::View(ViewAction::Legend)}>{ icons::close() }</Button>
+                <h2>{ t.t(Key::LegendButton) }</h2>
+                <Button class="icon-only tiny" label={t.t(Key::LegendClose)} action={Action::View(ViewAction::Legend)}>{ icons::close() }</Button>
             </div>
             <ul>
                 { for legend.signs.iter().map(|sign| html! {
                     <li key={*sign} data-glyph={*sign}>
                         <span class="legend-sign" aria-hidden="true"><Picture drawing={sample(sign)}/></span>
-                        <span>{ t.t(&format!("legend.{sign}")) }</span>
+                        <span>{ t.named(&format!("legend.{sign}")) }</span>
                     </li>
                 }) }
                 { for legend.kinds.iter().map(|kind| {
-                    let key = format!("msg.{kind}");
-                    let text = if t.has(&key) { t.t(&key) } else { t.t("msg.other") };
+                    let key = format!("legend.message.{kind}");
+                    let text = if t.has(&key) { t.named(&key) } else { t.t(Key::LegendMessageOther) };
                     html! { <li key={kind.clone()} data-kind={kind.clone()}><b>{ kind }</b><span>{ text }</span></li> }
                 }) }
             </ul>

@@ -17,7 +17,7 @@ use zebu_lab_model::action::{Action, Panel, Target};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::servers::gestures::move_to;
 use zebu_lab_model::pictures::servers::islands;
-use zebu_lab_model::texts::{Texts, capital, failures};
+use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
 /// The width of a menu, as in its style sheet, and its distance from the middle of its target.
 const WIDTH: f64 = 280.0;
@@ -84,7 +84,7 @@ pub fn Menu(props: &Props) -> Html {
         <div class="menu" role="group" style={position(*at, *size)} ref={node} aria-label={title(t, props)}>
             <p class="menu-title">
                 { title(t, props) }
-                <Button class="icon-only tiny ghost" label={t.t("do.close")} action={Action::Menu(None)}>{ icons::close() }</Button>
+                <Button class="icon-only tiny ghost" label={t.t(Key::CommandClose)} action={Action::Menu(None)}>{ icons::close() }</Button>
             </p>
             { props.real.clone() }
             { props.puzzle_moves.clone().unwrap_or(inside) }
@@ -118,7 +118,7 @@ fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
 fn client_menu(t: &Texts, client: ClientId, Props { view, subject, home, .. }: &Props) -> Html {
     let known = view.clients.iter().find(|known| known.id == client);
     if known.is_some_and(|known| known.ended) {
-        return html! { <p>{ t.t("client.ended") }</p> };
+        return html! { <p>{ t.t(Key::ClientEnded) }</p> };
     }
     let is_simulated_zookeeper = !t.is_real && view.servers.iter().all(|server| server.protocol.is_none());
     html! {
@@ -126,7 +126,7 @@ fn client_menu(t: &Texts, client: ClientId, Props { view, subject, home, .. }: &
             <WriteForm key={client.0} {client} subject={subject.clone()} home={*home} view={view.clone()}/>
             if let Some(known) = known {
                 if is_simulated_zookeeper { { client_faults(t, known) } }
-                <Button label={t.fill("client.kill", &[("id", &client)])} action={Action::Command(Command::KillClient { client })}/>
+                <Button label={t.fill(Key::ClientKill, &[("id", &client)])} action={Action::Command(Command::KillClient { client })}/>
             }
         </>
     }
@@ -134,21 +134,21 @@ fn client_menu(t: &Texts, client: ClientId, Props { view, subject, home, .. }: &
 
 fn new_client(t: &Texts, server: &ServerView, client: ClientId) -> Html {
     let action = Action::Command(Command::Connect { client, server: server.id });
-    html! { if server.serving && !t.is_real { <Button label={t.t("server.new-client")} {action}/> } }
+    html! { if server.serving && !t.is_real { <Button label={t.t(Key::ServerNewClient)} {action}/> } }
 }
 
 fn client_faults(t: &Texts, known: &ClientView) -> Html {
     let client = known.id;
     let faults = [
         if known.paused {
-            ("rc.ui.thaw", Command::ResumeClient { client })
+            (Key::RecipePanelThaw, Command::ResumeClient { client })
         } else {
-            ("rc.ui.freeze", Command::PauseClient { client })
+            (Key::RecipePanelFreeze, Command::PauseClient { client })
         },
         if known.cut {
-            ("rc.ui.heal", Command::HealClient { client })
+            (Key::RecipePanelHeal, Command::HealClient { client })
         } else {
-            ("rc.ui.cut", Command::CutClient { client })
+            (Key::RecipePanelCut, Command::CutClient { client })
         },
     ];
     let button =
@@ -161,8 +161,8 @@ fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Ht
     let all: Vec<ServerId> = view.servers.iter().map(|server| server.id).collect();
     let button = |island: Vec<ServerId>| {
         let (label, commands) = match island.contains(&server) {
-            true => (t.t("server.isolate"), move_to(server, &[], &all)),
-            false => (t.fill("gesture.join", &[("servers", &t.servers(&island))]), move_to(server, &island, &all)),
+            true => (t.t(Key::ServerIsolate), move_to(server, &[], &all)),
+            false => (t.fill(Key::GestureJoin, &[("servers", &t.servers(&island))]), move_to(server, &island, &all)),
         };
         let send = send.clone();
         let onclick = move |_| {
@@ -177,8 +177,8 @@ fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Ht
 fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
     match *target {
         Target::Site(_) => site.as_ref().map(|site| capital(&failures::location(t, site))).unwrap_or_default(),
-        Target::Server(id) => t.fill("tab.inspect", &[("id", &id)]),
-        Target::Client(id) => t.fill("request.client", &[("id", &id)]),
+        Target::Server(id) => t.fill(Key::InspectorTitle, &[("id", &id)]),
+        Target::Client(id) => t.fill(Key::RequestClient, &[("id", &id)]),
         Target::Link(a, b) => format!("{a}–{b}"),
         Target::Message(id) => view.flights.iter().find(|f| f.id == id).map(message_name).unwrap_or_default(),
     }
@@ -189,17 +189,17 @@ fn server_menu(t: &Texts, s: &ServerView) -> Html {
         <>
             <div class="menu-row">{ power(t, s.id, s.state, s.paused, true) }</div>
             if s.state != DisplayState::Down || t.is_real {
-                <Button label={t.fill("do.select", &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
+                <Button label={t.fill(Key::CommandSelect, &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
             } else {
-                { damage(t, s.id, "do.damage.snapshot", DiskDamage::NewestSnapshot) }
-                { damage(t, s.id, "do.damage.log", DiskDamage::MiddleOfLog) }
-                { damage(t, s.id, "do.damage.all", DiskDamage::Everything) }
+                { damage(t, s.id, Key::CommandDamageSnapshot, DiskDamage::NewestSnapshot) }
+                { damage(t, s.id, Key::CommandDamageLog, DiskDamage::MiddleOfLog) }
+                { damage(t, s.id, Key::CommandDamageAll, DiskDamage::Everything) }
             }
         </>
     }
 }
 
-fn damage(t: &Texts, server: ServerId, key: &str, what: DiskDamage) -> Html {
+fn damage(t: &Texts, server: ServerId, key: Key, what: DiskDamage) -> Html {
     let action = Action::Command(Command::Damage { server, what });
     html! { <Button label={t.fill(key, &[("id", &server)])} {action}/> }
 }
@@ -215,16 +215,16 @@ fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId) -> Html {
     let cut = |from: ServerId, to: ServerId| view.links.iter().any(|l| l.from == from && l.to == to && l.cut);
     let one = |from: ServerId, to: ServerId| {
         let (key, command) = if cut(from, to) {
-            ("do.heal.one", Command::Heal { from, to, both: false })
+            (Key::CommandHealOne, Command::Heal { from, to, both: false })
         } else {
-            ("do.cut.one", Command::Cut { from, to, both: false })
+            (Key::CommandCutOne, Command::Cut { from, to, both: false })
         };
         html! { <Button label={t.fill(key, &[("a", &from), ("b", &to)])} action={Action::Command(command)}/> }
     };
     let (key, command) = if cut(a, b) && cut(b, a) {
-        ("do.heal", Command::Heal { from: a, to: b, both: true })
+        (Key::CommandHeal, Command::Heal { from: a, to: b, both: true })
     } else {
-        ("do.cut", Command::Cut { from: a, to: b, both: true })
+        (Key::CommandCut, Command::Cut { from: a, to: b, both: true })
     };
     html! {
         <>
@@ -232,7 +232,7 @@ fn link_menu(t: &Texts, view: &WorldView, a: ServerId, b: ServerId) -> Html {
             { one(a, b) }
             { one(b, a) }
             if !t.is_real {
-                <Button label={t.fill("do.reset", &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })}/>
+                <Button label={t.fill(Key::CommandReset, &[("a", &a), ("b", &b)])} action={Action::Command(Command::Reset { a, b })}/>
             }
         </>
     }

@@ -12,7 +12,7 @@ use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::pictures::spacetime::{Diagram, Dot, Fate, Lane, MessageEdge};
 use zebu_lab_model::texts::captions::caption;
 use zebu_lab_model::texts::next_event::place as place_name;
-use zebu_lab_model::texts::{Texts, responses};
+use zebu_lab_model::texts::{Key, Texts, responses};
 
 /// Properties of [`SpaceTime`].
 #[derive(Properties, PartialEq)]
@@ -64,8 +64,8 @@ pub fn SpaceTime(props: &Props) -> Html {
     };
 
     html! {
-        <section class="space-time" data-testid="spacetime" aria-label={t.t("view.space-time")}>
-            <div class="space-time-scroller" ref={scroller} {onscroll} tabindex="0" role="group" aria-label={t.t("view.space-time")}>
+        <section class="space-time" data-testid="spacetime" aria-label={t.t(Key::ViewSpaceTime)}>
+            <div class="space-time-scroller" ref={scroller} {onscroll} tabindex="0" role="group" aria-label={t.t(Key::ViewSpaceTime)}>
                 <div style={format!("width:{:.0}px", width + overflow)}>
                     <svg class="space-time-picture" data-view="space-time" width={format!("{width:.0}")}
                         height={format!("{:.0}", d.height)} viewBox={format!("0 0 {width:.0} {:.0}", d.height)}>
@@ -83,12 +83,12 @@ pub fn SpaceTime(props: &Props) -> Html {
             if let Some(pick) = pick {
                 <div class="space-time-footer" role="status">
                     <p data-testid="picked">{ picked(t, d, *pick, *need) }{ " · " }
-                        { t.fill("see.lit", &[("causes", &d.counted.0), ("effects", &d.counted.1)]) }</p>
-                    <Button label={t.t("see.goto")} action={Action::Seek(pick.moment)}/>
-                    <Button label={t.t("see.unpick")} action={Action::View(ViewAction::Pick(None))}/>
+                        { t.fill(Key::SpaceTimeLit, &[("causes", &d.counted.0), ("effects", &d.counted.1)]) }</p>
+                    <Button label={t.t(Key::SpaceTimeGo)} action={Action::Seek(pick.moment)}/>
+                    <Button label={t.t(Key::SpaceTimeUnpick)} action={Action::View(ViewAction::Pick(None))}/>
                 </div>
             } else {
-                <p class="space-time-footer">{ t.t("see.pick.hint") }</p>
+                <p class="space-time-footer">{ t.t(Key::SpaceTimePickHint) }</p>
             }
         </section>
     }
@@ -115,7 +115,7 @@ fn background(t: &Texts, d: &Diagram, width: f64, scrolled: f64) -> Html {
         ));
     }
     for (x, at) in d.ticks.iter().filter(|(x, _)| is_whole(*x)) {
-        let time = t.fill("time.s", &[("n", &format!("{:.3}", at.0 as f64 / 1e6))]);
+        let time = t.fill(Key::TimeS, &[("n", &format!("{:.3}", at.0 as f64 / 1e6))]);
         parts.push(rule("space-time-tick", format!("M{x:.0} {top:.0}V{:.0}", d.height)));
         parts.push(text("space-time-clock".into(), (*x, d.text), d.text, "middle", time));
     }
@@ -136,7 +136,7 @@ fn lane_names(t: &Texts, d: &Diagram, send: &Dispatch) -> Html {
     html! {
         <g>
             <path class="space-time-margin" d={format!("M0 0H{:.0}V{:.0}H0z", d.text * NAMES, d.height)}/>
-            { text("space-time-clock".into(), (d.text * 0.7, d.text), d.text, "start", t.t("space-time.time")) }
+            { text("space-time-clock".into(), (d.text * 0.7, d.text), d.text, "start", t.t(Key::SpaceTimeTime)) }
             { for d.lanes.iter().map(|lane| lane_name(t, d, lane, send)) }
         </g>
     }
@@ -150,7 +150,7 @@ fn lane_name(t: &Texts, d: &Diagram, lane: &Lane, send: &Dispatch) -> Html {
     let pressed = send.reform(move |()| Action::Menu(Some(Target::Server(id))));
     let onclick = pressed.reform(|event: MouseEvent| event.stop_propagation());
     let stopped =
-        d.stopped.contains(&id).then(|| t.fill("roster.name", &[("id", &id), ("state", &t.t("roster.stopped"))]));
+        d.stopped.contains(&id).then(|| t.fill(Key::RosterName, &[("id", &id), ("state", &t.t(Key::RosterStopped))]));
     let class = if stopped.is_some() { "alarm-line" } else { "space-time-target" };
     html! {
         <g class="space-time-server" role="button" tabindex="0" aria-label={stopped} {onclick} onkeydown={keys(pressed)}>
@@ -200,10 +200,10 @@ fn line(t: &Texts, l: &MessageEdge, pick: Option<Pick>, send: &Dispatch) -> Html
     let (dx, dy) = (l.to.0 - l.from.0, l.to.1 - l.from.1);
     let angle = dy.atan2(dx).to_degrees();
     let fate = t.t(match l.fate {
-        Fate::Arrived => "see.fate.arrived",
-        Fate::Flying => "see.fate.flying",
-        Fate::Held => "see.fate.held",
-        Fate::Lost => "see.fate.lost",
+        Fate::Arrived => Key::SpaceTimeFateArrived,
+        Fate::Flying => Key::SpaceTimeFateFlying,
+        Fate::Held => Key::SpaceTimeFateHeld,
+        Fate::Lost => Key::SpaceTimeFateLost,
     });
     let pressed = choose(send, l.pick, pick == Some(l.pick));
     let onclick = pressed.reform(|_: MouseEvent| ());

@@ -10,7 +10,7 @@ use zebu_core::sim::view::WorldView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::request::{absolute, is_running, next_value, word, write};
 use zebu_lab_model::pictures::servers::islands;
-use zebu_lab_model::texts::Texts;
+use zebu_lab_model::texts::{Key, Texts};
 
 /// Properties of [`WriteForm`].
 #[derive(Properties, PartialEq)]
@@ -52,13 +52,13 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
     };
     html! {
         <form class="write-form" onsubmit={ask(write(view, &path, &value)).reform(|event: SubmitEvent| event.into())}>
-            { field(t.t("request.path"), &path) }
-            { field(t.t("request.value"), &value) }
+            { field(t.t(Key::RequestPath), &path) }
+            { field(t.t(Key::RequestValue), &value) }
             { server_field(&t, view, &server) }
-            <button type="submit" class="btn primary">{ t.t("request.write") }</button>
+            <button type="submit" class="btn primary">{ t.t(Key::RequestWrite) }</button>
             if view.servers.iter().all(|server| server.protocol.is_none()) {
                 <button type="button" class="btn" onclick={ask(format!("get {}", word(&absolute(&path)))).reform(|event: MouseEvent| event.into())}>
-                    { t.t("request.read") }
+                    { t.t(Key::RequestRead) }
                 </button>
             }
         </form>
@@ -72,9 +72,9 @@ fn server_field(t: &Texts, view: &WorldView, chosen: &UseStateHandle<Option<Serv
     };
     let option = |id: ServerId| html! { <option selected={**chosen == Some(id)}>{ id.to_string() }</option> };
     html! {
-        <label class="write-server">{ t.t("request.server") }
+        <label class="write-server">{ t.t(Key::RequestServer) }
             <select {onchange}>
-                <option selected={chosen.is_none()}>{ t.t("client.via.same") }</option>
+                <option selected={chosen.is_none()}>{ t.t(Key::ClientViaSame) }</option>
                 { for view.servers.iter().map(|server| option(server.id)) }
             </select>
         </label>

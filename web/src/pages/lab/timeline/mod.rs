@@ -7,6 +7,7 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::pictures::bands::{Model, WHOLE};
+use zebu_lab_model::texts::Key;
 
 /// With more servers than this the bands are too thin for words.
 const THICK: usize = 7;
@@ -70,8 +71,8 @@ pub fn TimelineBar(props: &Props) -> Html {
                     <path class="head-line" d={format!("M{0} 0V100", model.head)} vector-effect="non-scaling-stroke"/>
                 </svg>
                 <input type="range" class="scrub" min="0" max="1000" step="0.5" value={model.head.to_string()} oninput={slide} onpointermove={hover}
-                    aria-label={t.t("play.timeline")}
-                    aria-valuetext={t.fill("play.timeline.value", &[("n", now), ("all", frontier), ("time", time)])}/>
+                    aria-label={t.t(Key::PlayTimeline)}
+                    aria-valuetext={t.fill(Key::PlayTimelineValue, &[("n", now), ("all", frontier), ("time", time)])}/>
                 { preview.clone() }
             </div>
         </div>

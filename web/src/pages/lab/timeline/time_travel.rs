@@ -17,17 +17,17 @@ use zebu_lab_model::history::milestones::Milestone;
 use zebu_lab_model::history::run_until::Goal;
 use zebu_lab_model::pictures::epoch::epoch_class;
 use zebu_lab_model::sharing::run_text::Bookmark;
-use zebu_lab_model::texts::{Texts, captions, failures, next_event};
+use zebu_lab_model::texts::{Key, Texts, captions, failures, next_event};
 
 /// What a branch is called: the command that made it.
 fn branch_words(t: &Texts, line: &BranchView) -> String {
     if line.parent.is_none() {
-        return t.t("tt.line.first");
+        return t.t(Key::TimeTravelLineFirst);
     }
     let command = match &line.what {
         Some(Intervention::Plain(command)) => command,
         Some(Intervention::Timed(command)) => return failures::command(t, command),
-        None => return t.t("tt.line.undone"),
+        None => return t.t(Key::TimeTravelLineUndone),
     };
     let event = TraceEvent::Command { command: command.clone() };
     captions::caption(t, &event, 0).map_or_else(|| command.to_string(), |c| c.text)
@@ -35,7 +35,7 @@ fn branch_words(t: &Texts, line: &BranchView) -> String {
 
 /// A branch with its number.
 pub fn branch_name(t: &Texts, line: &BranchView) -> String {
-    t.fill("tt.line", &[("n", &line.id), ("what", &branch_words(t, line))])
+    t.fill(Key::TimeTravelLine, &[("n", &line.id), ("what", &branch_words(t, line))])
 }
 
 /// The branches of the run, where there is more than one: each a button, as long as it is.
@@ -45,20 +45,20 @@ pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32) 
     }
     let longest = branches.iter().map(|l| l.length.max(place(l.from))).fold(1.0, f32::max);
     html! {
-        <ol class="lines" aria-label={t.t("tt.lines")} data-testid="lines">
+        <ol class="lines" aria-label={t.t(Key::TimeTravelLines)} data-testid="lines">
             { for branches.iter().map(|line| {
                 let words = branch_words(t, line);
                 let (from, to) = (place(line.from) / longest * 100.0, line.length / longest * 100.0);
                 let style = format!("margin-left:{from:.1}%;width:{:.1}%", (to - from).max(2.0));
-                let label = t.fill("tt.line.label", &[("n", &line.id), ("from", &line.from), ("end", &line.end), ("what", &words)]);
+                let label = t.fill(Key::TimeTravelLineLabel, &[("n", &line.id), ("from", &line.from), ("end", &line.end), ("what", &words)]);
                 html! {
                     <li key={line.id}><Button class={classes!("line", line.current.then_some("current"))} {label} pressed={Some(line.current)}
                         action={Action::Time(TimeAction::Branch(line.id))}>
                         <span class="line-bar" {style}></span><span class="line-name">{ branch_name(t, line) }</span>
                     </Button>
                     if !line.current {
-                        <Button class="tiny compare" label={t.fill("tl.open", &[("n", &line.id)])} action={Action::Time(TimeAction::Compare(line.id))}>
-                            { t.t("tl.open.short") }
+                        <Button class="tiny compare" label={t.fill(Key::BranchesOpen, &[("n", &line.id)])} action={Action::Time(TimeAction::Compare(line.id))}>
+                            { t.t(Key::BranchesOpenShort) }
                         </Button>
                     }
                     </li>
@@ -71,13 +71,13 @@ pub fn branches(t: &Texts, branches: &[BranchView], place: impl Fn(u64) -> f32) 
 /// What comes next: each a button that runs until it.
 pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) -> Html {
     html! {
-        <div class="future" role="group" aria-label={t.t("tt.future.title")} data-testid="future">
-            <h3>{ t.t("tt.future") }</h3>
+        <div class="future" role="group" aria-label={t.t(Key::TimeTravelFutureTitle)} data-testid="future">
+            <h3>{ t.t(Key::TimeTravelFuture) }</h3>
             <ol>
                 { for upcoming.iter().enumerate().map(|(i, coming)| {
                     let words = next_event::upcoming(t, coming, flights);
                     let wait = t.duration(coming.event.at.0.saturating_sub(now));
-                    let label = format!("{}, {wait}", t.fill("tt.future.run", &[("what", &words)]));
+                    let label = format!("{}, {wait}", t.fill(Key::TimeTravelFutureRun, &[("what", &words)]));
                     let goal = match coming.message {
                         Some(id) => Goal::Message(id),
                         None => Goal::Passed(coming.event.at),
@@ -117,7 +117,7 @@ pub fn TimeMenu(props: &Props) -> Html {
     let is_empty = highlights.is_empty() && incidents.is_empty();
     let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());
-    let until = |key: &str, goal: Goal| {
+    let until = |key: Key, goal: Goal| {
         html! { <Button class="small" label={t.t(key)} action={Action::Time(TimeAction::Until(goal))}/> }
     };
     let onsubmit = {
@@ -147,33 +147,33 @@ pub fn TimeMenu(props: &Props) -> Html {
     };
     html! {
         <div class="time-panel">
-            <select class="landmarks" onchange={jump} aria-label={t.t("play.landmarks")} disabled={is_empty}>
-                <option value="" selected=true>{ if is_empty { t.t("play.landmarks.none") } else { t.t("play.landmarks") } }</option>
+            <select class="landmarks" onchange={jump} aria-label={t.t(Key::PlayLandmarks)} disabled={is_empty}>
+                <option value="" selected=true>{ if is_empty { t.t(Key::PlayLandmarksNone) } else { t.t(Key::PlayLandmarks) } }</option>
                 { for highlights.iter().map(|(moment, words)| html! { <option key={*moment} value={moment.to_string()}>{ words }</option> }) }
                 <>{ for incidents.iter().map(|words| html! { <option value={INCIDENT}>{ words }</option> }) }</>
             </select>
-            <h3>{ t.t("tt.until") }</h3>
+            <h3>{ t.t(Key::TimeTravelUntil) }</h3>
             <div class="fault-buttons">
-                { until("tt.until.leader", Goal::Leader(*epoch)) }
-                { until("tt.until.reply", Goal::Reply) }
-                { until("tt.until.broken", Goal::Broken) }
+                { until(Key::TimeTravelUntilLeader, Goal::Leader(*epoch)) }
+                { until(Key::TimeTravelUntilReply, Goal::Reply) }
+                { until(Key::TimeTravelUntilBroken, Goal::Broken) }
             </div>
             <form class="until-zxid" {onsubmit}>
-                <input ref={zxid} type="text" placeholder="1:4" size="6" maxlength="24" aria-label={t.t("tt.until.zxid.label")}/>
-                <span>{ t.t("tt.until.zxid") }</span>
-                <select ref={server} aria-label={t.t("tt.until.server.label")}>
+                <input ref={zxid} type="text" placeholder="1:4" size="6" maxlength="24" aria-label={t.t(Key::TimeTravelUntilZxidLabel)}/>
+                <span>{ t.t(Key::TimeTravelUntilZxid) }</span>
+                <select ref={server} aria-label={t.t(Key::TimeTravelUntilServerLabel)}>
                     { for servers.iter().enumerate().map(|(i, s)| html! { <option value={s.to_string()} selected={i == 0}>{ s.to_string() }</option> }) }
                 </select>
-                <button type="submit" class="btn small">{ t.t("tt.until.go") }</button>
+                <button type="submit" class="btn small">{ t.t(Key::TimeTravelUntilGo) }</button>
             </form>
-            <h3>{ t.t("tt.marks") }</h3>
-            if bookmarks.is_empty() { <p class="quiet small">{ t.t("tt.marks.none") }</p> }
+            <h3>{ t.t(Key::TimeTravelMarks) }</h3>
+            if bookmarks.is_empty() { <p class="quiet small">{ t.t(Key::TimeTravelMarksNone) }</p> }
             <ol class="bookmarks" data-testid="bookmarks">
                 { for bookmarks.iter().enumerate().map(|(i, mark)| bookmark(t, i, mark, send)) }
             </ol>
             <div class="fault-buttons">
-                <Button class="small" label={t.t("tt.mark")} title={t.t("tt.mark.title")} action={Action::Time(TimeAction::Mark)}/>
-                <Button class="small" label={t.t("tt.undo")} title={t.t("tt.undo.title")} action={Action::Time(TimeAction::Undo)}/>
+                <Button class="small" label={t.t(Key::TimeTravelMark)} title={t.t(Key::TimeTravelMarkTitle)} action={Action::Time(TimeAction::Mark)}/>
+                <Button class="small" label={t.t(Key::TimeTravelUndo)} title={t.t(Key::TimeTravelUndoTitle)} action={Action::Time(TimeAction::Undo)}/>
             </div>
         </div>
     }
@@ -186,11 +186,11 @@ fn bookmark(t: &Texts, index: usize, mark: &Bookmark, send: &Dispatch) -> Html {
     });
     html! {
         <li key={index}>
-            <Button class="tiny" label={t.fill("tt.mark.go", &[("n", &mark.moment)])} action={Action::Time(TimeAction::GoMark(index))}>
+            <Button class="tiny" label={t.fill(Key::TimeTravelMarkGo, &[("n", &mark.moment)])} action={Action::Time(TimeAction::GoMark(index))}>
                 { mark.moment.to_string() }
             </Button>
-            <input type="text" value={mark.name.clone()} maxlength="80" aria-label={t.fill("tt.mark.name", &[("n", &mark.moment)])} {onchange}/>
-            <Button class="tiny" label={t.fill("tt.mark.drop", &[("n", &mark.moment)])} action={Action::Time(TimeAction::Unmark(index))}>
+            <input type="text" value={mark.name.clone()} maxlength="80" aria-label={t.fill(Key::TimeTravelMarkName, &[("n", &mark.moment)])} {onchange}/>
+            <Button class="tiny" label={t.fill(Key::TimeTravelMarkDrop, &[("n", &mark.moment)])} action={Action::Time(TimeAction::Unmark(index))}>
                 { icons::close() }
             </Button>
         </li>
@@ -208,7 +208,7 @@ pub fn stopped(t: &Texts, milestones: &[Milestone]) -> Option<String> {
     let names: Vec<String> = milestones.iter().map(|turn| t.t(turn.text_key())).collect();
     let mut unique = names.clone();
     unique.dedup();
-    (!names.is_empty()).then(|| t.fill("tt.stopped", &[("what", &unique.join(", "))]))
+    (!names.is_empty()).then(|| t.fill(Key::TimeTravelStopped, &[("what", &unique.join(", "))]))
 }
 
 /// A small picture of another moment; `share` says where over the timeline it stands, 0 to 1.
@@ -219,7 +219,7 @@ pub fn preview(t: &Texts, moment: u64, view: &WorldView, share: f32) -> Html {
         let (sin, cos) = (share * std::f64::consts::TAU).sin_cos();
         Some(point(SIZE.0 * (0.5 + sin * 0.38), SIZE.1 * (0.5 - cos * 0.38)))
     };
-    let time = t.fill("time.s", &[("n", &format!("{:.2}", view.at.0 as f64 / 1e6))]);
+    let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", view.at.0 as f64 / 1e6))]);
     html! {
         <figure class="preview" style={format!("left:max(123px, {:.1}%)", share.clamp(0.0, 1.0) * 100.0)} data-testid="preview">
             <svg viewBox={format!("0 0 {} {}", SIZE.0, SIZE.1)} aria-hidden="true">
@@ -243,7 +243,7 @@ pub fn preview(t: &Texts, moment: u64, view: &WorldView, share: f32) -> Html {
                     })
                 }) }
             </svg>
-            <figcaption>{ t.fill("tt.preview", &[("n", &moment), ("time", &time)]) }</figcaption>
+            <figcaption>{ t.fill(Key::TimeTravelPreview, &[("n", &moment), ("time", &time)]) }</figcaption>
         </figure>
     }
 }

@@ -10,14 +10,15 @@ use zebu_lab_model::action::{Action, TreeAction};
 use zebu_lab_model::forms::znode::{child, word};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::tree::Details;
+use zebu_lab_model::texts::Key;
 
 /// The options of `create`, and the texts for the kinds that they make.
-const KINDS: [(&str, &str); 5] = [
-    ("", "znodes.kind.persistent"),
-    ("-e ", "znodes.kind.ephemeral"),
-    ("-s ", "znodes.kind.sequential"),
-    ("-e -s ", "znodes.kind.ephemeral-sequential"),
-    ("-c ", "znodes.kind.container"),
+const KINDS: [(&str, Key); 5] = [
+    ("", Key::ZnodesKindPersistent),
+    ("-e ", Key::ZnodesKindEphemeral),
+    ("-s ", Key::ZnodesKindSequential),
+    ("-e -s ", Key::ZnodesKindEphemeralSequential),
+    ("-c ", Key::ZnodesKindContainer),
 ];
 
 #[derive(Properties, PartialEq)]
@@ -62,22 +63,22 @@ pub(super) fn Popover(props: &Props) -> Html {
             aria-label={details.path.clone()} style={format!("--x:{:.3};--y:{:.3}", at.x, at.y)}>
             <div class="znode-popover-row">
                 <b>{ &details.path }</b>
-                <button type="button" class="btn ghost icon-only" aria-label={texts.t("znodes.close")} onclick={choose(TreeAction::Open(None))}>{ icons::close() }</button>
+                <button type="button" class="btn ghost icon-only" aria-label={texts.t(Key::ZnodesClose)} onclick={choose(TreeAction::Open(None))}>{ icons::close() }</button>
             </div>
             if props.read.is_none() {
-                <dl>{ for details.facts.iter().map(|(key, fact)| html! { <><dt>{ texts.t(key) }</dt><dd>{ fact }</dd></> }) }</dl>
-                if !details.exists { <p>{ texts.t(if details.is_known { "znodes.absent" } else { "znodes.not-known" }) }</p> }
-                if props.is_real { <p>{ texts.t("znodes.only-now") }</p> }
+                <dl>{ for details.facts.iter().map(|(key, fact)| html! { <><dt>{ texts.t(*key) }</dt><dd>{ fact }</dd></> }) }</dl>
+                if !details.exists { <p>{ texts.t(if details.is_known { Key::ZnodesAbsent } else { Key::ZnodesNotKnown }) }</p> }
+                if props.is_real { <p>{ texts.t(Key::ZnodesOnlyNow) }</p> }
             }
             if !props.clients.is_empty() { { form.view(props) } }
             if details.has_children {
                 <div class="znode-popover-row">
-                    { button(texts.t("znodes.fold"), choose(TreeAction::Fold(details.path.clone()))) }
-                    { button(texts.t("znodes.unfold"), choose(TreeAction::Unfold(details.path.clone(), 0))) }
+                    { button(texts.t(Key::ZnodesFold), choose(TreeAction::Fold(details.path.clone()))) }
+                    { button(texts.t(Key::ZnodesUnfold), choose(TreeAction::Unfold(details.path.clone(), 0))) }
                 </div>
             }
             { props.read.clone() }
-            if props.clients.is_empty() { <p>{ texts.t("znodes.read-only") }</p> }
+            if props.clients.is_empty() { <p>{ texts.t(Key::ZnodesReadOnly) }</p> }
         </div>
     }
 }
@@ -102,7 +103,7 @@ struct Form {
     name: NodeRef,
     kind: NodeRef,
     /// The key of the text that says why nothing was sent.
-    problem: UseStateHandle<Option<&'static str>>,
+    problem: UseStateHandle<Option<Key>>,
 }
 
 impl Form {
@@ -111,36 +112,39 @@ impl Form {
         let plain =
             |key, operation| button(texts.t(key), self.sender(Request::Plain(operation)).reform(MouseEvent::into));
         let client = |id: &ClientId| {
-            (id.0.to_string(), texts.fill(if id == free { "znodes.by.new" } else { "znodes.by" }, &[("id", id)]))
+            (id.0.to_string(), texts.fill(if id == free { Key::ZnodesByNew } else { Key::ZnodesBy }, &[("id", id)]))
         };
-        let kinds = KINDS.iter().map(|(options, key)| (String::from(*options), texts.t(key))).collect();
-        let (write, watch) =
-            if details.exists { (("znodes.set", "set"), "get -w") } else { (("znodes.create", "create"), "stat -w") };
+        let kinds = KINDS.iter().map(|(options, key)| (String::from(*options), texts.t(*key))).collect();
+        let (write, watch) = if details.exists {
+            ((Key::ZnodesSet, "set"), "get -w")
+        } else {
+            ((Key::ZnodesCreate, "create"), "stat -w")
+        };
         html! {
             <>
-                { self.row(&self.value, "znodes.new-value", write.0, Request::Write(write.1), Html::default()) }
+                { self.row(&self.value, Key::ZnodesNewValue, write.0, Request::Write(write.1), Html::default()) }
                 if details.exists {
-                    { self.row(&self.name, "znodes.child-name", "znodes.create", Request::CreateChild, select(&self.kind, texts.t("znodes.fact.kind"), kinds)) }
+                    { self.row(&self.name, Key::ZnodesChildName, Key::ZnodesCreate, Request::CreateChild, select(&self.kind, texts.t(Key::ZnodesFactKind), kinds)) }
                 }
                 if let Some(key) = *self.problem { <p role="alert">{ texts.t(key) }</p> }
                 if !is_real {
                     <div class="znode-popover-row">
-                        { plain("znodes.do.watch", watch) }
-                        if details.exists { { plain("znodes.do.watch-children", "ls -w") } }
-                        { plain("znodes.do.watch-always", "addWatch -m persistent") }
+                        { plain(Key::ZnodesDoWatch, watch) }
+                        if details.exists { { plain(Key::ZnodesDoWatchChildren, "ls -w") } }
+                        { plain(Key::ZnodesDoWatchAlways, "addWatch -m persistent") }
                     </div>
                 }
                 <div class="znode-popover-row">
-                    { plain("znodes.do.read", "get") }
-                    if details.exists { { plain("znodes.do.delete", "delete") } }
-                    { select(&self.client, texts.t("znodes.sender"), clients.iter().map(client).collect()) }
+                    { plain(Key::ZnodesDoRead, "get") }
+                    if details.exists { { plain(Key::ZnodesDoDelete, "delete") } }
+                    { select(&self.client, texts.t(Key::ZnodesSender), clients.iter().map(client).collect()) }
                 </div>
             </>
         }
     }
 
     /// A text field with the button that sends it.
-    fn row(&self, field: &NodeRef, label: &str, submit: &str, request: Request, between: Html) -> Html {
+    fn row(&self, field: &NodeRef, label: Key, submit: Key, request: Request, between: Html) -> Html {
         let texts = &self.lab.texts;
         html! {
             <form class="znode-popover-row" onsubmit={self.sender(request).reform(SubmitEvent::into)}>
@@ -166,7 +170,7 @@ impl Form {
         })
     }
 
-    fn action(&self, request: Request) -> Result<Action, &'static str> {
+    fn action(&self, request: Request) -> Result<Action, Key> {
         let typed = |field: &NodeRef| field.cast::<HtmlInputElement>().map(|field| field.value()).unwrap_or_default();
         let chosen = |list: &NodeRef| list.cast::<HtmlSelectElement>().map(|list| list.value()).unwrap_or_default();
         let line = match request {
@@ -176,7 +180,7 @@ impl Form {
                 format!("create {}{}", chosen(&self.kind), word(&child(&self.path, typed(&self.name).trim())?)?)
             }
         };
-        let client = ClientId(chosen(&self.client).parse().map_err(|_| "znodes.problem.client")?);
+        let client = ClientId(chosen(&self.client).parse().map_err(|_| Key::ZnodesProblemClient)?);
         Ok(Action::Ask { client, via: None, line })
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::pictures::Scene;
 use crate::pictures::diagrams::{events, roster};
+use crate::texts::Key;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::spec::Protocol;
@@ -113,9 +114,9 @@ fn shortened(scene: &Scene<'_>, label: &str) -> String {
     const KEPT: usize = 9;
     let path = label.split('=').next().unwrap_or_default().chars().count();
     match label {
-        "error" => scene.texts.t("logs.refusal"),
-        "+session" => scene.texts.t("logs.session-opened"),
-        "−session" => scene.texts.t("logs.session-closed"),
+        "error" => scene.texts.t(Key::LogsRefusal),
+        "+session" => scene.texts.t(Key::LogsSessionOpened),
+        "−session" => scene.texts.t(Key::LogsSessionClosed),
         _ if path <= KEPT + 3 => label.into(),
         _ => label.chars().take(1).chain(['…']).chain(label.chars().skip(path - KEPT + 2)).collect(),
     }

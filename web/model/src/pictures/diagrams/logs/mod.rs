@@ -14,6 +14,7 @@ use crate::drawing::{Anchor, Group, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::epoch::epoch_class;
+use crate::texts::Key;
 use grid::{Cell, Column, Position, Status};
 use repair::Remark;
 use zebu_core::sim::view::ServerView;
@@ -31,7 +32,7 @@ type Placed = [(Column, Area)];
 pub fn draw(scene: &Scene<'_>) -> Group {
     let (servers, columns) = (&scene.view.servers, grid::columns(scene));
     if columns.is_empty() {
-        return roster::empty(scene, View::Logs, &scene.texts.t("logs.none"));
+        return roster::empty(scene, View::Logs, &scene.texts.t(Key::LogsNone));
     }
 
     let remarks: Vec<_> =
@@ -99,8 +100,10 @@ fn headings(sheet: &Sheet<'_>, placed: &Placed, header: Area) -> Group {
     for (index, (column, area)) in placed.iter().enumerate() {
         let (mut heading, title) = match column.position {
             Position::Zxid(zxid) => (Group::new(zxid, epoch_class(zxid.epoch())), zxid.to_string()),
-            Position::Index(index) => (Group::new(index, ""), texts.fill("logs.index", &[("n", &index)])),
-            Position::Removed(_) => (Group::new(format!("removed-{index}"), "diagram-alarm"), texts.t("logs.removed")),
+            Position::Index(index) => (Group::new(index, ""), texts.fill(Key::LogsIndex, &[("n", &index)])),
+            Position::Removed(_) => {
+                (Group::new(format!("removed-{index}"), "diagram-alarm"), texts.t(Key::LogsRemoved))
+            }
         };
         let area = sheet::span(header, area.left, area.width());
         sheet.write(&mut heading, area, sheet.size, Anchor::Middle, ("epoch-text", &title));
@@ -113,7 +116,7 @@ fn add_entries(sheet: &Sheet<'_>, row: &mut Group, server: &ServerView, placed: 
     let texts = sheet.scene.texts;
     let (Some((_, first)), Some((_, last))) = (placed.first(), placed.last()) else { return };
     let Some(oldest) = placed.iter().find_map(|(column, _)| column.cell(server.id)) else {
-        let key = if server.logged.0 == 0 { "logs.empty" } else { "logs.ends" };
+        let key = if server.logged.0 == 0 { Key::LogsEmpty } else { Key::LogsEnds };
         let words = texts.fill(key, &[("zxid", &server.logged)]);
         return sheet.write(
             row,
@@ -126,7 +129,7 @@ fn add_entries(sheet: &Sheet<'_>, row: &mut Group, server: &ServerView, placed: 
     let has_older = server.protocol.is_none() && oldest.zxid.counter() > 1;
     let has_older = has_older || server.log.first().is_some_and(|cell| cell.zxid < oldest.zxid);
     if has_older && oldest.status != Status::InSnapshot {
-        let mut older = Group::new("older", "").label(texts.t("logs.older"));
+        let mut older = Group::new("older", "").label(texts.t(Key::LogsOlder));
         sheet.write_detail(
             &mut older,
             sheet::span(*first, first.left - sheet.small * 1.3, sheet.small),
@@ -150,14 +153,14 @@ fn entry(sheet: &Sheet<'_>, server: &ServerView, position: Position, cell: &Cell
     let (main, detail) = match position {
         _ if cell.status == Status::InSnapshot => {
             let (long, short) =
-                (texts.fill("logs.snapshot.upto", &[("zxid", &server.snapshot)]), texts.t("logs.snapshot"));
+                (texts.fill(Key::LogsSnapshotUpto, &[("zxid", &server.snapshot)]), texts.t(Key::LogsSnapshot));
             let fitting = [long, short].into_iter().find(|words| sheet.fits(words, area.width() - sheet.size * 0.4));
             (fitting.unwrap_or_default(), String::new())
         }
-        Position::Zxid(_) if cell.status == Status::Removed => (cell.content.clone(), texts.t("logs.removed")),
+        Position::Zxid(_) if cell.status == Status::Removed => (cell.content.clone(), texts.t(Key::LogsRemoved)),
         Position::Zxid(_) => (cell.content.clone(), String::new()),
         _ if sheet.has_two_lines(area) => {
-            let term = texts.fill("roster.term", &[("n", &zxid.epoch())]);
+            let term = texts.fill(Key::RosterTerm, &[("n", &zxid.epoch())]);
             let named = format!("{zxid} · {term}");
             (cell.content.clone(), if sheet.fits(&named, area.width() - sheet.size) { named } else { term })
         }
@@ -176,13 +179,13 @@ fn entry(sheet: &Sheet<'_>, server: &ServerView, position: Position, cell: &Cell
 }
 
 /// The outline of a status, its style class, and the key of its meaning.
-fn look(status: Status) -> (EntryState, &'static str, &'static str) {
+fn look(status: Status) -> (EntryState, &'static str, Key) {
     match status {
-        Status::Applied => (EntryState::Committed, "", "logs.applied"),
-        Status::Committed => (EntryState::Proposed, "log-unapplied", "logs.unapplied"),
-        Status::Proposed => (EntryState::Proposed, "", "logs.proposed"),
-        Status::Void | Status::Removed => (EntryState::Discarded, "", "logs.discarded"),
-        Status::InSnapshot => (EntryState::InSnapshot, "", "logs.snapshot"),
+        Status::Applied => (EntryState::Committed, "", Key::LogsApplied),
+        Status::Committed => (EntryState::Proposed, "log-unapplied", Key::LogsUnapplied),
+        Status::Proposed => (EntryState::Proposed, "", Key::LogsProposed),
+        Status::Void | Status::Removed => (EntryState::Discarded, "", Key::LogsDiscarded),
+        Status::InSnapshot => (EntryState::InSnapshot, "", Key::LogsSnapshot),
     }
 }
 
@@ -210,22 +213,22 @@ fn verdict(sheet: &Sheet<'_>, area: Area, has_repair: bool) -> Option<Group> {
     let scene = sheet.scene;
     let leader = roster::leader(scene.view).filter(|_| grid::is_zab(scene) || grid::is_raft(scene))?;
     if let Some(zxid) = grid::missing_at(scene, leader) {
-        let sentence = scene.texts.fill("logs.missing", &[("zxid", &zxid)]);
+        let sentence = scene.texts.fill(Key::LogsMissing, &[("zxid", &zxid)]);
         return Some(sheet.verdict("missing", area, None, ("alarm-text", &sentence)));
     }
 
     let (zxid, answered, class, key) = match leader.outstanding.first() {
         Some((zxid, by)) if !scene.quorum_rule().is_met(by, leader.quorum) => {
-            (*zxid, by.clone(), "bold-text", "logs.waits")
+            (*zxid, by.clone(), "bold-text", Key::LogsWaits)
         }
-        Some((zxid, by)) if zxid.epoch() < leader.epoch => (*zxid, by.clone(), "alarm-text", "logs.earlier-term"),
+        Some((zxid, by)) if zxid.epoch() < leader.epoch => (*zxid, by.clone(), "alarm-text", Key::LogsEarlierTerm),
         // A reconfiguration needs a second quorum, which one meter can't show.
         Some(_) => return None,
         None if has_repair => return None,
         None => {
             let quorum = quorums::last_write(scene.recent, leader.quorum)?;
             let Decision::Committed(zxid) = quorum.decision else { return None };
-            (zxid, quorum.members, "good-text", "logs.committed")
+            (zxid, quorum.members, "good-text", Key::LogsCommitted)
         }
     };
 
@@ -244,7 +247,7 @@ fn legend(sheet: &Sheet<'_>, placed: &Placed, area: Area) -> Group {
         let sample = sheet::flattened(sheet::span(area, left, sheet.small * 1.5), sheet.small);
         let words = sheet::span(area, sample.right + sheet.small * 0.4, text::width(&meaning, sheet.small) + 1.0);
         if is_used && words.right <= area.right {
-            legend.add(sheet.card(key, sample, state, "", "").class(class));
+            legend.add(sheet.card(key.name(), sample, state, "", "").class(class));
             sheet.write(&mut legend, words, sheet.small, Anchor::Start, ("soft-text", &meaning));
             left = words.right + sheet.small;
         }

@@ -3,6 +3,7 @@
 use super::grid;
 use crate::pictures::Scene;
 use crate::pictures::diagrams::events;
+use crate::texts::Key;
 use std::ops::RangeInclusive;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
@@ -36,8 +37,8 @@ fn repair(title: String, detail: String, after: Zxid, last: Zxid) -> Remark {
 fn memory(scene: &Scene<'_>, leader: &ServerView) -> Option<Remark> {
     let first = leader.log.first().filter(|first| first.zxid.counter() > 1 && scene.mirror.is_none())?;
     Some(Remark {
-        title: scene.texts.t("logs.memory"),
-        detail: scene.texts.fill("logs.memory.size", &[("n", &leader.log.len())]),
+        title: scene.texts.t(Key::LogsMemory),
+        detail: scene.texts.fill(Key::LogsMemorySize, &[("n", &leader.log.len())]),
         entries: first.zxid..=leader.logged,
         is_repair: false,
     })
@@ -63,11 +64,11 @@ fn synchronisation(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
 
     match kind {
         SyncKind::Diff if had >= sent => None,
-        SyncKind::Diff => Some(repair("DIFF".into(), texts.t("logs.diff"), had, sent)),
+        SyncKind::Diff => Some(repair("DIFF".into(), texts.t(Key::LogsDiff), had, sent)),
         SyncKind::Trunc => {
-            Some(repair("TRUNC".into(), texts.fill("logs.trunc", &[("zxid", &target)]), target, had.max(sent)))
+            Some(repair("TRUNC".into(), texts.fill(Key::LogsTrunc, &[("zxid", &target)]), target, had.max(sent)))
         }
-        SyncKind::Snap => Some(repair("SNAP".into(), texts.t("logs.snap"), Zxid::ZERO, target)),
+        SyncKind::Snap => Some(repair("SNAP".into(), texts.t(Key::LogsSnap), Zxid::ZERO, target)),
     }
 }
 
@@ -75,8 +76,8 @@ fn replacement(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
     let index = grid::removed_by_raft(scene, server.id).first()?.0.counter();
     let first = server.log.iter().find(|cell| cell.zxid.counter() == index)?;
     Some(Remark {
-        title: scene.texts.t("logs.replaced"),
-        detail: scene.texts.fill("logs.replaced.from", &[("n", &index)]),
+        title: scene.texts.t(Key::LogsReplaced),
+        detail: scene.texts.fill(Key::LogsReplacedFrom, &[("n", &index)]),
         entries: first.zxid..=server.logged,
         is_repair: true,
     })
@@ -88,6 +89,6 @@ fn copied_history(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
         *at == server.id && matches!(step.kind, StepKind::TakesHistory | StepKind::AcceptsHistory)
     })?;
     let last = events::parse_zxid(&step.value).filter(|last| *last > Zxid::ZERO)?;
-    let detail = scene.texts.fill("logs.copied.from", &[("id", step.by.first()?)]);
-    Some(repair(scene.texts.t("logs.copied"), detail, Zxid::ZERO, last))
+    let detail = scene.texts.fill(Key::LogsCopiedFrom, &[("id", step.by.first()?)]);
+    Some(repair(scene.texts.t(Key::LogsCopied), detail, Zxid::ZERO, last))
 }

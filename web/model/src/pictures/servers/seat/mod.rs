@@ -12,6 +12,7 @@ use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
+use crate::texts::Key;
 use sale::Seat;
 pub use sale::messages;
 use std::rc::Rc;
@@ -92,7 +93,8 @@ impl Cinema<'_> {
         let count = running.clone().count();
         let is_majority = running.any(|server| count >= server.quorum);
 
-        let (key, class) = if is_majority { ("seat.majority", "good-text") } else { ("seat.minority", "bold-text") };
+        let (key, class) =
+            if is_majority { (Key::SeatMajority, "good-text") } else { (Key::SeatMinority, "bold-text") };
         let title = self.scene.texts.fill(key, &[("count", &count), ("all", &servers.len())]);
         let mut group = Group::new(format!("island-{index}"), "").class_if(is_majority, "has-majority");
         group.rect("seat-island", island.area, self.size);
@@ -126,14 +128,14 @@ impl Cinema<'_> {
         let (texts, size, seat) = (self.scene.texts, self.size, Seat::at(server));
         let is_down = server.state == DisplayState::Down;
         let (key, class, buyer) = match seat {
-            _ if is_down => ("seat.down", "is-down", ""),
-            Seat::Unknown => ("seat.unknown", "", ""),
-            Seat::Free => ("seat.free", "", ""),
-            Seat::Noted(buyer) => ("seat.noted", "is-noted", buyer),
-            Seat::Sold(buyer) => ("seat.sold", "is-sold", buyer),
+            _ if is_down => (Key::SeatDown, "is-down", ""),
+            Seat::Unknown => (Key::SeatUnknown, "", ""),
+            Seat::Free => (Key::SeatFree, "", ""),
+            Seat::Noted(buyer) => (Key::SeatNoted, "is-noted", buyer),
+            Seat::Sold(buyer) => (Key::SeatSold, "is-sold", buyer),
         };
-        let name = texts.fill("seat.server", &[("id", &server.id)]);
-        let state = texts.fill(if server.paused { "server.paused" } else { key }, &[("buyer", &buyer)]);
+        let name = texts.fill(Key::SeatServer, &[("id", &server.id)]);
+        let state = texts.fill(if server.paused { Key::ServerPaused } else { key }, &[("buyer", &buyer)]);
 
         let mut card = Group::new(server.id, "seat-server").class(class).class(colour(buyer)).at(area.middle());
         card.rect("seat-card", Area::around(Point::default(), area.width(), area.height()), size * 0.6);
@@ -162,7 +164,7 @@ impl Cinema<'_> {
         customer.circle("seat-customer", Point::default(), size * 1.2);
         customer.text("seat-letter", Point::default(), size * 1.3, Anchor::Middle, &letter);
 
-        let (class, key) = sale::status(client).map_or(("soft-text", "seat.customer"), |key| ("bold-text", key));
+        let (class, key) = sale::status(client).map_or(("soft-text", Key::SeatCustomer), |key| ("bold-text", key));
         customer.text(class, point(0.0, size * 2.2), size, Anchor::Middle, &texts.t(key));
         if sale::has_ticket(client) {
             // On the left if there is room, because the next customer stands on the right.
@@ -180,7 +182,7 @@ impl Cinema<'_> {
 
         let mut ticket = Group::new("ticket", "");
         ticket.path("seat-ticket", outline);
-        ticket.text("bold-text", Point::default(), self.size, Anchor::Middle, &self.scene.texts.t("seat.ticket"));
+        ticket.text("bold-text", Point::default(), self.size, Anchor::Middle, &self.scene.texts.t(Key::SeatTicket));
         ticket
     }
 }

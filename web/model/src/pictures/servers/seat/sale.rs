@@ -1,8 +1,8 @@
 //! Reads a run as the sale of a seat. The seat is a znode, and a customer buys it by writing their letter into its first
 //! version.
 
-use crate::texts::Texts;
 use crate::texts::seat::{SEAT, is_about_seat};
+use crate::texts::{Key, Texts};
 use zebu_core::error::ZkError;
 use zebu_core::sim::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
 
@@ -39,17 +39,17 @@ pub fn has_ticket(customer: &ClientView) -> bool {
 }
 
 /// The key of the words for how a customer's last request stands.
-pub fn status(customer: &ClientView) -> Option<&'static str> {
+pub fn status(customer: &ClientView) -> Option<Key> {
     if customer.waiting.is_some() {
-        return Some(if customer.connected { "seat.waits" } else { "seat.no-answer" });
+        return Some(if customer.connected { Key::SeatWaits } else { Key::SeatNoAnswer });
     }
 
     let TranscriptEntry { line, answer, failed, .. } = customer.transcript.last()?;
     let answer = answer.as_deref()?;
     if *failed {
-        return Some(if is_too_late(answer) { "seat.already-sold" } else { "seat.failed" });
+        return Some(if is_too_late(answer) { Key::SeatAlreadySold } else { Key::SeatFailed });
     }
-    (is_about_seat(line, "get") && answer.starts_with(&format!("\"{}\"", customer.id))).then_some("seat.yours")
+    (is_about_seat(line, "get") && answer.starts_with(&format!("\"{}\"", customer.id))).then_some(Key::SeatYours)
 }
 
 fn is_too_late(answer: &str) -> bool {
@@ -66,22 +66,22 @@ pub fn messages(flights: &[Flight], view: &WorldView, texts: &Texts) -> Vec<Flig
     flights.iter().filter(|flight| !flight.heartbeat).map(plain).collect()
 }
 
-fn message_key(flight: &Flight, view: &WorldView) -> Option<&'static str> {
+fn message_key(flight: &Flight, view: &WorldView) -> Option<Key> {
     let mut sales = view.servers.iter().flat_map(|server| &server.log).filter(|cell| buyer(cell).is_some());
     let zxid = flight.label.split(' ').next()?;
     let is_about_sale = flight.label.contains(SEAT) || sales.any(|cell| cell.zxid.to_string() == zxid);
 
     Some(match (flight.kind.as_str(), flight.reply) {
-        ("set", true) if is_too_late(&flight.label) => "seat.message.no",
-        ("get", true) => "seat.message.answer",
-        ("REQUEST", _) => "seat.message.request",
+        ("set", true) if is_too_late(&flight.label) => Key::SeatMessageNo,
+        ("get", true) => Key::SeatMessageAnswer,
+        ("REQUEST", _) => Key::SeatMessageRequest,
         _ if !is_about_sale => return None,
-        ("set", false) => "seat.message.buy",
-        ("set", true) => "seat.ticket",
-        ("get", false) => "seat.message.whose",
-        ("PROPOSAL", _) => "seat.message.copy",
-        ("ACK", _) => "seat.message.noted",
-        ("COMMIT", _) => "seat.message.counts",
+        ("set", false) => Key::SeatMessageBuy,
+        ("set", true) => Key::SeatTicket,
+        ("get", false) => Key::SeatMessageWhose,
+        ("PROPOSAL", _) => Key::SeatMessageCopy,
+        ("ACK", _) => Key::SeatMessageNoted,
+        ("COMMIT", _) => Key::SeatMessageCounts,
         _ => return None,
     })
 }

@@ -8,6 +8,7 @@ use crate::pictures::servers::Canvas;
 use crate::pictures::servers::islands::Island;
 use crate::pictures::servers::layout::{IslandPlace, METER};
 use crate::pictures::servers::site_plan::{NAME, ROW};
+use crate::texts::Key;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::{Obstacle, SiteClients};
 use zebu_core::sim::timed_fault::Failure;
@@ -52,7 +53,7 @@ impl Canvas<'_> {
             }
             Some(_) | None => false,
         };
-        let rule = self.scene.texts.t("site.weighted-rule");
+        let rule = self.scene.texts.t(Key::SiteWeightedRule);
         if is_counting {
             group.add(self.quorum(island, middle));
         } else if self.rule.0.is_some() && text::width(&rule, self.small_type()) <= middle.width() {
@@ -64,7 +65,7 @@ impl Canvas<'_> {
     fn site(&mut self, deployment: &Deployment, index: usize, area: Area) -> Group {
         let (t, size, name) = (self.scene.texts, self.size, &deployment.sites[index].name);
         let trouble = self.trouble(deployment, index).map(|key| t.t(key));
-        let title = t.fill("site.name", &[("name", name)]);
+        let title = t.fill(Key::SiteName, &[("name", name)]);
         let mut site = Group::new(index, "site")
             .at(area.middle())
             .class_if(trouble.is_some(), "has-failed")
@@ -77,7 +78,7 @@ impl Canvas<'_> {
         let title = text::first_fitting(&[&title, name], size, (top.width() - reserved).max(size * 2.0));
         top.left += self.write_row(&mut site, top, size, "bold-text", &[&title]) + size * 0.6;
 
-        let inside = self.round_trips(index, index).map(|time| t.fill("site.inside", &[("time", &time)]));
+        let inside = self.round_trips(index, index).map(|time| t.fill(Key::SiteInside, &[("time", &time)]));
         let class = if trouble.is_some() { "alarm-text" } else { "soft-text" };
         self.write_row(&mut site, top, self.small_type(), class, &[&trouble.or(inside).unwrap_or_default(), ""]);
 
@@ -91,12 +92,12 @@ impl Canvas<'_> {
     }
 
     /// The key of the text for what has happened to the whole site.
-    fn trouble(&self, deployment: &Deployment, index: usize) -> Option<&'static str> {
+    fn trouble(&self, deployment: &Deployment, index: usize) -> Option<Key> {
         let outage = Failure::PowerOff(Location::Site(deployment.sites[index].name.clone()));
         if self.failures().any(|failure| *failure == outage) {
-            return Some("site.no-power");
+            return Some(Key::SiteNoPower);
         }
-        self.is_site_cut_off(deployment, index).then_some("roster.cut-off")
+        self.is_site_cut_off(deployment, index).then_some(Key::RosterCutOff)
     }
 
     /// A filled dot is a connected client, a hollow one looks for a server.
@@ -111,11 +112,12 @@ impl Canvas<'_> {
         }
 
         let (key, class) = match lost {
-            0 if self.obstacle == Some(Obstacle::Clients) => ("site.waiting", "alarm-text"),
-            0 => ("site.connected", "soft-text"),
-            _ => ("site.disconnected", "alarm-text"),
+            0 if self.obstacle == Some(Obstacle::Clients) => (Key::SiteWaiting, "alarm-text"),
+            0 => (Key::SiteConnected, "soft-text"),
+            _ => (Key::SiteDisconnected, "alarm-text"),
         };
-        let [long, short] = [key, &format!("{key}.short")].map(|key| t.fill(key, &[("n", &lost), ("all", &all)]));
+        let [long, short] =
+            ["", ".short"].map(|form| t.fill_named(&format!("{key}{form}"), &[("n", &lost), ("all", &all)]));
         let (dots, pitch) = (all.min(MOST_DOTS), size * 0.9);
         if f64::from(dots + 1) * pitch + text::width(&short, size) <= row.width() {
             self.taken.area(Area { right: row.left + f64::from(dots) * pitch, ..row });

@@ -5,6 +5,7 @@ use crate::geometry::Area;
 use crate::pictures::servers::Canvas;
 use crate::pictures::servers::islands::are_linked;
 use crate::pictures::servers::site_plan::ROW;
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::DeployedServer;
 use zebu_core::sim::view::{DisplayState, ServerView};
@@ -23,7 +24,7 @@ impl Canvas<'_> {
         if let Some(group) = member.group.filter(|_| !member.observer) {
             let weight = member.weight.unwrap_or(1);
             let words = |key| t.fill(key, &[("group", &group), ("weight", &weight)]);
-            lines.push(("", ["site.weight", "site.weight.short"].map(words)));
+            lines.push(("", [Key::SiteWeight, Key::SiteWeightShort].map(words)));
         }
         if server.state != DisplayState::Down {
             let (words, class) = self.state_line(server, room);
@@ -58,7 +59,7 @@ impl Canvas<'_> {
         }
 
         let clients: u32 = self.site_clients.iter().filter_map(|site| site.connected.get(&server.id)).sum();
-        (self.scene.texts.fill("site.connected.short", &[("all", &clients)]), "soft-text")
+        (self.scene.texts.fill(Key::SiteConnectedShort, &[("all", &clients)]), "soft-text")
     }
 }
 

@@ -5,7 +5,7 @@ use crate::geometry::Area;
 use crate::pictures::servers::Canvas;
 use crate::pictures::servers::islands::are_linked;
 use crate::pictures::servers::site_plan::LEVEL;
-use crate::texts::Texts;
+use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::Route;
@@ -23,9 +23,9 @@ impl Canvas<'_> {
 
             let (t, is_impaired) = (self.scene.texts, self.is_impaired(a, b));
             let words = self.round_trips(a, b).map_or_else(
-                || t.t("stage.link.cut"),
+                || t.t(Key::StageLinkCut),
                 |time| {
-                    let long = t.fill("site.round-trip", &[("time", &time)]);
+                    let long = t.fill(Key::SiteRoundTrip, &[("time", &time)]);
                     text::first_fitting(&[&long, &time], size, right - left - size)
                 },
             );
@@ -46,15 +46,15 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let others = (0..deployment.sites.len()).filter(|other| *other != index);
         let each = others.clone().map(|other| {
-            let time = self.round_trips(index, other).unwrap_or_else(|| t.t("stage.link.cut"));
-            t.fill("site.to", &[("name", &deployment.sites[other].name), ("time", &time)])
+            let time = self.round_trips(index, other).unwrap_or_else(|| t.t(Key::StageLinkCut));
+            t.fill(Key::SiteTo, &[("name", &deployment.sites[other].name), ("time", &time)])
         });
         let each = each.collect::<Vec<_>>().join(" · ");
         site.label = site.label.take().map(|name| format!("{name} · {each}"));
 
         let all: Vec<Route> = others.flat_map(|other| self.links_between(index, other)).collect();
         let Some(range) = range(t, &all) else { return };
-        let summary = t.fill("site.to-others", &[("time", &range)]);
+        let summary = t.fill(Key::SiteToOthers, &[("time", &range)]);
         self.write_row(site, row, self.small_type(), "soft-text", &[&each, &summary, &range]);
     }
 

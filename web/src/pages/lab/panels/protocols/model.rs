@@ -3,7 +3,7 @@
 use crate::pages::lab::panels::protocols::raft_timeouts::RaftTimeouts;
 use yew::prelude::*;
 use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
-use zebu_lab_model::texts::{Texts, protocols};
+use zebu_lab_model::texts::{Key, Texts, protocols};
 
 /// Role, stage and what is known, for each server.
 pub fn view(t: &Texts, view: &WorldView) -> Html {
@@ -23,7 +23,7 @@ pub fn view(t: &Texts, view: &WorldView) -> Html {
     };
     let raft = view.servers.iter().find_map(|s| s.protocol.as_ref()?.raft);
     html! {
-        <section class="model-pane" aria-label={t.t("md.servers")}>
+        <section class="model-pane" aria-label={t.t(Key::ProtocolServers)}>
             if let Some(options) = raft {
                 <RaftTimeouts {options} servers={view.servers.len()}/>
             }

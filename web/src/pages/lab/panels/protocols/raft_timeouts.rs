@@ -8,6 +8,7 @@ use zebu_core::sim::spec::ElectionTimeout;
 use zebu_core::sim::view::RaftOptions;
 use zebu_lab_model::forms::raft_timeouts::effect;
 use zebu_lab_model::route::TIMEOUT;
+use zebu_lab_model::texts::Key;
 
 /// Properties of [`RaftTimeouts`].
 #[derive(Properties, PartialEq)]
@@ -26,7 +27,7 @@ pub fn RaftTimeouts(props: &Props) -> Html {
     // While a slider moves, its run has not begun yet.
     let moving = use_state(|| None::<ElectionTimeout>);
     let shown = moving.unwrap_or(options.timeout_ms);
-    let slider = |key: &str, value: u32, with: fn(ElectionTimeout, u32) -> ElectionTimeout| {
+    let slider = |key: Key, value: u32, with: fn(ElectionTimeout, u32) -> ElectionTimeout| {
         let input = {
             let moving = moving.clone();
             Callback::from(move |e: InputEvent| moving.set(value_of(e.target_dyn_into()).map(|ms| with(shown, ms))))
@@ -39,7 +40,7 @@ pub fn RaftTimeouts(props: &Props) -> Html {
                 begin(RaftOptions { timeout_ms: with(shown, ms), ..options }, servers);
             })
         };
-        let text = t.fill("raft.timeouts.value", &[("n", &value)]);
+        let text = t.fill(Key::RaftTimeoutsValue, &[("n", &value)]);
         html! {
             <label>
                 <span>{ t.t(key) }</span>
@@ -51,9 +52,9 @@ pub fn RaftTimeouts(props: &Props) -> Html {
     };
     html! {
         <fieldset class="raft-timeouts" data-testid="raft-timeouts">
-            <legend title={t.t("raft.timeouts.hint")}>{ t.t("raft.timeouts") }</legend>
-            { slider("raft.timeouts.shortest", shown.min, |now, min| ElectionTimeout { min, max: now.max.max(min) }) }
-            { slider("raft.timeouts.longest", shown.max, |now, max| ElectionTimeout { min: now.min.min(max), max }) }
+            <legend title={t.t(Key::RaftTimeoutsHint)}>{ t.t(Key::RaftTimeouts) }</legend>
+            { slider(Key::RaftTimeoutsShortest, shown.min, |now, min| ElectionTimeout { min, max: now.max.max(min) }) }
+            { slider(Key::RaftTimeoutsLongest, shown.max, |now, max| ElectionTimeout { min: now.min.min(max), max }) }
             <p class="quiet small">{ t.t(effect(shown)) }</p>
         </fieldset>
     }

@@ -1,0 +1,81 @@
+//! The keys of the texts. `build.rs` makes a variant for each key in `static/texts/`, so a missing text doesn't compile.
+
+use std::fmt;
+use std::sync::LazyLock;
+
+include!(concat!(env!("OUT_DIR"), "/key.rs"));
+
+/// All keys as the files have them, sorted.
+pub(super) fn names() -> &'static [&'static str] {
+    static NAMES: LazyLock<Vec<&str>> =
+        LazyLock::new(|| include_str!(concat!(env!("OUT_DIR"), "/keys.txt")).split('\n').collect());
+    &NAMES
+}
+
+pub(super) fn position(name: &str) -> Option<usize> {
+    names().binary_search(&name).ok()
+}
+
+impl Key {
+    /// As the files have it: `lesson.hint.next`.
+    pub fn name(self) -> &'static str {
+        names()[self as usize]
+    }
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+/// A derived one would put all names into the download a second time.
+impl fmt::Debug for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+    use std::path::Path;
+
+    /// The code below a folder, without tests.
+    fn code(path: &Path) -> String {
+        if path.is_dir() {
+            return path.read_dir().unwrap().map(|entry| code(&entry.unwrap().path())).collect();
+        }
+        let text = std::fs::read_to_string(path).unwrap();
+        text.split("\nmod tests {")
+            .next()
+            .filter(|_| !path.to_str().unwrap().ends_with("tests.rs"))
+            .unwrap_or("")
+            .into()
+    }
+
+    #[test]
+    fn every_text_is_used() {
+        let folders = ["src", "../src", "../../core/scenario-file/src"];
+        let code: String = folders.map(|folder| code(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder))).concat();
+        let variant = |rest: &str| rest.split(|c: char| !c.is_alphanumeric()).next().unwrap().to_lowercase();
+        let variants: BTreeSet<String> = code.split("Key::").map(variant).collect();
+        let literals: BTreeSet<&str> = code.split('"').map(|literal| literal.split('{').next().unwrap()).collect();
+
+        let is_named = |key: &str| variants.contains(&key.replace(['.', '-', '_'], "").to_lowercase());
+        let is_used = |key: &str| {
+            let is_composed = key.match_indices(['.', '-']).any(|(at, _)| literals.contains(&key[..=at]));
+            let is_addition =
+                key.rsplit_once(['.', '-']).is_some_and(|(main, _)| is_named(main) || literals.contains(main));
+            is_named(key) || is_composed || is_addition
+        };
+        let usual = |key: &'static str| match key.split_once('.') {
+            Some(("real" | "weighted" | "in-raft" | "in-paxos" | "in-atomic-commit", rest)) => rest,
+            _ => key,
+        };
+        let unused: Vec<_> =
+            names().iter().filter(|key| position(usual(key)).is_none() || !is_used(usual(key))).collect();
+        assert!(unused.is_empty(), "{unused:?}");
+    }
+}
