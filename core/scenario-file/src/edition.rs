@@ -5,27 +5,27 @@
 use crate::ScenarioFile;
 use serde_json::Value;
 use zebu_core::edition::Edition;
-use zebu_core::scenario::{Extras, Player, Progress, Scenario, StepAction};
+use zebu_core::scenario::{Player, Progress, Run, RunAction};
 
 /// The most moves of a trial run. The lab waits for it when it opens a file.
 const TRIAL_MOVES: u32 = 30_000;
 
 /// Whether the lab has recorded the file. It then counts events, and only fits the rules that it was recorded with.
 pub(crate) fn is_recorded(file: &ScenarioFile) -> bool {
-    let has_step = |is_meant: fn(&StepAction) -> bool| file.scenario.steps.iter().any(|step| is_meant(&step.what));
+    let has_step = |is_meant: fn(&RunAction) -> bool| file.run.steps().iter().any(|step| is_meant(&step.what));
 
     // Only the lab writes that no rule is broken.
     let is_from_lab = file.json["world"].get("broken").is_some_and(Value::is_null)
-        || has_step(|step| matches!(step, StepAction::ExactCommand(_)))
-        || file.scenario.name == "my-run"
-        || file.scenario.name.starts_with("lesson-");
-    is_from_lab && has_step(|step| matches!(step, StepAction::Events(1..)))
+        || has_step(|step| matches!(step, RunAction::Give(_)))
+        || file.run.name() == "my-run"
+        || file.run.name().starts_with("lesson-");
+    is_from_lab && has_step(|step| matches!(step, RunAction::Events(1..)))
 }
 
 /// The newest earlier rules with which the scenario passes, if it fails with the present ones.
-pub(crate) fn earlier_rules(scenario: &Scenario, extras: &Extras) -> Option<Edition> {
-    let passes_in = |edition| passes(Player::with_extras(scenario.clone(), extras.clone().in_edition(edition)));
-    let fails_now = scenario.world.protocol.is_zookeeper() && passes_in(Edition::CURRENT) == Some(false);
+pub(crate) fn earlier_rules(run: &Run) -> Option<Edition> {
+    let passes_in = |edition| passes(Player::of(run.clone().with_setup(|setup| setup.in_edition(edition))));
+    let fails_now = run.setup().spec().protocol.is_zookeeper() && passes_in(Edition::CURRENT) == Some(false);
 
     Edition::candidates_for_unnamed().find(|edition| fails_now && passes_in(*edition) == Some(true))
 }
@@ -37,7 +37,7 @@ fn passes(mut player: Player) -> Option<bool> {
             Ok(Progress::Event(_) | Progress::StepDone(_)) => drop(player.trace()),
             Ok(Progress::Finished) => return Some(true),
             Err(_) => {
-                return (player.world().violated().is_none() || player.scenario().breaks_a_rule()).then_some(false);
+                return (player.world().violated().is_none() || player.run().breaks_a_rule()).then_some(false);
             }
         }
     }

@@ -1,7 +1,8 @@
 //! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&v=4`.
 
-use crate::extras::{preset_of, to_json};
-use base64ct::{Base64UrlUnpadded, Encoding};
+use crate::json::to_json;
+use crate::setup::preset_of;
+use crate::{base64url, from_base64url};
 use serde_json::Value;
 use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
@@ -66,12 +67,12 @@ fn write_deployment(deployment: &Deployment) -> String {
             fields.retain(|name, value| usual.get(name) != Some(value));
         }
     }
-    Base64UrlUnpadded::encode_string(json.to_string().as_bytes())
+    base64url(json.to_string().as_bytes())
 }
 
 fn read_deployment(text: &str) -> Option<Deployment> {
     Preset::named(text).map(Preset::deployment).or_else(|| {
-        let bytes = Base64UrlUnpadded::decode_vec(text).ok()?;
+        let bytes = from_base64url(text)?;
         serde_json::from_str(str::from_utf8(&bytes).ok()?).ok()
     })
 }

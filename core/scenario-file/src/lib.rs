@@ -1,13 +1,17 @@
-//! Reads scenario files as people write them, and says where a mistake is and how to correct it. The lab and
-//! `zebu scenario` share this reader. It is not a part of `zebu-core`, which knows no JSON.
+//! Reads and writes runs: scenario files, saved runs, and the addresses of experiments. It takes files as people write
+//! them, and says where a mistake is and how to correct it. The lab and the command line share it. It is not a part of
+//! `zebu-core`, which knows no JSON.
 
 mod edition;
 pub mod experiment;
-pub mod extras;
+mod json;
 mod names;
 mod outline;
 mod problem;
 mod refusal;
+mod run;
+pub mod saved_run;
+pub mod setup;
 #[cfg(test)]
 mod tests;
 mod texts;
@@ -15,10 +19,12 @@ mod warnings;
 
 pub use names::VIEWS;
 pub use problem::{Mistake, Problem};
+pub use run::write;
 
+use base64ct::{Base64UrlUnpadded, Encoding};
 use serde_json::Value;
 use zebu_core::edition::Edition;
-use zebu_core::scenario::{Extras, Scenario};
+use zebu_core::scenario::Run;
 
 /// The largest file that the lab opens, in bytes.
 pub const LARGEST: usize = 2_000_000;
@@ -26,11 +32,9 @@ pub const LARGEST: usize = 2_000_000;
 /// A file that can be played.
 #[derive(Debug)]
 pub struct ScenarioFile {
-    /// The scenario, without questions that have no right answer.
-    pub scenario: Scenario,
-    /// Its deployment, timed faults and edition.
-    pub extras: Extras,
-    /// The rest of the file, with each text in both languages.
+    /// Without questions that have no right answer.
+    pub run: Run,
+    /// The whole file, with each text in both languages.
     pub json: Value,
     /// The first mistakes that don't keep it from running.
     pub warnings: Vec<Problem>,
@@ -52,7 +56,7 @@ pub fn decode(bytes: &[u8]) -> String {
     text.trim_start_matches('\u{feff}').to_owned()
 }
 
-/// Reads the text of a scenario file. It may play the scenario, to choose its edition.
+/// Reads the text of a scenario file. It may play the scenario, to choose its edition and to find its anchors.
 ///
 /// # Errors
 /// The first mistake that keeps it from running.
@@ -69,29 +73,33 @@ pub fn read_checked(
     check: impl FnOnce(&ScenarioFile) -> Result<(), Problem>,
 ) -> Result<ScenarioFile, Problem> {
     let (mut file, names_edition) = parse(text)?;
-    check(&file)?;
-    if names_edition {
-        return Ok(file);
+    file.warnings = warnings::find(text, &file.json, &file.run);
+    for step in file.run.steps_mut() {
+        step.predict.take_if(|question| question.answer >= question.choices.len());
     }
+    check(&file)?;
 
-    file.extras.edition = if edition::is_recorded(&file) { Edition::unnamed() } else { Edition::CURRENT };
-    if file.extras.edition == Edition::CURRENT
-        && let Some(earlier) = edition::earlier_rules(&file.scenario, &file.extras)
-    {
-        file.extras.edition = earlier;
-        file.warnings.push(Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number())));
+    if !names_edition {
+        let usual = if edition::is_recorded(&file) { Edition::unnamed() } else { Edition::CURRENT };
+        let earlier = (usual == Edition::CURRENT).then(|| edition::earlier_rules(&file.run)).flatten();
+        file.warnings.extend(earlier.map(|_| Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number()))));
+        file.run = file.run.with_setup(|setup| setup.in_edition(earlier.unwrap_or(usual)));
+    }
+    if let Some(run) = file.run.relocated() {
+        file.run = run;
+        file.warnings.push(Problem::of_file(Mistake::Relocated));
     }
     Ok(file)
 }
 
-/// Like [`read`], for a lesson of this release.
+/// Like [`read`], for a lesson of this release, which has no warnings.
 ///
 /// # Errors
 /// Like [`read`].
 pub fn read_bundled(text: &str) -> Result<ScenarioFile, Problem> {
     let (mut file, names_edition) = parse(text)?;
     if !names_edition {
-        file.extras.edition = Edition::CURRENT;
+        file.run = file.run.with_setup(|setup| setup.in_edition(Edition::CURRENT));
     }
     Ok(file)
 }
@@ -105,16 +113,15 @@ fn parse(text: &str) -> Result<(ScenarioFile, bool), Problem> {
     texts::complete(&mut json);
 
     let names_edition = json.get("edition").is_some();
-    let extras = extras::take(&mut json, text)?;
-    if extras.deployment().is_some() && json.get("world").is_none() {
-        json["world"] = serde_json::json!({});
-    }
-    let mut scenario: Scenario = extras::read_part(&json, "", text)?;
-    scenario.world = extras.spec(scenario.world);
+    Ok((ScenarioFile { run: run::read(&json, text)?, json, warnings: Vec::new() }, names_edition))
+}
 
-    let warnings = warnings::find(text, &json, &scenario, &extras);
-    for step in &mut scenario.steps {
-        step.predict.take_if(|question| question.answer >= question.choices.len());
-    }
-    Ok((ScenarioFile { scenario, extras, json, warnings }, names_edition))
+/// Bytes as a part of an address.
+pub fn base64url(bytes: &[u8]) -> String {
+    Base64UrlUnpadded::encode_string(bytes)
+}
+
+/// The reverse of [`base64url`]. Some programs add padding.
+pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
+    Base64UrlUnpadded::decode_vec(text.trim_end_matches('=')).ok()
 }

@@ -24,9 +24,6 @@ pub const VIEWS: [&str; 12] = [
 pub(crate) const RARE_SETTINGS: [&str; 5] =
     ["protocol", "reconfig", "settles_early", "first_vote", "history_from_disk"];
 
-/// The actions of steps about timed faults.
-pub(crate) const FAULT_ACTIONS: [&str; 2] = ["inject", "end-fault"];
-
 const ZOOKEEPER_MESSAGES: &str = "VOTE,FOLLOWERINFO,OBSERVERINFO,LEADERINFO,ACKEPOCH,DIFF,TRUNC,SNAP,NEWLEADER,\
     UPTODATE,PROPOSAL,ACK,COMMIT,INFORM,PING,PONG,REQUEST,REVALIDATE,SYNC,COMMITANDACTIVATE,INFORMANDACTIVATE,\
     CONNECT,CONNECTED,CLOSE,EVENT,create,delete,stat,get,set,getAcl,setAcl,ls,sync,ping,check,multi,addauth,\
@@ -47,13 +44,4 @@ pub(crate) fn message_kinds(protocol: Protocol) -> Vec<&'static str> {
 pub(crate) fn invariants(protocol: Protocol) -> Vec<String> {
     let world = AnyWorld::new(WorldSpec { protocol, ..WorldSpec::default() });
     world.view().checks.iter().map(|check| String::from(&*check.name)).collect()
-}
-
-/// The names of the extras that a file may have where the core's types know these names.
-pub(crate) fn extras_beside(known: &[&str]) -> &'static [&'static str] {
-    match known {
-        [.., "steps"] => &["deployment", "bug", "edition"],
-        [.., "give"] => &FAULT_ACTIONS,
-        _ => &[],
-    }
 }

@@ -49,6 +49,8 @@ pub enum Mistake {
     Overridden,
     /// The file passes only with earlier rules than those of this edition.
     EarlierRules(u64),
+    /// The events that it counts have changed, so its steps were placed by their anchors.
+    Relocated,
 }
 
 /// A wrong name, and the right ones.
@@ -115,6 +117,7 @@ type Say<'a> = &'a dyn Fn(&str, &str) -> String;
 impl Mistake {
     fn describe(&self, say: Say<'_>) -> String {
         match self {
+            Mistake::Relocated => say("relocated", ""),
             Mistake::Empty => say("empty", ""),
             Mistake::TooLarge => say("too-large", ""),
             Mistake::Encoding => say("encoding", ""),

@@ -1,7 +1,7 @@
 //! Turns the errors of `serde_json` into mistakes that can be told in any language.
 
+use crate::outline;
 use crate::problem::{Mistake, Name, Problem};
-use crate::{names, outline};
 use serde_json::Error;
 
 /// Bytes that are quoted on each side of a syntax error.
@@ -51,10 +51,7 @@ pub(crate) fn of_content(text: &str, root: &str, completed: &str, error: &Error)
     let quoted: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
     let (path, mistake) = match quoted.as_slice() {
         [field] if message.starts_with("missing field") => (ended, Mistake::Missing((*field).into())),
-        [found, known @ ..] if message.starts_with("unknown ") => {
-            let known = [known, names::extras_beside(known)].concat();
-            (last, Mistake::Unknown(Name::new(found, &known)))
-        }
+        [found, known @ ..] if message.starts_with("unknown ") => (last, Mistake::Unknown(Name::new(found, known))),
         _ if last.ends_with("/predict/answer") => (last, Mistake::Form("answer")),
         _ => {
             let form = FORMS.iter().find(|(part, _)| message.contains(part));

@@ -20,9 +20,9 @@ fn english(problem: &Problem) -> String {
 
 #[test]
 fn one_language_stands_for_both() {
-    let ScenarioFile { scenario, warnings, .. } = read(FILE).unwrap();
-    let question = scenario.steps[1].predict.as_ref().unwrap();
-    assert_eq!([&scenario.title.en, &question.question.zh, &question.choices[1].zh], ["选举", "Who?", "3"]);
+    let ScenarioFile { run, warnings, .. } = read(FILE).unwrap();
+    let question = run.steps()[1].predict.as_ref().unwrap();
+    assert_eq!([&run.title().en, &question.question.zh, &question.choices[1].zh], ["选举", "Who?", "3"]);
     assert_eq!(warnings, []);
 }
 
@@ -31,7 +31,7 @@ fn files_from_windows_are_read() {
     for text in [format!("\u{feff}{}", FILE.replace('\n', "\r\n")), FILE.into()] {
         let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
         for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-            assert_eq!(read(&decode(&bytes)).unwrap().scenario, read(FILE).unwrap().scenario);
+            assert_eq!(read(&decode(&bytes)).unwrap().run, read(FILE).unwrap().run);
         }
     }
 }
@@ -79,7 +79,7 @@ fn a_mistake_that_was_accepted_before_is_a_warning() {
 fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
     let edition = |more: &str, steps: &str| {
         let file = read(&format!(r#"{{ "name": "n", "title": "t", "world": {{}}, {more} "steps": [{steps}] }}"#))?;
-        Ok((file.extras.edition, file.warnings.iter().map(english).collect::<String>()))
+        Ok((file.run.setup().edition(), file.warnings.iter().map(english).collect::<String>()))
     };
     let stall = r#"{ "do": { "until": { "condition": "agreed", "within_ms": 5000 } } },
         { "do": { "press": { "cut": { "from": "1,2,3", "to": 5, "both": true } } } },
@@ -100,10 +100,10 @@ fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
 fn bundled_scenarios_have_no_warnings_and_send_only_known_messages() {
     for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../static/scenarios")).unwrap() {
         let file = read(&std::fs::read_to_string(entry.unwrap().path()).unwrap()).unwrap();
-        assert_eq!(file.warnings, [], "{}", file.scenario.name);
+        assert_eq!(file.warnings, [], "{}", file.run.name());
 
-        let known = names::message_kinds(file.scenario.world.protocol);
-        let mut player = Player::with_extras(file.scenario, file.extras);
+        let known = names::message_kinds(file.run.setup().spec().protocol);
+        let mut player = Player::of(file.run);
         player.run_to_end().unwrap();
         for record in player.trace() {
             if let TraceEvent::Sent { kind, .. } = record.event {

@@ -1,11 +1,11 @@
 //! Mistakes that don't keep a file from running. Released versions accept most of them, so they can't be errors.
 
-use crate::extras::OWN_SETTINGS;
 use crate::problem::{Mistake, Name, Problem};
+use crate::setup::OWN_SETTINGS;
 use crate::{names, outline};
 use serde_json::Value;
 use zebu_core::collections::BTreeSet;
-use zebu_core::scenario::{Action, Condition, Extras, FaultAction, Scenario, Step, StepAction};
+use zebu_core::scenario::{Action, Condition, FaultAction, Run, RunAction, RunStep};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
@@ -14,25 +14,25 @@ use zebu_core::sim::spec::Protocol;
 /// The most warnings about one file. Each takes a pass over its text.
 const MOST: usize = 8;
 
-/// The first mistakes in `text`, from which `json` and `scenario` were read.
-pub(crate) fn find(text: &str, json: &Value, scenario: &Scenario, extras: &Extras) -> Vec<Problem> {
-    let mut check = Check { text, json, protocol: scenario.world.protocol, found: Vec::new() };
-    let steps = || scenario.steps.iter().enumerate().map(|(index, step)| (format!("/steps/{index}"), step));
+/// The first mistakes in `text`, from which `json` and `run` were read.
+pub(crate) fn find(text: &str, json: &Value, run: &Run) -> Vec<Problem> {
+    let mut check = Check { text, json, protocol: run.setup().spec().protocol, found: Vec::new() };
+    let steps = || run.steps().iter().enumerate().map(|(index, step)| (format!("/steps/{index}"), step));
 
     // Conditions come first: they decide whether the file passes, so the limit must not hide them.
     for (path, step) in steps() {
         match &step.what {
-            StepAction::Expect(condition) => check.condition(&format!("{path}/do/expect"), condition),
-            StepAction::Until { condition, .. } => check.condition(&format!("{path}/do/until/condition"), condition),
+            RunAction::Expect(condition) => check.condition(&format!("{path}/do/expect"), condition),
+            RunAction::Until { condition, .. } => check.condition(&format!("{path}/do/until/condition"), condition),
             _ => {}
         }
     }
-    if let Some(challenge) = &scenario.challenge {
+    if let Some(challenge) = run.challenge() {
         check.condition("/challenge/reached", &challenge.reached);
     }
 
     check.characters_and_repeats();
-    if extras.deployment().is_some() {
+    if run.setup().deployment().is_some() {
         check.overridden_settings();
     } else {
         check.ignored_fields("/world", |text| serde_json::to_string(&serde_json::from_str::<WorldSpec>(text)?));
@@ -112,7 +112,7 @@ impl Check<'_> {
         }
     }
 
-    fn question(&mut self, path: &str, step: &Step) {
+    fn question(&mut self, path: &str, step: &RunStep) {
         let Some(question) = &step.predict else { return };
         if question.answer >= question.choices.len() {
             self.warn(&format!("{path}/predict/answer"), Mistake::Answer(question.choices.len()));
@@ -132,12 +132,12 @@ impl Check<'_> {
         }
     }
 
-    fn message_kind(&mut self, path: &str, action: &StepAction) {
+    fn message_kind(&mut self, path: &str, action: &RunAction) {
         let kind = match action {
-            StepAction::Command(Action::Fault(
+            RunAction::Press(Action::Fault(
                 FaultAction::Message { which, .. } | FaultAction::NextMessage { which, .. },
             )) => &which.kind,
-            StepAction::ExactCommand(Command::Fault(Fault::NextMessage(rule))) => &rule.kind,
+            RunAction::Give(Command::Fault(Fault::NextMessage(rule))) => &rule.kind,
             _ => return,
         };
         if let Some(kind) = kind {

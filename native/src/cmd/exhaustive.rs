@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 use zebu_core::config::BrokenRule;
-use zebu_core::scenario::Extras;
+use zebu_core::scenario::Run;
 use zebu_core::sim::exhaustive::{self, Bounds, Counterexample, Report};
 
 /// How far the searches go.
@@ -62,7 +62,7 @@ fn show(found: &Counterexample, file: Option<&Path>) {
             "the simulator's own checks don't find this violation, so the lab can't show it; please report that"
         );
     };
-    if let Err(error) = reduced_run::share_scenario(scenario, &Extras::default(), "this run", file) {
+    if let Err(error) = reduced_run::share(&Run::from(scenario.clone()), "this run", file) {
         say_error!("can't save the run: {error}");
     }
 }

@@ -3,14 +3,12 @@
 use crate::lab::link;
 use crate::output::{say, say_error};
 use indicatif::ProgressBar;
-use serde_json::{Value, json};
-use std::error::Error;
+use serde_json::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use zebu_core::scenario::failed_run::fragment;
-use zebu_core::scenario::{Extras, Scenario};
+use zebu_core::scenario::Run;
 use zebu_core::shrink::{Finding, Search};
-use zebu_core::sim::WorldSpec;
+use zebu_scenario_file::saved_run::{SavedRun, Script};
 use zebu_server::support::files::FileError;
 
 /// Runs a search and prints its result. Returns whether it has found a failure.
@@ -25,7 +23,7 @@ pub fn report(start: impl FnOnce() -> Search, file: Option<&Path>) -> bool {
     };
 
     print_run(finding, search.tried());
-    if let Err(error) = share(finding, file) {
+    if let Err(error) = share(&Run::from_parts(finding.scenario(), &finding.extras()), "the reduced run", file) {
         say_error!("error: {error}");
     }
     true
@@ -53,20 +51,11 @@ fn print_run(finding: &Finding, tried: u32) {
     }
 }
 
-fn share(finding: &Finding, file: Option<&Path>) -> Result<(), Box<dyn Error>> {
-    share_scenario(&finding.scenario(), &finding.extras(), "the reduced run", file)
-}
-
 /// Prints a link to a scenario and saves it. `what` is its name in the output.
-pub fn share_scenario(
-    scenario: &Scenario,
-    extras: &Extras,
-    what: &str,
-    file: Option<&Path>,
-) -> Result<(), Box<dyn Error>> {
-    say!("to view {what}, start `zebu lab` and open:\n  {}", link_to(scenario.clone(), extras)?);
+pub fn share(run: &Run, what: &str, file: Option<&Path>) -> Result<(), FileError> {
+    say!("to view {what}, start `zebu lab` and open:\n  {}", link_to(run.clone()));
 
-    let text = file_text(to_json(scenario, extras)?);
+    let text = file_text(zebu_scenario_file::write(run));
     let path = match file {
         Some(path) => {
             std::fs::write(path, text).map_err(FileError::new("can't write", path))?;
@@ -78,16 +67,6 @@ pub fn share_scenario(
     Ok(())
 }
 
-/// Without the options that have their default.
-fn to_json(scenario: &Scenario, extras: &Extras) -> serde_json::Result<Value> {
-    let (mut json, defaults) = (serde_json::to_value(scenario)?, serde_json::to_value(WorldSpec::default())?);
-    if let Value::Object(world) = &mut json["world"] {
-        world.retain(|key, value| defaults.get(key) != Some(value));
-    }
-    zebu_scenario_file::extras::write(extras, &mut json);
-    Ok(json)
-}
-
 /// One line for each field and each step.
 fn file_text(json: Value) -> String {
     let fields = json.as_object().into_iter().flatten().filter(|(key, _)| *key != "steps");
@@ -97,14 +76,12 @@ fn file_text(json: Value) -> String {
 }
 
 /// To keep the link short, the whole run is one passage with the last note.
-fn link_to(mut scenario: Scenario, extras: &Extras) -> serde_json::Result<String> {
-    let mut notes: Vec<_> = scenario.steps.iter_mut().filter_map(|step| step.note.take()).collect();
-    if let Some(first) = scenario.steps.first_mut() {
-        first.note = notes.pop();
+fn link_to(mut run: Run) -> String {
+    let last_note = run.steps_mut().iter_mut().fold(None, |last, step| step.note.take().or(last));
+    if let Some(first) = run.steps_mut().first_mut() {
+        first.note = last_note;
     }
 
-    let file = to_json(&scenario, extras)?;
-    let digest = format!("{:017x}", extras.world(scenario.world).view().digest());
-    let run = json!({ "v": 1, "s": scenario.name, "w": file["world"], "f": file, "l": [{ "e": 0 }], "m": 0, "d": digest, "edition": extras.edition.number() });
-    Ok(format!("{}{}", link::LAB, fragment(&run.to_string())))
+    let digest = run.setup().world().view().digest();
+    link::to(&SavedRun::new(run.setup().clone(), Script::File(Box::new(run)), 0, Some(digest)))
 }

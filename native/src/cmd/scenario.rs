@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
+use zebu_scenario_file::saved_run::Script;
 
 use crate::lab::link;
 use crate::output::{say, say_error};
@@ -96,24 +97,25 @@ pub(super) fn describe(problem: &Problem) -> String {
 
 fn list() -> Result<(), String> {
     for name in names() {
-        say!("{name:34} {}", read(&name)?.scenario.title.en);
+        say!("{name:34} {}", read(&name)?.run.title().en);
     }
     Ok(())
 }
 
 fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
-    let ScenarioFile { mut scenario, extras, warnings, .. } = read(which)?;
+    let ScenarioFile { run, warnings, .. } = read(which)?;
     for warning in &warnings {
         say_error!("zebu scenario: warning: {which}: {}", describe(warning));
     }
 
-    if let Some(seed) = seed {
-        scenario.world.seed = seed;
-    }
+    let seed = seed.unwrap_or(run.setup().spec().seed);
+    let run = run.with_setup(|setup| setup.with_seed(seed));
     let is_bundled = names().iter().any(|name| name == which);
-    let start = Player::with_extras(scenario, extras);
+    let script = if is_bundled { Script::BuiltIn(which.into()) } else { Script::File(Box::new(run.clone())) };
+
+    let start = Player::of(run);
     let player = play(start.clone(), trace).map_err(|why| match FailedRun::of_player(&start, is_bundled) {
-        Some(run) => format!("{why}\n{}", link::instructions_with(&run, start.extras())),
+        Some(failure) => format!("{why}\n{}", link::instructions(&failure, start.run().setup().clone(), script)),
         None => why,
     })?;
 
@@ -140,14 +142,14 @@ fn play(mut player: Player, trace: bool) -> Result<Player, String> {
         match progress.map_err(|e| e.to_string())? {
             Progress::Event(_) => {}
             Progress::StepDone(_) => {
-                if let Some(note) = player.scenario().steps.get(step).and_then(|s| s.note.as_ref()) {
+                if let Some(note) = player.run().steps().get(step).and_then(|s| s.note.as_ref()) {
                     say!("{:>9.3} s  {}", player.world().now().millis() as f64 / 1000.0, note.en);
                 }
             }
             Progress::Finished => break,
         }
     }
-    if let Some((rule, why)) = player.world().violated().filter(|_| !player.scenario().breaks_a_rule()) {
+    if let Some((rule, why)) = player.world().violated().filter(|_| !player.run().breaks_a_rule()) {
         return Err(format!("{rule}: {why}"));
     }
     Ok(player)

@@ -7,6 +7,8 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+use zebu_core::scenario::Setup;
+use zebu_scenario_file::saved_run::Script;
 
 use crate::cmd::{exhaustive, reduced_run};
 use crate::lab::link;
@@ -404,7 +406,7 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
         Err(panic) => say!("seed {seed} panicked: {panic}"),
     }
     if let Some(run) = failed_run(seed, sweep) {
-        say!("{}", link::instructions(&run));
+        say!("{}", link::instructions(&run, Setup::new(run.spec().clone()), Script::Free));
     }
     if outcome.is_ok() && !args.no_reduce && !args.trace {
         reduced_run::report(|| Search::after_seed(sweep, seed), args.save.as_deref());

@@ -51,8 +51,8 @@ impl Pane {
     /// The whole run of a scenario, played ahead so that every moment of it can be shown.
     fn new(name: &'static str) -> Option<Pane> {
         let scenario = scenarios::find(name)?;
-        let (protocol, cost) = (scenario.world.protocol, WriteCost::measure(&scenario.world));
-        let mut timeline = Timeline::new(Driver::for_scenario(scenario));
+        let (protocol, cost) = (scenario.setup().spec().protocol, WriteCost::measure(scenario.setup().spec()));
+        let mut timeline = Timeline::new(Driver::playing(scenario));
         let mut times = vec![timeline.world().now()];
         while timeline.driver().outcome().is_none() && timeline.step().is_some() {
             times.push(timeline.world().now());

@@ -60,8 +60,8 @@ mod tests {
     #[test]
     fn every_explanation_has_the_picture_of_its_passage() {
         let lesson = scenarios::find("old-leader-truncated").unwrap();
-        let notes: Vec<&Text> = lesson.steps.iter().filter_map(|step| step.note.as_ref()).collect();
-        let (moments, outcome) = moments(&lesson.name, Lang::En);
+        let notes: Vec<&Text> = lesson.steps().iter().filter_map(|step| step.note.as_ref()).collect();
+        let (moments, outcome) = moments(lesson.name(), Lang::En);
         assert_eq!(moments.iter().map(|moment| &moment.note).collect::<Vec<_>>(), notes);
         assert!(matches!(outcome, Some(Outcome::Met { .. })));
 

@@ -3,6 +3,8 @@
 //! `ARCHITECTURE.md` has the order of the modules.
 
 pub mod action;
+#[cfg(test)]
+mod anchor_tests;
 pub mod charts;
 pub mod compare;
 pub mod course;
@@ -20,6 +22,8 @@ pub mod live;
 pub mod pictures;
 pub mod proof;
 pub mod puzzle;
+#[cfg(test)]
+mod released_tests;
 pub mod route;
 pub mod settings;
 pub mod sharing;

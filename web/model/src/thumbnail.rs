@@ -66,7 +66,7 @@ mod tests {
             let drawing = (0..500).find_map(|_| rehearsal.advance()).expect(name);
             assert!(!drawing.root.groups.is_empty(), "{name}");
 
-            let first = rehearsal.0.scenario().unwrap().steps.iter().position(|step| step.predict.is_some());
+            let first = rehearsal.0.scenario().unwrap().steps().iter().position(|step| step.predict.is_some());
             assert_eq!(rehearsal.0.question().map(|(step, _)| step), first, "{name}");
         }
     }

@@ -8,7 +8,8 @@ use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::editor::{self, Edit, Editor};
+use zebu_lab_model::editor::{Edit, Editor};
+use zebu_lab_model::route::Route;
 use zebu_lab_model::state::{OpenPanels, State};
 
 /// The editor on the page.
@@ -22,13 +23,16 @@ pub(super) struct Editing {
 impl Editing {
     /// Opens the editor if the address asks for it.
     pub(super) fn open(ctx: &Context<App>, state: &mut State) -> Option<Editing> {
-        if !editor::is_asked(&browser::hash()) {
+        if browser::route() != Ok(Route::Editor) {
             return None;
         }
 
         // The passages need the room.
         state.panels = OpenPanels::default();
-        let editor = Editor::new(Box::new(BrowserStorage), state);
+        let mut editor = Editor::new(Box::new(BrowserStorage), state);
+        if let Some(file) = browser::handover::recorded() {
+            editor.apply(Edit::OpenFile(file), state);
+        }
         Some(Editing { editor, send: ctx.link().callback(Msg::Edit), focus: None })
     }
 }

@@ -27,7 +27,7 @@ use zebu_lab_model::texts::Key;
 impl App {
     pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
         let state = &self.state;
-        if let Some(welcome) = &state.welcome {
+        if let Some(welcome) = state.welcome() {
             return html! {
                 <footer class="welcome-foot">
                     <Invitation leader={state.leader().map(|leader| leader.id)} repairs={self.repairs()} offers_ways={welcome.offers_ways}/>

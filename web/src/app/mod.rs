@@ -38,13 +38,14 @@ use yew::prelude::*;
 use zebu_lab_model::action::{Action, Dialog, Panel, Theme, TimeAction};
 use zebu_lab_model::frames::budget::FrameBudget;
 use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
+use zebu_lab_model::lessons::progress::ANSWERS;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::pictures::servers::Stage as StageModel;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::route::embed;
 use zebu_lab_model::sharing::{export, links};
 use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
-use zebu_lab_model::state::{Notice, OpenPanels, State, welcome};
+use zebu_lab_model::state::{Mode, Notice, OpenPanels, State, welcome};
 use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
 
 /// A message to the page component.
@@ -118,7 +119,7 @@ impl Component for App {
             Some("dark") => state.theme = Theme::Dark,
             _ => {}
         }
-        state.view_options.take_answers(&browser::stored("zebu-answers").unwrap_or_default());
+        state.view_options.take_answers(&browser::stored(ANSWERS).unwrap_or_default());
         state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
         state.is_embedded = query.embed;
         let editing = editor::Editing::open(ctx, &mut state);
@@ -216,7 +217,7 @@ impl Component for App {
         let scenario = scenario(s);
         let mode = match scenario {
             _ if s.stage_mode => "stage",
-            None if s.welcome.is_some() => "welcome",
+            None if s.welcome().is_some() => "welcome",
             Some(_) if !s.tools => "lesson",
             _ => "all",
         };
@@ -227,7 +228,7 @@ impl Component for App {
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 <main class="centre">
                     { self.live().view() }
-                    if s.welcome.is_some() {
+                    if s.welcome().is_some() {
                         <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
                     } else if let Some(referee) = s.referee() {
                         { band(s, referee) }
@@ -346,12 +347,12 @@ impl App {
 
     fn header(&self, scenario: Option<&ScenarioText>) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
-        let (section, title) = match scenario {
-            Some(scenario) => (Section::Lessons, scenario.title.clone()),
-            None if state.welcome.is_some() => (Section::Welcome, t.t(Key::WelcomeTitle)),
-            None if state.live.is_some() => (Section::Live, t.t(Key::WelcomeReal)),
-            None if state.what_if.is_some() => (Section::WhatIf, t.t(Key::LiveWhatif)),
-            None => (Section::Free, self.setup_text()),
+        let (section, title) = match state.mode() {
+            Mode::Lesson(_) => (Section::Lessons, scenario.map(|scenario| scenario.title.clone()).unwrap_or_default()),
+            Mode::Welcome(_) => (Section::Welcome, t.t(Key::WelcomeTitle)),
+            Mode::Live(_) => (Section::Live, t.t(Key::WelcomeReal)),
+            Mode::WhatIf(_) => (Section::WhatIf, t.t(Key::LiveWhatif)),
+            Mode::Free => (Section::Free, self.setup_text()),
         };
         html! { <Header {section} {title} is_classroom={state.stage_mode}/> }
     }
@@ -415,7 +416,7 @@ impl App {
             })
         };
         html! {
-            <Share link={run.to_link()} short={links::short(&run)} scenario={s.scenario().map(|l| l.name.clone())} {file}/>
+            <Share link={run.to_link()} short={links::short(&run).map(|short| short.to_string())} scenario={s.scenario().map(|run| run.name().to_owned())} {file}/>
         }
     }
 
@@ -452,7 +453,7 @@ impl App {
         if let Some(caption) = self.draft_caption() {
             return Words { text: caption.into(), why: String::new() };
         }
-        match self.state.welcome {
+        match self.state.welcome() {
             Some(_) => Words { text: welcome::sentence(&self.state.texts, self.state.situation()), why: String::new() },
             None => self.state.words(),
         }

@@ -45,7 +45,7 @@ impl App {
 
     pub(super) fn return_to_origin(&mut self) -> bool {
         if let Some(origin) = self.origin.take() {
-            browser::go(&origin);
+            browser::go_to_hash(&origin);
         }
         false
     }

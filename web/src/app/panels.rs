@@ -28,6 +28,7 @@ use zebu_lab_model::history::event_index::Entry;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::ledger::Ledger as LedgerModel;
 use zebu_lab_model::pictures::tree::differences;
+use zebu_lab_model::state::Mode;
 use zebu_lab_model::texts::{Key, captions, next_event};
 
 /// The most highlights in the list.
@@ -107,7 +108,7 @@ impl App {
             }
             Panel::Clients => html! {
                 <Clients clients={state.view.clients.clone()} servers={state.servers()} free={state.free_client()}
-                    left={self.left_of_sessions()} recipes={state.spec().protocol.is_zookeeper() && state.live.is_none()}/>
+                    left={self.left_of_sessions()} recipes={state.spec().protocol.is_zookeeper() && state.live().is_none()}/>
             },
             Panel::Faults => self.faults(),
             Panel::Members => self.members(),
@@ -151,7 +152,7 @@ impl App {
             <>
                 { timed::panel(state, &self.send) }
                 <Links servers={state.servers()} {voters} links={state.view.links.clone()} lasso={state.lasso}/>
-                if state.live.is_none() {
+                if state.live().is_none() {
                     <Faults servers={state.servers()} selected={state.selected} active_faults={state.time.active_faults.clone()}
                         messages={self.messages()}/>
                 }
@@ -184,10 +185,10 @@ impl App {
             <div class="panel-form">
                 { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
                 <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.live().earlier_incidents()}/>
-                if state.scenario().is_none() && !state.has_real_data() {
-                    <Button label={t.t(Key::RecordButton)} action={Action::Record} pressed={state.view_options.recording.is_some()}/>
+                if matches!(state.mode(), Mode::Free) && self.editing.is_none() {
+                    <Button label={t.t(Key::RecordButton)} action={Action::Record}/>
                 }
-                if state.live.is_none() {
+                if state.live().is_none() {
                     <p class="next-event">{ t.t(Key::PlayNext) }{ ": " }{ next }
                         if let Some(due) = due { { " · " }{ t.fill(Key::PlayIn, &[("time", &due)]) } }
                     </p>

@@ -35,7 +35,7 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
     }
 
     let mut marks = Marks {
-        has_controls: state.live.as_ref().is_none_or(Live::has_controls),
+        has_controls: state.live().is_none_or(Live::has_controls),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
             || state.referee().is_some_and(|referee| referee.puzzle.is_some()),
         spoken: state.caption_entry().and_then(|entry| captions::subject(&entry.what)),
@@ -140,7 +140,7 @@ impl App {
 
     /// A click on a message opens its menu, with either button. A click on nothing closes the menu.
     pub(super) fn on_message(&self, is_right_click: bool) -> Callback<MouseEvent> {
-        let (send, is_simulated, is_open) = (self.send.clone(), self.state.live.is_none(), self.state.menu.is_some());
+        let (send, is_simulated, is_open) = (self.send.clone(), self.state.live().is_none(), self.state.menu.is_some());
         Callback::from(move |event: MouseEvent| {
             let around = |selector| event.target_dyn_into::<Element>()?.closest(selector).ok()?;
             let message =

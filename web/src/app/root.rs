@@ -7,9 +7,8 @@ use crate::pages::explore::ExplorePage;
 use crate::pages::handout::Handout;
 use gloo_events::EventListener;
 use yew::prelude::*;
-use zebu_lab_model::editor;
 use zebu_lab_model::lessons::scenarios;
-use zebu_lab_model::route::{deployments, handout, is_comparison, needs_scenarios};
+use zebu_lab_model::route::{Route, RouteError};
 
 /// Starts the lab in the page that loaded it.
 pub fn start() {
@@ -37,16 +36,16 @@ pub fn Root() -> Html {
             move || drop(listeners)
         });
     }
-    if deployments::is_asked(&hash) {
-        html! { <ExplorePage hash={(*hash).clone()}/> }
-    } else if !*is_complete && needs_scenarios(&hash, &browser::search()) {
-        html! {}
-    } else if is_comparison(&hash) {
-        html! { <ComparePage/> }
-    } else if let Some(name) = handout::asked(&hash) {
-        html! { <Handout key={name} name={name.to_string()}/> }
-    } else {
+
+    let route = Route::parse(&hash);
+    let needs_scenarios = route.as_ref().is_ok_and(Route::needs_scenarios) || !browser::search().is_empty();
+    match route {
+        Ok(Route::Explore(_)) | Err(RouteError::Explore(_)) => html! { <ExplorePage hash={(*hash).clone()}/> },
+        _ if needs_scenarios && !*is_complete => html! {},
+        Ok(Route::Compare) => html! { <ComparePage/> },
+        Ok(Route::Handout(name)) => html! { <Handout key={name.clone()} name={name.clone()}/> },
         // The editor and the lab share no run.
-        html! { <App key={if editor::is_asked(&hash) { "editor" } else { "lab" }}/> }
+        Ok(Route::Editor) => html! { <App key="editor"/> },
+        _ => html! { <App key="lab"/> },
     }
 }

@@ -8,6 +8,7 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::frames::budget::FrameRate;
 use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::lessons::progress::ANSWERS;
 use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
@@ -99,6 +100,9 @@ impl App {
         if let Action::Film(what) = &action {
             self.film(ctx, what);
         }
+        if action == Action::Record {
+            self.state.recorded().into_iter().for_each(browser::handover::open_editor_with);
+        }
         if let Action::Show(panel) = action {
             self.opened = Some(panel);
         }
@@ -122,10 +126,7 @@ impl App {
             self.notes = PresenterWindow::open(&self.state.texts.t(Key::ClassroomNotes));
         }
         if answered {
-            browser::store("zebu-answers", &self.state.view_options.answers_as_text());
-        }
-        if let Some((name, text)) = self.state.file.take() {
-            browser::download(&name, &text);
+            browser::store(ANSWERS, &self.state.view_options.answers_as_text());
         }
         if changed {
             self.picture();

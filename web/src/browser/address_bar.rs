@@ -3,8 +3,7 @@
 use crate::browser;
 use wasm_bindgen::JsValue;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::course::page::Page;
-use zebu_lab_model::route::embed;
+use zebu_lab_model::route::{Route, embed};
 use zebu_lab_model::state::{Position, Screen, State};
 
 /// Safari refuses more than 100 changes in 30 seconds. So after a burst of changes, each waits so many milliseconds.
@@ -80,15 +79,15 @@ impl AddressBar {
         }
 
         self.hash = browser::hash();
-        if Page::at(hash).is_none() {
+        if !matches!(Route::parse(hash), Ok(Route::Course(..))) {
             self.covered = Some(self.hash.clone());
         }
     }
 }
 
 fn change_history(hash: &str, is_new_entry: bool) -> Result<(), JsValue> {
-    // A saved run without options of its own would take a `step` from before the `#`.
-    let needs_options = hash.starts_with("#/r/") && !hash.contains('?') && !browser::search().is_empty();
+    // Otherwise it would take a `step` from before the `#`.
+    let needs_options = embed::takes_options(hash) && !browser::search().is_empty();
     let address = format!("{hash}{}", if needs_options { "?" } else { "" });
 
     let history = web_sys::window().ok_or("no window")?.history()?;

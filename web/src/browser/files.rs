@@ -1,21 +1,38 @@
-//! Reads several files that were chosen or dropped.
+//! Reads the files that somebody has chosen or dropped, and saves files.
 
-use js_sys::{Array, Promise, Reflect, Uint8Array};
-use wasm_bindgen::closure::Closure;
-use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{Event, FileList, HtmlInputElement};
-use yew::Callback;
+use crate::browser::{self, words};
+use js_sys::{Array, Reflect, Uint8Array};
+use wasm_bindgen::JsCast;
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::{Blob, BlobPropertyBag, Event, FileList, HtmlAnchorElement, HtmlInputElement, Url};
+use yew::{Callback, TargetCast};
 use zebu_lab_model::explore::designer::import::File;
 
-const MOST_FILES: u32 = 20;
+const MAX_FILES: u32 = 20;
 
-/// Calls back with the chosen files, or with nothing if they can't be read or are too many.
-pub fn read_chosen(input: &HtmlInputElement, limit: usize, done: Callback<Option<Vec<File>>>) {
+/// More than any reader of texts takes, also in UTF-16. So a film that was chosen by mistake isn't loaded.
+const MAX_TEXT_BYTES: usize = 41_000_000;
+
+/// Calls back with the files that were chosen in a field, or with nothing if they can't be read or are too many. A file
+/// that is too large ends one byte after the limit.
+pub fn read_chosen(event: &Event, limit: usize, done: Callback<Option<Vec<File>>>) {
+    let Some(input) = event.target_dyn_into::<HtmlInputElement>() else { return };
     if let Some(list) = input.files().filter(|list| list.length() > 0) {
         read(&list, limit, done);
     }
     // Otherwise the same file could not be chosen again after a correction.
     input.set_value("");
+}
+
+/// Like [`read_chosen`], for one file. One that can't be read gives no bytes.
+pub fn read_one(event: &Event, limit: usize, done: &Callback<Vec<u8>>) {
+    let first = |files: Option<Vec<File>>| files.and_then(|files| files.into_iter().next()).map(|file| file.bytes);
+    read_chosen(event, limit, done.reform(move |files| first(files).unwrap_or_default()));
+}
+
+/// Like [`read_one`], for a text in any encoding.
+pub fn read_text(event: &Event, done: &Callback<String>) {
+    read_one(event, MAX_TEXT_BYTES, &done.reform(|bytes: Vec<u8>| zebu_scenario_file::decode(&bytes)));
 }
 
 /// Like [`read_chosen`]. A drop without files is left to the browser.
@@ -29,21 +46,47 @@ pub fn read_dropped(event: &Event, limit: usize, done: Callback<Option<Vec<File>
 }
 
 fn read(list: &FileList, limit: usize, done: Callback<Option<Vec<File>>>) {
-    if list.length() > MOST_FILES {
+    if list.length() > MAX_FILES {
         return done.emit(None);
     }
 
-    let (mut names, reads) = (Vec::new(), Array::new());
-    for file in (0..list.length()).filter_map(|index| list.item(index)) {
-        let Ok(start) = file.slice_with_f64_and_f64(0.0, limit as f64 + 1.0) else { return done.emit(None) };
-        names.push(file.name());
-        reads.push(&start.array_buffer());
-    }
+    // The list is emptied with its field.
+    let chosen: Vec<_> = (0..list.length()).filter_map(|index| list.item(index)).collect();
+    let read_all = async move {
+        let mut files = Vec::new();
+        for file in chosen {
+            let start = file.slice_with_f64_and_f64(0.0, limit as f64 + 1.0).ok()?;
+            files.push(File { name: file.name(), bytes: bytes_of(&start).await? });
+        }
+        Some(files)
+    };
+    spawn_local(async move { done.emit(read_all.await) });
+}
 
-    let settled = Closure::once(move |result: JsValue| {
-        let file = |(name, buffer)| File { name, bytes: Uint8Array::new(&buffer).to_vec() };
-        done.emit(result.dyn_ref::<Array>().map(|buffers| names.into_iter().zip(buffers.iter()).map(file).collect()));
-    });
-    let _ = Promise::all(&reads).then2(&settled, &settled);
-    settled.forget();
+pub async fn bytes_of(blob: &Blob) -> Option<Vec<u8>> {
+    JsFuture::from(blob.array_buffer()).await.ok().map(|buffer| Uint8Array::new(&buffer).to_vec())
+}
+
+/// Saves a text as a file. A browser that refuses says so itself.
+pub fn save_text(name: &str, text: &str, media_type: &str) {
+    if let Err(why) = save(name, text.as_bytes(), media_type) {
+        browser::log_error(&why.into());
+    }
+}
+
+/// Saves bytes as a file. The error is the browser's reason.
+pub fn save(name: &str, bytes: &[u8], media_type: &str) -> Result<(), String> {
+    let options = BlobPropertyBag::new();
+    options.set_type(media_type);
+    let blob = Blob::new_with_u8_array_sequence_and_options(&Array::of1(&Uint8Array::from(bytes)), &options);
+    save_address(name, &Url::create_object_url_with_blob(&blob.map_err(words)?).map_err(words)?)
+}
+
+/// Like [`save`], for the data at an address.
+pub fn save_address(name: &str, address: &str) -> Result<(), String> {
+    let link: HtmlAnchorElement = browser::document()?.create_element("a").map_err(words)?.unchecked_into();
+    link.set_href(address);
+    link.set_download(name);
+    link.click();
+    Ok(())
 }

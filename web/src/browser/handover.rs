@@ -1,13 +1,16 @@
-//! Carries an action from another page to the lab.
+//! Carries an action or a run from one page to another.
 
 use crate::browser;
 use std::cell::Cell;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::course::page::Page;
+use zebu_lab_model::route::Route;
 
 thread_local! {
     /// What was chosen on another page, until the lab has opened.
     static HANDED_OVER: Cell<Option<Action>> = const { Cell::new(None) };
+    /// A scenario file, until the editor has opened.
+    static RECORDED: Cell<Option<String>> = const { Cell::new(None) };
     /// The address of the page on which the course was chosen.
     static ORIGIN: Cell<Option<String>> = const { Cell::new(None) };
 }
@@ -15,7 +18,7 @@ thread_local! {
 /// Opens the course from another page.
 pub fn open_course(page: Page) {
     ORIGIN.set(Some(browser::hash()));
-    browser::go(&page.address());
+    browser::go(&Route::course(page));
 }
 
 /// The page that the course was opened from, if it wasn't the lab.
@@ -26,10 +29,21 @@ pub fn origin() -> Option<String> {
 /// Opens the lab from another page, with an action that has no address.
 pub fn open_lab_with(action: Action) {
     HANDED_OVER.set(Some(action));
-    browser::go("#/?");
+    browser::go(&Route::free());
 }
 
 /// The action that the lab was opened with.
 pub fn handed_over() -> Option<Action> {
     HANDED_OVER.take()
+}
+
+/// Opens a scenario file in the lesson editor.
+pub fn open_editor_with(file: String) {
+    RECORDED.set(Some(file));
+    browser::go(&Route::Editor);
+}
+
+/// The file that the editor was opened with.
+pub fn recorded() -> Option<String> {
+    RECORDED.take()
 }

@@ -1,26 +1,10 @@
-//! The live mode's requests to `zebu lab`, and its files.
+//! The live mode's requests to `zebu lab`, and its times.
 
-use crate::browser::picture;
 use js_sys::{Array, Date, Promise, Uint8Array};
-use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast as _, JsValue};
-use web_sys::{Blob, HtmlInputElement, RequestInit, Response};
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::{RequestInit, Response};
 use yew::Callback;
-
-/// The largest file that is opened, bytes.
-const MAX_FILE: f64 = 200e6;
-
-/// Calls back with a promise's value or error.
-fn when_settled(promise: &Promise, settled: Box<dyn FnOnce(JsValue)>) {
-    #[wasm_bindgen::prelude::wasm_bindgen]
-    extern "C" {
-        type Thenable;
-        #[wasm_bindgen(method)]
-        fn then(this: &Thenable, resolved: &JsValue, rejected: &JsValue);
-    }
-    let function = Closure::once_into_js(settled);
-    promise.unchecked_ref::<Thenable>().then(&function, &function);
-}
 
 /// Sends a request; with a body, it is a POST. The error is the server's reason, or empty if no `zebu` has answered.
 pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, String>>) {
@@ -39,41 +23,22 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, St
         init.set_method("POST");
         init.set_body(&body.into());
     }
-    let read = move |value: JsValue| {
-        let response = value.dyn_into::<Response>().ok();
-        let Some((status, Ok(body))) = response.map(|response| (response.status(), response.array_buffer())) else {
-            return done.emit(Err(String::new()));
-        };
-        let finish = move |body: JsValue| {
-            let bytes = Uint8Array::new(&body).to_vec();
-            done.emit(match status {
-                200 if body.is_instance_of::<js_sys::ArrayBuffer>() => Ok(bytes),
-                400 | 403 | 409 if !bytes.starts_with(b"<") => Err(String::from_utf8_lossy(&bytes).into()),
-                _ => Err(String::new()),
-            });
-        };
-        when_settled(&body, Box::new(finish));
-    };
-    when_settled(&window.fetch_with_str_and_init(path, &init), Box::new(read));
+
+    let request = window.fetch_with_str_and_init(path, &init);
+    spawn_local(async move {
+        done.emit(match response(request).await {
+            Ok((200, body)) => Ok(body),
+            Ok((400 | 403 | 409, body)) if !body.starts_with(b"<") => Err(String::from_utf8_lossy(&body).into()),
+            Ok(_) | Err(_) => Err(String::new()),
+        });
+    });
 }
 
-/// Reads the file that was chosen. A file that is unreadable or too large gives no bytes.
-pub fn read_file(input: &HtmlInputElement, read: Callback<Vec<u8>>) {
-    let Some(file) = input.files().and_then(|files| files.item(0)) else { return };
-    input.set_value("");
-    if file.size() > MAX_FILE {
-        return read.emit(Vec::new());
-    }
-    when_settled(&file.array_buffer(), Box::new(move |bytes| read.emit(Uint8Array::new(&bytes).to_vec())));
-}
-
-/// Saves bytes as a file.
-///
-/// # Errors
-/// Why the browser refuses.
-pub fn save_file(name: &str, bytes: &[u8]) -> Result<(), String> {
-    let blob = Blob::new_with_u8_array_sequence(&Array::of1(&Uint8Array::from(bytes)));
-    picture::save_blob(name, &blob.map_err(picture::words)?)
+/// The status and the body.
+async fn response(request: Promise) -> Result<(u16, Vec<u8>), JsValue> {
+    let response: Response = JsFuture::from(request).await?.dyn_into()?;
+    let body = JsFuture::from(response.array_buffer()?).await?;
+    Ok((response.status(), Uint8Array::new(&body).to_vec()))
 }
 
 /// A date and a time in UTC: `2026-03-01 14:03:59 UTC`.

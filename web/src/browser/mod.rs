@@ -16,14 +16,25 @@ mod svg_painter;
 pub mod timers;
 
 use gloo_events::EventListener;
-use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
-use web_sys::{Element, HtmlElement, KeyboardEvent, ResizeObserver, Window};
+use wasm_bindgen::{JsCast, JsValue};
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::{Document, Element, HtmlElement, KeyboardEvent, ResizeObserver, Window};
 use yew::Callback;
 use zebu_lab_model::action::{Action, Dialog, keyboard};
+use zebu_lab_model::route::{Route, RouteError};
 
 fn window() -> Option<Window> {
     web_sys::window()
+}
+
+fn document() -> Result<Document, String> {
+    web_sys::window().and_then(|w| w.document()).ok_or_else(|| "no document".to_string())
+}
+
+/// The browser's reason for an error.
+pub fn words(error: JsValue) -> String {
+    error.as_string().unwrap_or_else(|| format!("{error:?}"))
 }
 
 /// The part of the address after `#`.
@@ -31,8 +42,18 @@ pub fn hash() -> String {
     window().and_then(|w| w.location().hash().ok()).unwrap_or_default()
 }
 
+/// What the address asks for.
+pub fn route() -> Result<Route, RouteError> {
+    Route::parse(&hash())
+}
+
 /// Changes the part of the address after `#`.
-pub fn go(hash: &str) {
+pub fn go(route: &Route) {
+    go_to_hash(&route.to_string());
+}
+
+/// Like [`go`], for an address as somebody wrote it.
+pub fn go_to_hash(hash: &str) {
     if let Some(window) = window() {
         // An address of our own is never refused.
         let _ = window.location().set_hash(hash);
@@ -40,8 +61,8 @@ pub fn go(hash: &str) {
 }
 
 /// Like [`go`], without a new entry in the history.
-pub fn redirect(hash: &str) {
-    if let Some(Err(why)) = window().map(|window| window.location().replace(hash)) {
+pub fn redirect(route: &Route) {
+    if let Some(Err(why)) = window().map(|window| window.location().replace(&route.to_string())) {
         log_error(&why);
     }
 }
@@ -131,27 +152,8 @@ pub fn copy(text: &str) -> bool {
     let Some(window) = window().filter(|w| w.is_secure_context()) else { return false };
     let asked = window.navigator().clipboard().write_text(text);
     // A refusal leaves the text selected in its field: the reader copies it by hand.
-    let refused = Closure::once(|_: wasm_bindgen::JsValue| {});
-    let _ = asked.catch(&refused);
-    refused.forget();
+    spawn_local(async { JsFuture::from(asked).await.err().iter().for_each(log_error) });
     true
-}
-
-/// Reads the file that was chosen, as text. A file that can't be read gives an empty text.
-pub fn read_file(input: &web_sys::HtmlInputElement, read: Callback<String>) {
-    // More than any reader takes, also in UTF-16. So a film that was chosen by mistake is refused without loading it.
-    const MOST_BYTES: i32 = 41_000_000;
-
-    let Some(file) = input.files().and_then(|files| files.item(0)) else { return };
-    // Otherwise the same file could not be chosen again after a correction.
-    input.set_value("");
-    let Ok(start) = file.slice_with_i32_and_i32(0, MOST_BYTES) else { return read.emit(String::new()) };
-
-    let done = Closure::once(move |bytes: wasm_bindgen::JsValue| {
-        read.emit(zebu_scenario_file::decode(&js_sys::Uint8Array::new(&bytes).to_vec()));
-    });
-    let _ = start.array_buffer().then2(&done, &done);
-    done.forget();
 }
 
 /// What has the focus.
@@ -280,16 +282,6 @@ pub fn follow_pointer(id: &'static str) -> Option<EventListener> {
             element.set_attribute("style", &style).ok();
         }
     }))
-}
-
-/// Hands a text over as a file.
-pub fn download(name: &str, text: &str) {
-    let Some(document) = window().and_then(|w| w.document()) else { return };
-    let Some(link) = document.create_element("a").ok().and_then(|e| e.dyn_into::<HtmlElement>().ok()) else { return };
-    let address = format!("data:application/json;charset=utf-8,{}", String::from(js_sys::encode_uri_component(text)));
-    if link.set_attribute("href", &address).is_ok() && link.set_attribute("download", name).is_ok() {
-        link.click();
-    }
 }
 
 /// Opens the browser's dialog for printing.

@@ -1,52 +1,10 @@
-//! Saves the stage as a picture, and other files. If the browser refuses, the reason is returned.
+//! Saves the stage as a picture. If the browser refuses, the reason is returned.
 
-use crate::browser::svg_painter;
-use wasm_bindgen::{JsCast, JsValue};
+use crate::browser::{document, files, svg_painter, words};
+use wasm_bindgen::JsCast;
 use web_sys::{
-    Blob, BlobPropertyBag, CanvasRenderingContext2d, CssStyleSheet, Document, Element, HtmlAnchorElement,
-    HtmlCanvasElement, SvgTextContentElement, Url, XmlSerializer,
+    CanvasRenderingContext2d, CssStyleSheet, Element, HtmlCanvasElement, SvgTextContentElement, XmlSerializer,
 };
-
-fn document() -> Result<Document, String> {
-    web_sys::window().and_then(|w| w.document()).ok_or_else(|| "no document".to_string())
-}
-
-/// The browser's reason for an error.
-pub fn words(error: JsValue) -> String {
-    error.as_string().unwrap_or_else(|| format!("{error:?}"))
-}
-
-fn blob_address(text: &str, kind: &str) -> Result<String, String> {
-    let parts = js_sys::Array::of1(&JsValue::from_str(text));
-    let options = BlobPropertyBag::new();
-    options.set_type(kind);
-    let blob = Blob::new_with_str_sequence_and_options(&parts, &options).map_err(words)?;
-    Url::create_object_url_with_blob(&blob).map_err(words)
-}
-
-fn save_address(name: &str, address: &str) -> Result<(), String> {
-    let link: HtmlAnchorElement =
-        document()?.create_element("a").map_err(words)?.dyn_into().map_err(|_| "no link".to_string())?;
-    link.set_href(address);
-    link.set_download(name);
-    link.click();
-    Ok(())
-}
-
-/// Saves a text as a file.
-pub fn save(name: &str, text: &str, kind: &str) {
-    // A browser that refuses says so itself.
-    let _ = blob_address(text, kind).and_then(|address| save_address(name, &address));
-}
-
-/// Saves what is in `blob` as a file.
-///
-/// # Errors
-/// Why the browser refuses.
-pub fn save_blob(name: &str, blob: &Blob) -> Result<(), String> {
-    let address = Url::create_object_url_with_blob(blob).map_err(words)?;
-    save_address(name, &address)
-}
 
 /// The rules of the page's styles, for a picture that stands alone.
 ///
@@ -146,7 +104,7 @@ pub fn canvas(width: f64, height: f64) -> Result<(HtmlCanvasElement, CanvasRende
 pub fn save_stage(png: bool) -> Result<(), String> {
     const SHARP: f64 = 2.0;
     if !png {
-        return save_address("zebu.svg", &blob_address(&stage_svg()?, "image/svg+xml")?);
+        return files::save("zebu.svg", stage_svg()?.as_bytes(), "image/svg+xml");
     }
     let stage = stage()?;
     let bounds = stage.get_bounding_client_rect();
@@ -154,5 +112,5 @@ pub fn save_stage(png: bool) -> Result<(), String> {
     context.set_fill_style_str(&paper()?);
     context.fill_rect(0.0, 0.0, bounds.width() * SHARP, bounds.height() * SHARP);
     svg_painter::paint(&context, &stage, SHARP).map_err(words)?;
-    save_address("zebu.png", &canvas.to_data_url().map_err(words)?)
+    files::save_address("zebu.png", &canvas.to_data_url().map_err(words)?)
 }

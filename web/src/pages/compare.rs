@@ -22,6 +22,7 @@ use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Lang, Texts, captions, protocols, responses};
 
 /// The usual size of a pane's stage, and its smallest type, in the stage's own units.
@@ -159,7 +160,7 @@ impl Component for ComparePage {
                 self.picture(true);
             }
             Msg::Alone(name) => {
-                browser::go(&format!("#/s/{name}"));
+                browser::go(&Route::lesson(name, None));
                 return false;
             }
             Msg::Choose(place, pane) => self.choose(place, pane),

@@ -6,11 +6,12 @@ use crate::widgets::picture::Picture;
 use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::scenario::{Question, Scenario};
+use zebu_core::scenario::{Question, Run};
 use zebu_lab_model::handout::{self, Moment, Situation};
 use zebu_lab_model::history::driver::Outcome;
 use zebu_lab_model::lessons::choices::shuffled;
 use zebu_lab_model::lessons::scenarios;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
 /// Properties of [`Handout`].
@@ -31,7 +32,7 @@ pub enum Msg {
 /// The page.
 pub struct Handout {
     texts: Rc<Texts>,
-    lesson: Option<Scenario>,
+    lesson: Option<Run>,
     situation: Situation,
     moments: Vec<Moment>,
     outcome: Option<Outcome>,
@@ -74,22 +75,22 @@ impl Component for Handout {
             return html! {
                 <main class="handout">
                     <p role="alert">{ t.fill(Key::ErrorScenario, &[("name", &ctx.props().name)]) }</p>
-                    <p><a href="#/">{ t.t(Key::CompareBack) }</a></p>
+                    <p><a href={Route::Welcome.to_string()}>{ t.t(Key::CompareBack) }</a></p>
                 </main>
             };
         };
-        let questions: Vec<&Question> = lesson.steps.iter().filter_map(|step| step.predict.as_ref()).collect();
+        let questions: Vec<&Question> = lesson.steps().iter().filter_map(|step| step.predict.as_ref()).collect();
         Lab { texts: t.clone(), send: Callback::noop() }.around(html! {
             <main class="handout">
                 { self.tools(ctx) }
-                <h1>{ t.own(&lesson.title) }</h1>
-                <p class="lead">{ t.own(&lesson.about) }</p>
+                <h1>{ t.own(lesson.title()) }</h1>
+                <p class="lead">{ t.own(lesson.about()) }</p>
                 <p class="name">{ t.t(Key::HandoutName) }<span></span>{ t.t(Key::HandoutDate) }<span></span></p>
                 <section class="situation">
                     <div class="picture" inert=true><Picture drawing={self.situation.drawing.clone()}/></div>
                     <div>{ for self.situation.notes.iter().map(|note| html! { <p>{ t.own(note) }</p> }) }</div>
                 </section>
-                if let Some(challenge) = &lesson.challenge {
+                if let Some(challenge) = lesson.challenge() {
                     <section><h2>{ t.t(Key::HandoutTask) }</h2><p>{ t.own(&challenge.goal) }</p><p class="room"></p></section>
                 }
                 <section class="questions">
@@ -107,7 +108,7 @@ impl Component for Handout {
                     <section class="answers">
                         <h2>{ t.t(Key::HandoutAnswers) }</h2>
                         <ol>{ for questions.iter().map(|question| answer(t, question)) }</ol>
-                        if let Some(challenge) = &lesson.challenge { <p>{ t.own(&challenge.proof) }</p> }
+                        if let Some(challenge) = lesson.challenge() { <p>{ t.own(&challenge.proof) }</p> }
                     </section>
                 }
             </main>
@@ -117,7 +118,7 @@ impl Component for Handout {
 
 impl Handout {
     fn apply_language(&self) {
-        let title = self.lesson.as_ref().map(|lesson| self.texts.own(&lesson.title)).unwrap_or_default();
+        let title = self.lesson.as_ref().map(|lesson| self.texts.own(lesson.title())).unwrap_or_default();
         browser::set_root("lang", Some(self.texts.lang.tag()));
         browser::set_title(&title);
     }
@@ -135,7 +136,7 @@ impl Handout {
                 <button type="button" class="btn primary" onclick={Callback::from(|_: MouseEvent| browser::print())}>{ t.t(Key::HandoutPrint) }</button>
                 <label><input type="checkbox" checked={self.answers} onchange={toggle}/>{ t.t(Key::HandoutWithAnswers) }</label>
                 <button type="button" class="btn" lang={other.tag()} onclick={link.callback(move |_: MouseEvent| Msg::Language(other))}>{ t.t(Key::HeadLang) }</button>
-                <a class="btn" href={format!("#/s/{}", ctx.props().name)}>{ t.t(Key::HandoutLesson) }</a>
+                <a class="btn" href={Route::lesson(&ctx.props().name, None).to_string()}>{ t.t(Key::HandoutLesson) }</a>
             </nav>
         }
     }

@@ -3,6 +3,7 @@
 use crate::widgets::context::use_lab;
 use crate::widgets::copy_field::CopyField;
 use yew::prelude::*;
+use zebu_lab_model::route::readable;
 use zebu_lab_model::sharing::links::{self, Reach, reach};
 use zebu_lab_model::texts::Key;
 
@@ -32,7 +33,7 @@ pub fn Embedding(props: &Props) -> Html {
     html! {
         <>
         if reach == Reach::File {
-            <p data-testid="embed-file">{ t.fill(Key::EmbedFile, &[("name", &links::readable(name))]) }</p>
+            <p data-testid="embed-file">{ t.fill(Key::EmbedFile, &[("name", &readable(name))]) }</p>
         }
         if reach == Reach::ThisComputer { <p class="small" data-testid="embed-local">{ t.t(Key::EmbedLocal) }</p> }
         <CopyField label={t.t(Key::EmbedMoment)} value={links::embedded(source, lang, scenario, moment)}/>

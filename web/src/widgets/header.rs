@@ -8,7 +8,7 @@ use crate::widgets::{Button, icons};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Dialog, LiveAction};
 use zebu_lab_model::course::page::Page;
-use zebu_lab_model::route::deployments;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::settings::new_world;
 use zebu_lab_model::texts::Key;
 
@@ -42,7 +42,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
     // The entry of the current section must not throw its run away.
     let enter = |own: Section, action| if own == *section { Action::Open(None) } else { action };
     let has_real_data = matches!(section, Section::Live | Section::WhatIf);
-    let explore = (*section != Section::Explore).then(|| Callback::from(|_| browser::go(deployments::ADDRESS)));
+    let explore = (*section != Section::Explore).then(|| Callback::from(|_| browser::go(&Route::Explore(Vec::new()))));
     let language = t.lang.other();
 
     html! {
@@ -89,8 +89,8 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
         Action::Open(Some(Dialog::Share)) => page.emit(action),
         Action::Open(dialog) => show.set(dialog),
         Action::Language(_) | Action::ToggleTheme(_) | Action::StageMode => page.emit(action),
-        Action::Route(hash) => browser::go(&hash),
-        Action::Live(_) => browser::go(zebu_lab_model::live::ADDRESS),
+        Action::Route(hash) => browser::go_to_hash(&hash),
+        Action::Live(_) => browser::go(&Route::Live),
         action => browser::handover::open_lab_with(action),
     });
 

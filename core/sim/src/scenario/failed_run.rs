@@ -33,6 +33,8 @@ pub struct FailedRun {
     edition: u64,
     #[serde(skip)]
     step: u64,
+    #[serde(skip)]
+    view_digest: u64,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -44,9 +46,10 @@ struct Branch {
 impl FailedRun {
     fn new(spec: WorldSpec, step: u64, digest_at: impl FnOnce(u64) -> u64) -> FailedRun {
         let moment = step.saturating_sub(1).min(LAST_MOMENT);
-        let digest = format!("{:017x}", digest_at(moment));
+        let view_digest = digest_at(moment);
+        let digest = format!("{view_digest:017x}");
         let (branches, edition) = ([Branch { end: moment }], Edition::CURRENT.number());
-        FailedRun { version: 1, name: None, file: None, spec, branches, moment, digest, edition, step }
+        FailedRun { version: 1, name: None, file: None, spec, branches, moment, digest, edition, step, view_digest }
     }
 
     /// The run of a seed; `None` if it violates nothing. `steps` counts the steps that have begun, so that a caller
@@ -105,6 +108,16 @@ impl FailedRun {
         });
         let (name, file) = (Some(scenario.name.clone()), (!is_bundled).then(|| scenario.clone()));
         Some(FailedRun { name, file, edition: start.extras().edition.number(), ..run })
+    }
+
+    /// The options of its world. For a seed of a sweep, [`sweep::draw`] adds the others.
+    pub fn spec(&self) -> &WorldSpec {
+        &self.spec
+    }
+
+    /// The moment at which the lab opens it, and the digest of the view there.
+    pub fn moment_and_digest(&self) -> (u64, u64) {
+        (self.moment, self.view_digest)
     }
 
     /// The number of steps from where the lab opens to the failure: 1, unless that is after [`LAST_MOMENT`].

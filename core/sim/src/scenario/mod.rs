@@ -1,26 +1,32 @@
 //! Scenarios as data: commands, conditions to wait for, and expectations. The same file is a scenario in the lab and a
 //! native test.
 
+mod anchor;
+mod anchoring;
 mod condition;
-mod extras;
 pub mod failed_run;
 mod fault;
 mod player;
 mod recipes;
+mod released;
 mod renamed;
+mod run;
+mod setup;
 mod teaching;
 
+pub use anchor::{Anchor, Locator, Moves};
 pub use condition::Condition;
-pub use extras::Extras;
 pub use fault::{FaultAction, MessageChoice};
 pub use player::{Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
+pub use released::{Extras, Scenario, Step, StepAction};
 #[doc(hidden)]
 pub use renamed::*;
+pub use run::{Run, RunAction, RunStep};
+pub use setup::Setup;
 pub use teaching::{AllowedFault, Challenge, Question, Textbook};
 
-use crate::sim::command::{ClientId, Command, DiskDamage, Operation};
-use crate::sim::spec::WorldSpec;
+use crate::sim::command::{ClientId, DiskDamage, Operation};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -37,125 +43,6 @@ pub struct Text {
     pub en: String,
     /// Simplified Chinese.
     pub zh: String,
-}
-
-/// A scenario.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Scenario {
-    /// Its stable name, which is also its file name.
-    pub name: String,
-    /// Its title.
-    pub title: Text,
-    /// A short description.
-    #[serde(default)]
-    pub about: Text,
-    /// The options of its world. Those that aren't given are as in [`WorldSpec::default`].
-    pub world: WorldSpec,
-    /// A goal that the user can try to reach with all commands.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub challenge: Option<Challenge>,
-    /// The steps.
-    pub steps: Vec<Step>,
-}
-
-impl Scenario {
-    fn has_operator(&self) -> bool {
-        self.steps.iter().any(|step| {
-            matches!(
-                step.what,
-                StepAction::Command(Action::Operate { .. }) | StepAction::ExactCommand(Command::Operate { .. })
-            )
-        })
-    }
-
-    /// Whether it expects an invariant to be violated.
-    pub fn breaks_a_rule(&self) -> bool {
-        fn breaks(condition: &Condition) -> bool {
-            match condition {
-                Condition::All(all) => all.iter().any(breaks),
-                Condition::Broken(_) => true,
-                _ => false,
-            }
-        }
-        self.steps.iter().any(|step| match &step.what {
-            StepAction::Expect(condition) | StepAction::Until { condition, .. } => breaks(condition),
-            _ => false,
-        })
-    }
-}
-
-/// One step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StepInFile")]
-pub struct Step {
-    /// Begins a passage. The lab shows this text after the passage, to say what has happened.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub note: Option<Text>,
-    /// A question that is shown before the step.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub predict: Option<Question>,
-    /// A note on a difference between textbooks and the code.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub textbook: Option<Textbook>,
-    /// What the step does.
-    #[serde(rename = "do")]
-    pub what: StepAction,
-}
-
-/// A step as a file has it.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, expecting = "a step")]
-struct StepInFile {
-    note: Option<Text>,
-    predict: Option<Question>,
-    textbook: Option<Textbook>,
-    /// The picture of a passage doesn't change the run. Only the lab reads it.
-    #[serde(rename = "show")]
-    _picture: Option<de::IgnoredAny>,
-    #[serde(rename = "do")]
-    what: StepAction,
-}
-
-impl From<StepInFile> for Step {
-    fn from(StepInFile { note, predict, textbook, what, .. }: StepInFile) -> Step {
-        Step { note, predict, textbook, what }
-    }
-}
-
-/// The action of a step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum StepAction {
-    /// Let simulated time pass.
-    Run {
-        /// Milliseconds.
-        ms: u32,
-    },
-    /// Run until a condition holds.
-    Until {
-        /// The condition.
-        condition: Condition,
-        /// The scenario fails after this simulated time, in milliseconds.
-        within_ms: u32,
-    },
-    /// A condition must hold now.
-    Expect(Condition),
-    /// Give a server a name, so that later steps can refer to it, whatever its role is then.
-    Remember {
-        /// The name. In selectors it has a `$` before it.
-        name: String,
-        /// The server.
-        server: Selector,
-    },
-    /// Give commands.
-    #[serde(rename = "press")]
-    Command(Action),
-    /// Run this number of events. Recorded runs use it between commands.
-    Events(u32),
-    /// Give exactly this command. Recorded runs use it.
-    #[serde(rename = "give")]
-    ExactCommand(Command),
 }
 
 /// A command, with servers chosen by their role.
@@ -389,21 +276,6 @@ impl<'de> Deserialize<'de> for Selector {
             }
         }
         d.deserialize_any(Visitor)
-    }
-}
-
-impl fmt::Display for StepAction {
-    /// A short description of the step, for errors and lists.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            StepAction::Run { ms } => write!(f, "run {ms} ms"),
-            StepAction::Until { condition, within_ms } => write!(f, "until {condition}, within {within_ms} ms"),
-            StepAction::Expect(condition) => write!(f, "expect {condition}"),
-            StepAction::Remember { name, server } => write!(f, "remember {server} as ${name}"),
-            StepAction::Command(action) => write!(f, "{action}"),
-            StepAction::Events(count) => write!(f, "{count} events"),
-            StepAction::ExactCommand(command) => write!(f, "{command}"),
-        }
     }
 }
 

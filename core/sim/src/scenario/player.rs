@@ -1,13 +1,14 @@
 //! Runs a scenario, one event or one step at a time.
 
 use crate::compare::AnyWorld;
-use crate::scenario::{Action, Extras, Scenario, Selector, StepAction};
-use crate::sim::Stepped;
+use crate::scenario::{Action, Condition, Extras, Run, RunAction, Scenario, Selector};
 use crate::sim::command::Command;
 use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::{DisplayState, Place, WorldView};
+use crate::sim::{Stepped, WorldSpec};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
@@ -113,8 +114,9 @@ impl Facts {
 /// A running scenario. A clone is a checkpoint.
 #[derive(Clone)]
 pub struct Player {
-    scenario: Scenario,
-    extras: Extras,
+    run: Arc<Run>,
+    /// The same run, for [`Player::scenario`] and [`Player::extras`].
+    parts: Arc<(Scenario, Extras)>,
     world: AnyWorld,
     position: usize,
     /// When the current step began, if it has.
@@ -136,19 +138,23 @@ impl Player {
 
     /// Like [`Player::new`], for a scenario with a deployment or timed faults.
     pub fn with_extras(scenario: Scenario, extras: Extras) -> Player {
-        let mut spec = scenario.world.clone();
-        spec.trace = true;
-        let mut world = extras.world(spec);
+        let player = Player::of(Run::from_parts(scenario.clone(), &extras));
+        Player { parts: Arc::new((scenario, extras)), ..player }
+    }
+
+    /// Starts at the beginning of a run.
+    pub fn of(run: Run) -> Player {
+        let mut world = run.setup().clone().with_spec(WorldSpec { trace: true, ..run.setup().spec().clone() }).world();
         if let AnyWorld::ZooKeeper(world) = &mut world
-            && scenario.has_operator()
+            && run.has_operator()
         {
             world.expect_operator();
         }
 
         Player {
             world,
-            scenario,
-            extras,
+            parts: Arc::new(run.to_parts()),
+            run: Arc::new(run),
             position: 0,
             began: None,
             events: 0,
@@ -159,14 +165,23 @@ impl Player {
         }
     }
 
-    /// The scenario.
+    /// What it plays.
+    pub fn run(&self) -> &Run {
+        &self.run
+    }
+
+    pub(super) fn run_and_world(&mut self) -> (&mut Run, &AnyWorld) {
+        (Arc::make_mut(&mut self.run), &self.world)
+    }
+
+    /// The run as a scenario.
     pub fn scenario(&self) -> &Scenario {
-        &self.scenario
+        &self.parts.0
     }
 
     /// What the scenario has besides.
     pub fn extras(&self) -> &Extras {
-        &self.extras
+        &self.parts.1
     }
 
     /// The world.
@@ -201,72 +216,64 @@ impl Player {
     /// # Errors
     /// A step can't be carried out, or its condition doesn't hold (in time).
     pub fn advance(&mut self) -> Result<Progress, ScenarioError> {
-        let Some(step) = self.scenario.steps.get(self.position).cloned() else { return Ok(Progress::Finished) };
-        let began = *self.began.get_or_insert(self.world.now());
-        let progress = match &step.what {
-            StepAction::Run { ms } => {
-                let end = began + Duration::from_millis((*ms).into());
-                self.event_until(end)
-            }
-            StepAction::Until { condition, within_ms } => {
-                let end = began + Duration::from_millis((*within_ms).into());
-                if self.holds(condition)? {
-                    let what = condition.to_string();
-                    self.note(TraceEvent::Expected { what, met: true });
-                    None
-                } else {
-                    match self.event_until(end) {
-                        Some(progress) => Some(progress),
-                        None => return Err(self.unmet(condition.to_string())),
-                    }
-                }
-            }
-            StepAction::Expect(condition) => {
-                if !self.holds(condition)? {
-                    return Err(self.unmet(condition.to_string()));
-                }
-                let what = condition.to_string();
-                self.note(TraceEvent::Expected { what, met: true });
-                None
-            }
-            StepAction::Remember { name, server } => {
-                let found = self.resolve(server)?;
-                let [one] = found.as_slice() else {
-                    return Err(self.error(format!("\"{server}\" matches {} servers instead of one", found.len())));
-                };
-                self.facts.remembered.insert(name.clone(), *one);
-                None
-            }
-            StepAction::Events(count) if self.events < *count => match self.world.step() {
-                Some(stepped) => {
-                    self.events += 1;
-                    Some(Progress::Event(stepped))
-                }
-                None => return Err(self.error("the simulation has no more events".into())),
-            },
-            StepAction::Events(_) => {
-                self.give_fault_command()?;
-                None
-            }
-            StepAction::ExactCommand(command) => {
-                self.world.command(command).map_err(|e| self.error(e.to_string()))?;
-                None
-            }
-            StepAction::Command(action) => {
-                for command in self.commands(action)? {
-                    self.world.command(&command).map_err(|e| self.error(e.to_string()))?;
-                }
-                None
-            }
-        };
+        let run = self.run.clone();
+        let Some(step) = run.steps().get(self.position) else { return Ok(Progress::Finished) };
+        let progress = self.carry_out(&step.what)?;
         self.collect();
+
         Ok(progress.unwrap_or_else(|| {
-            let done = self.position;
+            (self.began, self.events) = (None, 0);
             self.position += 1;
-            self.began = None;
-            self.events = 0;
-            Progress::StepDone(done)
+            Progress::StepDone(self.position - 1)
         }))
+    }
+
+    /// Goes on with an action. `None` if that has completed it.
+    fn carry_out(&mut self, action: &RunAction) -> Result<Option<Progress>, ScenarioError> {
+        let began = *self.began.get_or_insert(self.world.now());
+        let after = |ms: &u32| began + Duration::from_millis((*ms).into());
+
+        match action {
+            RunAction::Run { ms } => return Ok(self.event_until(after(ms))),
+            RunAction::Events(count) if self.events < *count => {
+                let stepped =
+                    self.world.step().ok_or_else(|| self.error("the simulation has no more events".into()))?;
+                self.events += 1;
+                return Ok(Some(Progress::Event(stepped)));
+            }
+            // While it waits, a selector may match nothing yet.
+            RunAction::Until { condition, within_ms } if self.holds(condition) != Ok(true) => {
+                let late = |player: &mut Player| player.unmet(condition, format!("not reached within {within_ms} ms"));
+                return self.event_until(after(within_ms)).map(Some).ok_or_else(|| late(self));
+            }
+            RunAction::Expect(condition) if !self.holds(condition)? => {
+                return Err(self.unmet(condition, "does not hold".into()));
+            }
+
+            RunAction::Events(_) => {}
+            RunAction::Until { condition, .. } | RunAction::Expect(condition) => self.note(condition, true),
+            RunAction::Remember { name, server } => self.remember(name, server)?,
+            RunAction::Give(command) => self.give(command)?,
+            RunAction::Press(action) => self.commands(action)?.iter().try_for_each(|command| self.give(command))?,
+            RunAction::Inject(_) | RunAction::EndFault(_) => {
+                let result = action.fault_command().map_or(Ok(()), |command| self.world.fault_command(&command));
+                result.map_err(|error| self.error(error.to_string()))?;
+            }
+        }
+        Ok(None)
+    }
+
+    fn give(&mut self, command: &Command) -> Result<(), ScenarioError> {
+        self.world.command(command).map_err(|error| self.error(error.to_string()))
+    }
+
+    fn remember(&mut self, name: &str, server: &Selector) -> Result<(), ScenarioError> {
+        let found = self.resolve(server)?;
+        let [one] = found.as_slice() else {
+            return Err(self.error(format!("\"{server}\" matches {} servers instead of one", found.len())));
+        };
+        self.facts.remembered.insert(name.into(), *one);
+        Ok(())
     }
 
     /// Runs to the end.
@@ -284,7 +291,7 @@ impl Player {
         }
 
         for edition in Edition::candidates_for_unnamed() {
-            let mut earlier = Player::with_extras(self.scenario.clone(), Extras::default().in_edition(edition));
+            let mut earlier = Player::with_extras(self.scenario().clone(), Extras::default().in_edition(edition));
             if earlier.run_remaining_steps().is_ok() {
                 *self = earlier;
                 return Ok(());
@@ -298,12 +305,6 @@ impl Player {
         Ok(())
     }
 
-    fn give_fault_command(&mut self) -> Result<(), ScenarioError> {
-        let Some(command) = self.extras.fault_step(self.position) else { return Ok(()) };
-        let result = self.world.fault_command(command);
-        result.map_err(|error| ScenarioError { what: command.to_string(), ..self.error(error.to_string()) })
-    }
-
     /// Executes an event that is due up to `end`; `None` if no event is due.
     fn event_until(&mut self, end: Instant) -> Option<Progress> {
         let stepped = self.world.step_within(Some(end));
@@ -313,30 +314,21 @@ impl Player {
         stepped.map(Progress::Event)
     }
 
-    fn holds(&mut self, condition: &super::Condition) -> Result<bool, ScenarioError> {
+    fn holds(&mut self, condition: &Condition) -> Result<bool, ScenarioError> {
         self.collect();
-        condition.holds(&self.world.view(), &self.facts).or_else(|why| match &self.scenario.steps[self.position].what {
-            // While waiting, a selector may match nothing yet.
-            StepAction::Until { .. } => Ok(false),
-            _ => Err(self.error(why)),
-        })
+        condition.holds(&self.world.view(), &self.facts).map_err(|why| self.error(why))
     }
 
-    fn unmet(&mut self, what: String) -> ScenarioError {
-        let why = match self.scenario.steps.get(self.position).map(|s| &s.what) {
-            Some(StepAction::Until { within_ms, .. }) => format!("not reached within {within_ms} ms"),
-            _ => "does not hold".into(),
-        };
-        self.note(TraceEvent::Expected { what, met: false });
-        self.collect();
+    fn unmet(&mut self, condition: &Condition, why: String) -> ScenarioError {
+        self.note(condition, false);
         self.error(why)
     }
 
     fn error(&self, why: String) -> ScenarioError {
         ScenarioError {
-            scenario: self.scenario.name.clone(),
+            scenario: self.run.name().into(),
             step: self.position + 1,
-            what: self.scenario.steps.get(self.position).map(|s| s.what.to_string()).unwrap_or_default(),
+            what: self.run.steps().get(self.position).map(|s| s.what.to_string()).unwrap_or_default(),
             why,
         }
     }
@@ -345,8 +337,9 @@ impl Player {
         self.facts.resolve(selector, &self.world.view()).map_err(|why| self.error(why))
     }
 
-    fn note(&mut self, event: TraceEvent) {
+    fn note(&mut self, condition: &Condition, met: bool) {
         self.collect();
+        let event = TraceEvent::Expected { what: condition.to_string(), met };
         let record = TraceRecord { at: self.world.now(), event_number: self.world.events(), event };
         self.take_record(record);
     }

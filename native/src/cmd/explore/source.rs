@@ -8,8 +8,9 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_config_file::keys::Keys;
 use zebu_config_file::{Import, ImportError, properties};
+use zebu_core::sim::WorldSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
-use zebu_scenario_file::{LARGEST, extras};
+use zebu_scenario_file::{LARGEST, setup};
 use zebu_server::support::files::FileError;
 
 /// The characters of a file's name that become the name of its deployment.
@@ -49,9 +50,10 @@ fn contents(path: &Path) -> Result<Vec<u8>, Error> {
 }
 
 fn of_json(text: &str) -> Result<Deployment, Error> {
-    let mut json: Value = serde_json::from_str(text)?;
-    let extras = extras::take(&mut json, text).map_err(|problem| Error::Scenario(describe(&problem)))?;
-    match extras.deployment() {
+    let json: Value = serde_json::from_str(text)?;
+    let setup =
+        setup::read(WorldSpec::default(), &json, text).map_err(|problem| Error::Scenario(describe(&problem)))?;
+    match setup.deployment() {
         Some(deployment) => Ok(Deployment::clone(deployment)),
         None if json.get("steps").is_some() => Err(Error::NoDeployment),
         None => Ok(serde_json::from_str(text)?),

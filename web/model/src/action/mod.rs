@@ -191,7 +191,7 @@ pub enum Action {
     Film(Filming),
     /// The presenter's window.
     Notes,
-    /// Begin to record the run, or stop and hand it over as a file.
+    /// Open the run so far in the lesson editor.
     Record,
     /// A scenario file that was opened.
     OpenFile(String),

@@ -5,46 +5,7 @@ use super::view::{Highlight, View};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::Place;
-
-/// The layout of the servers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum Geometry {
-    /// Along an ellipse.
-    #[default]
-    Ring,
-    /// The leader above, all others in a row.
-    Row,
-    /// In two or three datacentres.
-    Centres,
-}
-
-impl Geometry {
-    /// All of them, in the order in which they are offered.
-    pub const ALL: [Geometry; 3] = [Geometry::Ring, Geometry::Row, Geometry::Centres];
-
-    /// Its name in addresses and texts.
-    pub fn name(self) -> &'static str {
-        match self {
-            Geometry::Ring => "ring",
-            Geometry::Row => "row",
-            Geometry::Centres => "centres",
-        }
-    }
-
-    /// The geometry of this name.
-    pub fn named(name: &str) -> Option<Geometry> {
-        Geometry::ALL.into_iter().find(|g| g.name() == name)
-    }
-}
-
-/// The layout of the servers: its geometry, and dragged servers, in thousandths of width and height.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct Places {
-    /// The geometry.
-    pub geometry: Geometry,
-    /// Dragged servers.
-    pub moved: Vec<(ServerId, u16, u16)>,
-}
+use zebu_scenario_file::saved_run::{Geometry, Places};
 
 /// An event that was picked: where, and at which moment of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,8 +82,6 @@ pub struct ViewOptions {
     pub given_up: bool,
     /// How often the challenge was begun.
     pub attempts: u32,
-    /// A run is recorded, from this moment on.
-    pub recording: Option<u64>,
 }
 
 /// Columns drawn at first, and more with every request.
@@ -146,7 +105,6 @@ impl Default for ViewOptions {
             moved: BTreeMap::new(),
             given_up: false,
             attempts: 0,
-            recording: None,
         }
     }
 }
@@ -218,7 +176,6 @@ impl ViewOptions {
     pub fn begin(&mut self, again: bool) {
         self.pick = None;
         self.tree = TreeOptions::default();
-        self.recording = None;
         self.highlight = Highlight::default();
         self.columns = COLUMNS;
         self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };

@@ -1,5 +1,4 @@
-//! The course: the order of the lessons, how long they take, how far a student is, and how to find one.
+//! The course: the order of the lessons, and its pages.
 
 pub mod outline;
 pub mod page;
-pub mod progress;

@@ -22,27 +22,9 @@ impl Page {
         }
     }
 
-    pub fn address(self) -> String {
-        format!("#/course/{}", self.name()).trim_end_matches('/').into()
-    }
-
-    /// The page that an address asks for.
-    pub fn at(hash: &str) -> Option<Page> {
-        let rest = hash.split('?').next()?.trim_end_matches('/').strip_prefix("#/course")?;
-        if rest.is_empty() {
-            return Some(Page::Overview);
-        }
-
-        let name = rest.strip_prefix('/')?;
-        let mut pages = CHAPTERS.iter().map(Page::Chapter).chain([Page::Search]);
+    /// The reverse of [`Page::name`].
+    pub fn named(name: &str) -> Option<Page> {
+        let mut pages = CHAPTERS.iter().map(Page::Chapter).chain([Page::Overview, Page::Search]);
         pages.find(|page| page.name() == name).or(Path::named(name).map(Page::Path))
-    }
-}
-
-/// The address of a lesson's start.
-pub fn lesson_address(lesson: &str, path: Option<&Path>) -> String {
-    match path {
-        Some(path) => format!("#/s/{lesson}?path={}", path.name),
-        None => format!("#/s/{lesson}"),
     }
 }

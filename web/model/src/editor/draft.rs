@@ -4,8 +4,7 @@ use super::recording::Recording;
 use crate::texts::{Key, Lang};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use zebu_core::scenario::{Extras, Question, Text, Textbook};
-use zebu_core::sim::WorldSpec;
+use zebu_core::scenario::{Question, Setup, Text, Textbook};
 use zebu_core::sim::spec::StartMode;
 
 /// The answer of a question whose right choice is not marked yet.
@@ -53,12 +52,12 @@ pub enum Field {
 
 impl Draft {
     /// A draft whose servers have just started.
-    pub fn new(world: WorldSpec) -> Draft {
+    pub fn new(setup: Setup) -> Draft {
         Draft {
             title: Text::default(),
             about: Text::default(),
             is_bilingual: false,
-            recording: Recording { end: world.servers.into(), world, extras: Extras::default(), actions: Vec::new() },
+            recording: Recording { end: setup.spec().servers.into(), setup, actions: Vec::new() },
             start: 0,
             opening: Value::Null,
             passages: Vec::new(),
@@ -79,7 +78,7 @@ impl Draft {
 
     /// The first moment that students see. Servers that start at once have started then.
     pub fn first_moment(&self) -> u64 {
-        let world = &self.recording.world;
+        let world = self.recording.setup.spec();
         if self.start == 0 && world.start == StartMode::All { world.servers.into() } else { self.start }
     }
 

@@ -51,7 +51,7 @@ pub enum Change {
 
 impl Change {
     /// Returns the passage to select, or the key of the reason why `now` is not the moment for it.
-    pub(super) fn apply(self, draft: &mut Draft, selected: Option<usize>, now: u64) -> Result<Option<usize>, Key> {
+    pub(crate) fn apply(self, draft: &mut Draft, selected: Option<usize>, now: u64) -> Result<Option<usize>, Key> {
         match (self, selected.filter(|index| *index < draft.passages.len())) {
             (Change::Type(field, lang, typed), _) => match (draft.text_mut(field, selected), lang) {
                 (Some(text), Some(Lang::En)) => text.en = typed,

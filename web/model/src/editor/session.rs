@@ -3,7 +3,6 @@
 use super::draft::{Draft, Field, words};
 use super::edit::{Change, Edit};
 use super::lesson_file::{self, ImportError};
-use super::recording::LONGEST;
 use super::storage::{Drafts, Saved, Storage};
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, TimeAction, View};
@@ -12,9 +11,11 @@ use crate::history::run_until::Goal;
 use crate::lessons::storyboard::{Lesson, view_named};
 use crate::lessons::{scenario_file, scenarios};
 use crate::settings::free_world;
+use crate::state::MAX_EDITED_MOMENT;
 use crate::state::State;
 use crate::texts::Key;
 use zebu_core::edition::Edition;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
 
 /// The most changes that can be undone.
@@ -85,7 +86,10 @@ impl Editor {
             Edit::ShowDrafts => self.screen = Screen::Drafts(self.drafts.list()),
             Edit::Record(protocol, servers) => {
                 self.drafts.close();
-                self.open(Draft::new(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) }), state);
+                self.open(
+                    Draft::new(Setup::new(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) })),
+                    state,
+                );
             }
             Edit::CopyLesson(name) => match scenarios::lesson(&name) {
                 Some(lesson) => self.import(&lesson, false, state),
@@ -165,8 +169,8 @@ impl Editor {
         match scenario_file::open(text) {
             Ok((mut lesson, file)) => {
                 self.message = scenario_file::warnings(&file, &state.texts).map(|what| (Key::FileWarning, what));
-                lesson_file::restore_questions(&mut lesson.scenario, &file.json);
-                let mut notes = lesson.scenario.steps.iter().filter_map(|step| step.note.as_ref());
+                lesson_file::restore_questions(&mut lesson.run, &file.json);
+                let mut notes = lesson.run.steps().iter().filter_map(|step| step.note.as_ref());
                 self.import(&lesson, notes.any(|note| note.en != note.zh), state);
             }
             Err(error) => self.message = Some((Key::FileRefused, error.describe(&state.texts))),
@@ -235,7 +239,7 @@ impl Editor {
         let now = state.timeline().moment();
         let mut typing = None;
         match change {
-            Change::StartHere | Change::AddPassage(_) | Change::EndHere if now > LONGEST => {
+            Change::StartHere | Change::AddPassage(_) | Change::EndHere if now > MAX_EDITED_MOMENT => {
                 return self.tell(Key::EditorRefusedLong);
             }
             Change::StartHere => self.tell(Key::EditorMovedStart),
@@ -244,7 +248,7 @@ impl Editor {
             _ => {}
         }
 
-        draft.recording.end = draft.recording.end.max(now.min(LONGEST));
+        draft.recording.end = draft.recording.end.max(now.min(MAX_EDITED_MOMENT));
         match change.apply(&mut draft, self.selected, now) {
             Ok(selected) => {
                 self.commit(draft, typing);
@@ -269,7 +273,7 @@ impl Editor {
     fn record_commands(&mut self, state: &mut State) {
         let given = state.timeline().commands();
         let (Some(&(now, _)), Some(old)) = (given.first(), &self.draft) else { return };
-        if now > LONGEST {
+        if now > MAX_EDITED_MOMENT {
             self.load(state);
             return self.tell(Key::EditorRefusedLong);
         }

@@ -1,9 +1,9 @@
 //! Keeps drafts. Each has a key of its own, and a draft that another tab has changed is never overwritten.
 
 use super::draft::Draft;
-use super::recording::LONGEST;
-use crate::sharing::run_text::check_spec;
+use crate::state::MAX_EDITED_MOMENT;
 use zebu_core::collections::order;
+use zebu_scenario_file::setup::setting_out_of_range;
 
 const PREFIX: &str = "zebu-draft-";
 
@@ -98,8 +98,8 @@ impl Drafts {
         let draft: Draft = serde_json::from_str(&text).ok()?;
 
         // Commands at the last moment end a little after it.
-        let fits = draft.recording.extras.deployment().is_some() || check_spec(&draft.recording.world).is_ok();
-        let is_playable = fits && draft.recording.end <= 2 * LONGEST;
+        let fits = setting_out_of_range(&draft.recording.setup).is_none();
+        let is_playable = fits && draft.recording.end <= 2 * MAX_EDITED_MOMENT;
         is_playable.then_some((draft, text))
     }
 }

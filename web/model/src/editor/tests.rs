@@ -109,7 +109,7 @@ impl Tab {
 fn last_digest(lesson: &Lesson) -> u64 {
     let mut player = lesson.player();
     player.run_to_end().unwrap();
-    assert!(player.world().violated().is_none() || player.scenario().breaks_a_rule());
+    assert!(player.world().violated().is_none() || player.run().breaks_a_rule());
     player.world().view().digest()
 }
 
@@ -136,9 +136,8 @@ fn students_see_each_caption_with_the_picture_that_the_teacher_saw() {
 
 #[test]
 fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
-    for lesson in scenarios::names().filter_map(scenarios::lesson).filter(|lesson| lesson.scenario.challenge.is_none())
-    {
-        let name = lesson.scenario.name.clone();
+    for lesson in scenarios::names().filter_map(scenarios::lesson).filter(|lesson| lesson.run.challenge().is_none()) {
+        let name = lesson.run.name().to_owned();
         let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
         for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
             let added = Change::AddPassage(View::Servers).apply(&mut draft, None, moment);

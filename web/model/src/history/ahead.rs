@@ -1,11 +1,11 @@
 //! A copy of a run that goes ahead of it. Runs are deterministic, so it shows what will happen.
 
 use crate::history::driver::{Driver, Moved};
-use crate::history::intervention::Intervention;
 use crate::history::load::without_routine;
 use crate::history::messages::is_heartbeat;
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
+use zebu_core::scenario::RunAction;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 
 /// The copy.
@@ -13,7 +13,7 @@ pub struct Ahead {
     driver: Driver,
     moment: u64,
     /// Commands that were given later on this branch, with their moments.
-    commands: VecDeque<(u64, Intervention)>,
+    commands: VecDeque<(u64, RunAction)>,
     visible_messages: BTreeSet<u64>,
 }
 
@@ -21,7 +21,7 @@ impl Ahead {
     pub(super) fn new(
         driver: Driver,
         moment: u64,
-        commands: Vec<(u64, Intervention)>,
+        commands: Vec<(u64, RunAction)>,
         visible_messages: BTreeSet<u64>,
     ) -> Ahead {
         Ahead { driver, moment, commands: commands.into(), visible_messages }

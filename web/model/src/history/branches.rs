@@ -2,9 +2,9 @@
 
 use crate::history::driver::Driver;
 use crate::history::event_index::History;
-use crate::history::intervention::Intervention;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
+use zebu_core::scenario::{Anchor, RunAction};
 
 /// Checkpoints kept of a branch that is not played.
 const RESTING_CHECKPOINTS: usize = 12;
@@ -27,7 +27,9 @@ pub(crate) struct Branch {
     /// How many of its commands it shares with that branch.
     pub shared: usize,
     /// Commands with the moment at which each was given.
-    pub commands: Vec<(u64, Intervention)>,
+    pub commands: Vec<(u64, RunAction)>,
+    /// Those of the moments with a command or a bookmark.
+    pub anchors: BTreeMap<u64, Anchor>,
     /// How far it was played.
     pub frontier: u64,
     /// How far it was played by the sender of the link that contained it.
@@ -48,6 +50,7 @@ impl Branch {
     pub fn fork(&self, id: u32, moment: u64, applied: usize) -> Branch {
         let mut branch = Branch { id, from: Some((self.id, moment)), shared: applied, wanted: 0, ..self.clone() };
         branch.commands.truncate(applied);
+        branch.anchors.retain(|at, _| *at <= moment);
         branch.forget_after(moment);
         branch
     }
@@ -120,16 +123,5 @@ pub struct BranchView {
     /// The length of its timeline, as far as it was played.
     pub length: f32,
     /// The command that started it; none if it was started by undoing one.
-    pub what: Option<Intervention>,
-}
-
-/// A branch as it is stored in links and files.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BranchLog {
-    /// The index of the branch that it started from, and the moment.
-    pub from: Option<(usize, u64)>,
-    /// All its commands.
-    pub commands: Vec<(u64, Intervention)>,
-    /// How far it was played.
-    pub end: u64,
+    pub what: Option<RunAction>,
 }

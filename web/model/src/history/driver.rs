@@ -1,11 +1,11 @@
 //! Drives a run: free mode, where only events and the user's commands move the world, a scenario with its own steps, or
 //! what real servers have reported.
 
-use crate::history::intervention::Intervention;
 use crate::puzzle::referee::{Referee, Verdict};
 use crate::world::{RealWorld, World};
 use zebu_core::compare::AnyWorld;
-use zebu_core::scenario::{Extras, Player, Progress, Scenario, Step};
+use zebu_core::scenario::RunAction;
+use zebu_core::scenario::{Moves, Player, Progress, Run, RunStep, Setup};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
@@ -65,12 +65,12 @@ impl Driver {
 
     /// A world that only events and commands move.
     pub fn free(spec: WorldSpec) -> Driver {
-        Driver::free_with(spec, &Extras::default())
+        Driver::of(&Setup::new(spec))
     }
 
-    /// Like [`Driver::free`], perhaps with a deployment.
-    pub fn free_with(spec: WorldSpec, extras: &Extras) -> Driver {
-        Driver::new(Mover::Free(Box::new(extras.world(spec))))
+    /// Like [`Driver::free`], with any setup.
+    pub fn of(setup: &Setup) -> Driver {
+        Driver::new(Mover::Free(Box::new(setup.world())))
     }
 
     /// Like [`Driver::free`], for a world that exists already.
@@ -88,15 +88,10 @@ impl Driver {
         if let Mover::Real(world) = &self.player { Some(world.mirror()) } else { None }
     }
 
-    /// A scenario.
-    pub fn for_scenario(scenario: Scenario) -> Driver {
-        Driver::playing(Player::new(scenario))
-    }
-
-    /// A scenario that may have extras.
-    pub fn playing(player: Player) -> Driver {
-        let begins = player.scenario().steps.first().is_some_and(|step| step.note.is_some());
-        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(player))) }
+    /// A run with its steps.
+    pub fn playing(run: Run) -> Driver {
+        let begins = run.steps().first().is_some_and(|step| step.note.is_some());
+        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::of(run)))) }
     }
 
     /// A script that plays like free mode: it has no passages and no outcome.
@@ -129,10 +124,10 @@ impl Driver {
     }
 
     /// The scenario, if there is one.
-    pub fn scenario(&self) -> Option<&Scenario> {
+    pub fn scenario(&self) -> Option<&Run> {
         match &self.player {
             Mover::Free(_) | Mover::Recording(_) | Mover::Real(_) => None,
-            Mover::Scenario(player) => Some(player.scenario()),
+            Mover::Scenario(player) => Some(player.run()),
         }
     }
 
@@ -158,9 +153,9 @@ impl Driver {
     }
 
     /// The step with the explanation of the current passage.
-    pub fn current_step(&self) -> Option<(usize, &Step)> {
+    pub fn current_step(&self) -> Option<(usize, &RunStep)> {
         let Mover::Scenario(player) = &self.player else { return None };
-        let steps = &player.scenario().steps;
+        let steps = player.run().steps();
         steps.iter().enumerate().take(player.position() + 1).rev().find(|(_, s)| s.note.is_some())
     }
 
@@ -193,8 +188,7 @@ impl Driver {
                         return Some(Moved { quiet: stepped.quiet, starts_step: false });
                     }
                     Ok(Progress::StepDone(_)) => {
-                        let starts_step =
-                            player.scenario().steps.get(player.position()).is_some_and(|s| s.note.is_some());
+                        let starts_step = player.run().steps().get(player.position()).is_some_and(|s| s.note.is_some());
                         self.begins = starts_step;
                         return Some(Moved { quiet: true, starts_step });
                     }
@@ -253,10 +247,10 @@ impl Driver {
     }
 
     /// Does again what was done at this moment. Returns whether it was accepted.
-    pub fn repeat(&mut self, intervention: &Intervention) -> bool {
-        match intervention {
-            Intervention::Plain(command) => self.command(command).is_ok(),
-            Intervention::Timed(command) => self.fault_command(command).is_ok(),
+    pub fn repeat(&mut self, action: &RunAction) -> bool {
+        match action {
+            RunAction::Give(command) => self.command(command).is_ok(),
+            other => other.fault_command().is_some_and(|command| self.fault_command(&command).is_ok()),
         }
     }
 
@@ -267,5 +261,15 @@ impl Driver {
             Mover::Free(world) => world.trace(),
             Mover::Scenario(player) | Mover::Recording(player) => player.trace(),
         }
+    }
+}
+
+impl Moves for Driver {
+    fn make_move(&mut self) -> Option<Vec<TraceRecord>> {
+        self.advance().map(|_| self.trace())
+    }
+
+    fn now(&self) -> Instant {
+        self.world().now()
     }
 }

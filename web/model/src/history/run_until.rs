@@ -40,7 +40,7 @@ pub enum Goal {
 }
 
 /// The most moves to reach a goal.
-pub const FARTHEST: u64 = 200_000;
+pub const FARTHEST: u64 = zebu_core::scenario::failed_run::LAST_MOMENT;
 
 /// The same for goals that are reached soon or never.
 const NEARBY: u64 = 5_000;

@@ -6,20 +6,21 @@
 
 use crate::history::ahead::{Ahead, listen};
 use crate::history::branch_diff::{self, Comparison};
-use crate::history::branches::{Branch, BranchLog, BranchView, Checkpoint};
+use crate::history::branches::{Branch, BranchView, Checkpoint};
 use crate::history::driver::{Driver, Moved};
 use crate::history::event_index::History;
-use crate::history::intervention::Intervention;
 use crate::history::load::{has_load, without_routine};
 use crate::world::World;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
+use zebu_core::scenario::{Anchor, RunAction};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::load::Measurements;
 use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::time::Instant;
+use zebu_scenario_file::saved_run::BranchLog;
 
 /// Moves between two checkpoints.
 const CHECKPOINT_EVERY: u64 = 64;
@@ -88,9 +89,8 @@ impl Timeline {
         for (id, log) in (1..).zip(logs) {
             let from = log.from.and_then(|(parent, at)| Some((u32::try_from(parent).ok()?.checked_add(1)?, at)));
             let shared = from.map_or(0, |(_, at)| log.commands.partition_point(|(moment, _)| *moment < at));
-            let checkpoints = start.clone();
-            let branch =
-                Branch { id, from, shared, commands: log.commands, wanted: log.end, checkpoints, ..Branch::fresh(id) };
+            let (BranchLog { commands, anchors, end: wanted, .. }, checkpoints) = (log, start.clone());
+            let branch = Branch { from, shared, commands, anchors, wanted, checkpoints, ..Branch::fresh(id) };
             timeline.resting.insert(id, branch);
         }
         let id = u32::try_from(current).unwrap_or(0).saturating_add(1);
@@ -188,13 +188,27 @@ impl Timeline {
         let log = |branch: &&Branch| BranchLog {
             from: branch.from.and_then(|(parent, at)| Some((index(parent)?, at))),
             commands: branch.commands.clone(),
+            anchors: branch.anchors.clone(),
             end: branch.end(),
         };
         (branches.iter().map(log).collect(), index(self.branch.id).unwrap_or(0))
     }
 
+    /// This moment by its time and its last event, so that it can be found again after a change of the protocol.
+    pub fn anchor(&self) -> Anchor {
+        let entries = self.branch.history.entries();
+        let past = entries[..entries.partition_point(|entry| entry.event <= self.moment)].iter().rev();
+        Anchor::new(self.world().now(), past.map(|entry| (entry.at, &*entry.what)))
+    }
+
+    /// Keeps the anchor of this moment with the branch.
+    pub fn keep_anchor(&mut self) {
+        let anchor = self.anchor();
+        self.branch.anchors.entry(self.moment).or_insert(anchor);
+    }
+
     /// The commands of this branch that were given up to now, with their moments.
-    pub fn commands(&self) -> &[(u64, Intervention)] {
+    pub fn commands(&self) -> &[(u64, RunAction)] {
         self.branch.commands.get(..self.applied).unwrap_or_default()
     }
 
@@ -269,8 +283,16 @@ impl Timeline {
     /// # Errors
     /// As [`Driver::command`]; then nothing has changed.
     pub fn command(&mut self, command: Command) -> Result<Vec<TraceRecord>, CommandError> {
+        let action = RunAction::Give(command.clone());
+        // The command may remove the message.
+        let anchor = Anchor::of_message(self.world().now(), &action, || self.world().flights());
         self.driver.command(&command)?;
-        Ok(self.keep(command.into()))
+
+        let records = self.keep(action);
+        if let Some(anchor) = anchor {
+            self.branch.anchors.insert(self.moment, anchor);
+        }
+        Ok(records)
     }
 
     /// Like [`Timeline::command`], for a timed fault.
@@ -279,14 +301,15 @@ impl Timeline {
     /// As [`Driver::fault_command`]; then nothing has changed.
     pub fn fault_command(&mut self, command: FaultCommand) -> Result<Vec<TraceRecord>, TimedFaultError> {
         self.driver.fault_command(&command)?;
-        Ok(self.keep(Intervention::Timed(command)))
+        Ok(self.keep(command.into()))
     }
 
     /// Adds what the driver has just accepted to the branch.
-    fn keep(&mut self, command: Intervention) -> Vec<TraceRecord> {
+    fn keep(&mut self, command: RunAction) -> Vec<TraceRecord> {
         if self.moment < self.end() {
             self.fork_at(self.moment, self.applied);
         }
+        self.keep_anchor();
         self.branch.commands.truncate(self.applied);
         self.branch.commands.push((self.moment, command));
         self.applied = self.branch.commands.len();
@@ -329,12 +352,12 @@ impl Timeline {
     }
 
     /// Undoes the last command: a new branch continues from its moment without it. Returns the command.
-    pub fn undo(&mut self) -> Option<Intervention> {
+    pub fn undo(&mut self) -> Option<RunAction> {
         self.undo_from(self.applied.checked_sub(1)?)
     }
 
     /// Like [`Timeline::undo`], for the command with this index and all after it.
-    pub fn undo_from(&mut self, index: usize) -> Option<Intervention> {
+    pub fn undo_from(&mut self, index: usize) -> Option<RunAction> {
         let (at, command) = self.branch.commands.get(index).cloned()?;
         self.fork_at(at, index);
         // The event itself is executed again, so that nothing of the command stays in the index.

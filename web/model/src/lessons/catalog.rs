@@ -24,13 +24,20 @@ pub struct Entry {
 impl Entry {
     fn read(name: &'static str) -> Option<Entry> {
         let scenario = scenarios::find(name)?;
-        let questions = scenario.steps.iter().filter(|step| step.predict.is_some()).count();
-        let is_puzzle = scenario.challenge.is_some();
+        let questions = scenario.steps().iter().filter(|step| step.predict.is_some()).count();
+        let is_puzzle = scenario.challenge().is_some();
 
         let own_work = questions as f64 * THINKING + if is_puzzle { SOLVING } else { 0.0 };
         let seconds = seconds_of_lesson(&scenario) + own_work;
         let minutes = (seconds / 60.0).round().max(1.0) as u32;
-        Some(Entry { name, title: scenario.title, about: scenario.about, is_puzzle, questions, minutes })
+        Some(Entry {
+            name,
+            title: scenario.title().clone(),
+            about: scenario.about().clone(),
+            is_puzzle,
+            questions,
+            minutes,
+        })
     }
 }
 
@@ -60,7 +67,7 @@ mod tests {
     use crate::history::playback::pace::reading_of_lesson;
     use crate::state::State;
     use crate::texts::Lang;
-    use zebu_core::scenario::Scenario;
+    use zebu_core::scenario::Run;
 
     #[test]
     fn the_paths_take_about_as_long_as_their_names_say() {
@@ -71,8 +78,8 @@ mod tests {
         }
     }
 
-    fn measured(lesson: &Scenario) -> f64 {
-        let mut state = State::at_start_of(&lesson.name, Lang::En);
+    fn measured(lesson: &Run) -> f64 {
+        let mut state = State::at_start_of(lesson.name(), Lang::En);
         let mut seconds = reading_of_lesson(lesson);
         while state.timeline().driver().outcome().is_none() {
             state.reduce(Action::NextScenarioStep);
@@ -87,7 +94,7 @@ mod tests {
     #[test]
     fn the_estimates_agree_with_the_player_within_half_a_minute_per_lesson() {
         for Chapter { main, .. } in &CHAPTERS {
-            let lessons = main.lessons().filter_map(scenarios::find).filter(|lesson| lesson.challenge.is_none());
+            let lessons = main.lessons().filter_map(scenarios::find).filter(|lesson| lesson.challenge().is_none());
             let errors: Vec<f64> =
                 lessons.take(3).map(|lesson| measured(&lesson) - seconds_of_lesson(&lesson)).collect();
             assert!(errors.iter().sum::<f64>().abs() <= 30.0 * errors.len() as f64, "{}: {errors:.0?}", main.name);

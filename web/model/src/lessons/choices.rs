@@ -29,7 +29,9 @@ mod tests {
     #[test]
     fn no_place_is_right_much_more_often_than_by_chance() {
         let (mut right, mut by_chance) = ([0.0_f64; 8], [0.0_f64; 8]);
-        for question in scenarios::all().into_iter().flat_map(|lesson| lesson.steps).filter_map(|step| step.predict) {
+        for question in
+            scenarios::all().into_iter().flat_map(|lesson| lesson.steps().to_vec()).filter_map(|step| step.predict)
+        {
             for (place, (index, choice)) in shuffled(&question).into_iter().enumerate() {
                 assert_eq!(*choice, question.choices[index]);
                 right[place] += f64::from(index == question.answer);

@@ -2,6 +2,7 @@
 
 pub mod catalog;
 pub mod choices;
+pub mod progress;
 pub mod scenario_file;
 pub mod scenarios;
 pub mod search;

@@ -1,11 +1,10 @@
 //! The scenarios of `static/scenarios`. The program contains all of them, or only the first lesson. Then the page loads
 //! the others as soon as it has shown something.
 
-use crate::lessons::scenario_file;
 use crate::lessons::storyboard::Lesson;
 use std::sync::OnceLock;
 use zebu_core::edition::Edition;
-use zebu_core::scenario::Scenario;
+use zebu_core::scenario::Run;
 
 /// The lesson that the first screen leads to. The program always contains it.
 pub const FIRST: &str = env!("ZEBU_FIRST_LESSON");
@@ -42,41 +41,45 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The scenario `name`; `None` if it doesn't exist.
-pub fn find(name: &str) -> Option<Scenario> {
-    let (_, text) = files().find(|(n, _)| *n == name)?;
-    // Only a file with extras needs the slower reader.
-    serde_json::from_str(text).ok().or_else(|| Some(lesson(name)?.scenario))
+pub fn find(name: &str) -> Option<Run> {
+    read(files().find(|(other, _)| *other == name)?.1)
 }
 
 /// The scenario `name` with its pictures; `None` if it doesn't exist.
 pub fn lesson(name: &str) -> Option<Lesson> {
-    let (_, text) = files().find(|(other, _)| *other == name)?;
-    scenario_file::read_bundled(text).ok()
+    Lesson::new(find(name)?).ok()
 }
 
 /// Like [`lesson`], with the steps and the rules of any edition.
 pub fn lesson_in(name: &str, edition: Edition) -> Option<Lesson> {
     let earlier = EARLIER.iter().find(|(other, _)| *other == name && edition < Edition::Third);
-    let lesson = earlier.map_or_else(|| lesson(name), |(_, text)| scenario_file::read_bundled(text).ok());
-    lesson.map(|lesson| lesson.in_edition(edition))
+    let run = earlier.map_or_else(|| find(name), |(_, text)| read(text))?;
+    Lesson::new(run.with_setup(|setup| setup.in_edition(edition))).ok()
+}
+
+/// A test reads all built-in scenarios, and shows their mistakes.
+fn read(text: &str) -> Option<Run> {
+    zebu_scenario_file::read_bundled(text).ok().map(|file| file.run)
 }
 
 /// All scenarios that can be read.
-pub fn all() -> Vec<Scenario> {
+pub fn all() -> Vec<Run> {
     names().filter_map(find).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lessons::scenario_file;
 
     #[test]
     fn every_file_can_be_read_and_has_words_in_both_languages() {
         for (name, text) in files() {
-            let Lesson { scenario, .. } = scenario_file::read(text).unwrap_or_else(|error| panic!("{name}: {error:?}"));
-            assert_eq!(scenario.name, name);
-            assert!(!scenario.title.en.is_empty() && !scenario.title.zh.is_empty(), "{name}");
-            for note in scenario.steps.iter().filter_map(|s| s.note.as_ref()) {
+            let Lesson { run: scenario, .. } =
+                scenario_file::read(text).unwrap_or_else(|error| panic!("{name}: {error:?}"));
+            assert_eq!(scenario.name(), name);
+            assert!(!scenario.title().en.is_empty() && !scenario.title().zh.is_empty(), "{name}");
+            for note in scenario.steps().iter().filter_map(|s| s.note.as_ref()) {
                 assert!(!note.en.is_empty() && !note.zh.is_empty(), "{name}: a note in one language only");
             }
         }
@@ -87,7 +90,7 @@ mod tests {
     fn the_documentation_lists_every_scenario() {
         let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/lessons.md");
         let page = std::fs::read_to_string(page).unwrap();
-        let row = |lesson: &Scenario| format!("| `{}` | {} | {} |", lesson.name, lesson.title.en, lesson.title.zh);
+        let row = |lesson: &Run| format!("| `{}` | {} | {} |", lesson.name(), lesson.title().en, lesson.title().zh);
         let missing: Vec<String> = all().iter().map(row).filter(|row| !page.lines().any(|line| line == row)).collect();
         assert!(missing.is_empty(), "docs/lessons.md needs these lines:\n{}", missing.join("\n"));
     }
@@ -95,13 +98,13 @@ mod tests {
     #[test]
     fn every_scenario_asks_a_question_that_can_be_answered_before_it_is_over() {
         for scenario in all() {
-            let name = &scenario.name;
+            let name = scenario.name();
             let asked: Vec<usize> =
-                (0..scenario.steps.len()).filter(|i| scenario.steps[*i].predict.is_some()).collect();
-            let asks = asked.iter().any(|i| i + 1 < scenario.steps.len());
-            assert!(asks || scenario.challenge.is_some(), "{name} asks nothing");
-            for (i, ask) in asked.iter().map(|i| (i, scenario.steps[*i].predict.as_ref().unwrap())) {
-                assert!(scenario.steps[*i].note.is_some(), "{name}: a question belongs to a passage");
+                (0..scenario.steps().len()).filter(|i| scenario.steps()[*i].predict.is_some()).collect();
+            let asks = asked.iter().any(|i| i + 1 < scenario.steps().len());
+            assert!(asks || scenario.challenge().is_some(), "{name} asks nothing");
+            for (i, ask) in asked.iter().map(|i| (i, scenario.steps()[*i].predict.as_ref().unwrap())) {
+                assert!(scenario.steps()[*i].note.is_some(), "{name}: a question belongs to a passage");
                 assert!(ask.choices.len() >= 2 && ask.answer < ask.choices.len(), "{name}");
                 for text in ask.choices.iter().chain([&ask.question, &ask.because]) {
                     assert!(!text.en.is_empty() && !text.zh.is_empty(), "{name}: a question in one language only");

@@ -3,7 +3,7 @@
 use crate::course::outline::{CHAPTERS, Chapter};
 use crate::lessons::scenarios;
 use std::cmp::Reverse;
-use zebu_core::scenario::{Scenario, Text};
+use zebu_core::scenario::{Run, Text};
 
 /// Each line has names of lessons, a colon, and what textbooks and engineers call their topic.
 const TOPICS: &str = include_str!("../../../../static/search-words.txt");
@@ -61,17 +61,17 @@ fn topics() -> impl Iterator<Item = (&'static str, &'static str)> {
     lines.flat_map(|(lessons, words)| lessons.split(' ').map(move |lesson| (lesson, words)))
 }
 
-fn fields(lesson: &Scenario) -> [String; 4] {
+fn fields(lesson: &Run) -> [String; 4] {
     let both = |text: &Text| format!(" {} {}", text.en, text.zh);
-    let topic = topics().filter(|(name, _)| *name == lesson.name).map(|(_, words)| words);
-    let passages = lesson.steps.iter().flat_map(|step| {
+    let topic = topics().filter(|(name, _)| *name == lesson.name()).map(|(_, words)| words);
+    let passages = lesson.steps().iter().flat_map(|step| {
         let question = step.predict.iter().flat_map(|asked| [&asked.question, &asked.because]);
         let textbook = step.textbook.iter().flat_map(|textbook| [&textbook.says, &textbook.does]);
         step.note.iter().chain(question).chain(textbook)
     });
 
-    let title = lesson.name.clone() + &both(&lesson.title);
-    [title, topic.collect(), both(&lesson.about), passages.map(both).collect()].map(|text| with_synonyms(words(&text)))
+    let title = lesson.name().to_owned() + &both(lesson.title());
+    [title, topic.collect(), both(lesson.about()), passages.map(both).collect()].map(|text| with_synonyms(words(&text)))
 }
 
 fn with_synonyms(mut text: String) -> String {

@@ -1,12 +1,10 @@
-//! The picture of each passage of a lesson: `"show"` in a scenario file. It doesn't change the run, so the core's
-//! [`Scenario`] leaves it out, and the lab reads it from the same JSON.
+//! The picture of each passage of a lesson: `"show"` in a scenario file.
 
 use crate::action::{Highlight, View};
 use crate::texts::Key;
 use serde_json::Value;
-use zebu_core::edition::Edition;
 use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::scenario::{Extras, Player, Scenario};
+use zebu_core::scenario::{Player, Run, RunStep, Setup};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::ClientId;
 use zebu_core::tree::path;
@@ -14,35 +12,32 @@ use zebu_core::tree::path;
 /// The most characters of a file that a message repeats.
 const LONGEST_QUOTE: usize = 40;
 
-/// A scenario with its pictures.
+/// A run with its pictures.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lesson {
-    pub scenario: Scenario,
-    pub extras: Extras,
+    pub run: Run,
     pub storyboard: Storyboard,
 }
 
 impl Lesson {
-    /// Its run, at the beginning.
-    pub fn player(&self) -> Player {
-        Player::with_extras(self.scenario.clone(), self.extras.clone())
+    /// # Errors
+    /// The first wrong `"show"`.
+    pub fn new(run: Run) -> Result<Lesson, ShowError> {
+        Ok(Lesson { storyboard: Storyboard::read(&run)?, run })
     }
 
-    /// The same lesson with the rules of another edition.
-    #[must_use]
-    pub fn in_edition(self, edition: Edition) -> Lesson {
-        Lesson { extras: self.extras.in_edition(edition), ..self }
+    /// Its run, at the beginning.
+    pub fn player(&self) -> Player {
+        Player::of(self.run.clone())
     }
 }
 
-/// The pictures of all passages.
+/// The pictures of all passages. It is empty if the run has no `"show"`, and leaves the choice to the user.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Storyboard {
     /// What is shown before the first passage.
     opening: Option<Show>,
     passages: Vec<Show>,
-    /// Each `"show"` as the file has it, with the index of its step.
-    written: Vec<(usize, Value)>,
 }
 
 /// The picture of one passage.
@@ -62,32 +57,30 @@ pub struct ShowError {
 }
 
 impl Storyboard {
-    /// Reads the pictures from the JSON that `scenario` was read from.
-    ///
-    /// # Errors
-    /// The first wrong `"show"`.
-    pub fn read(scenario: &Scenario, extras: &Extras, json: &Value) -> Result<Storyboard, ShowError> {
+    fn read(run: &Run) -> Result<Storyboard, ShowError> {
         let mut storyboard = Storyboard::default();
-        for (index, step) in scenario.steps.iter().enumerate() {
+        if run.steps().iter().all(|step| step.show.is_none()) {
+            return Ok(storyboard);
+        }
+
+        for (index, step) in run.steps().iter().enumerate() {
             let view =
                 storyboard.passages.last().or(storyboard.opening.as_ref()).map_or(View::Servers, |before| before.view);
             let mut show = Show { view, highlight: Highlight::default() };
 
-            let written = json.get("steps").and_then(|steps| steps.get(index)?.get("show"));
-            let written = written.filter(|written| !written.is_null());
-            if let Some(written) = written {
+            let written = written(step);
+            if !written.is_null() {
                 let result = if step.note.is_some() || index == 0 {
-                    show.read(written, &scenario.world, extras)
+                    show.read(&written, run.setup())
                 } else {
-                    Err(ShowError::new(Key::StoryboardNoPassage, written))
+                    Err(ShowError::new(Key::StoryboardNoPassage, &written))
                 };
                 result.map_err(|error| error.with("step", (index + 1).to_string()))?;
-                storyboard.written.push((index, written.clone()));
             }
 
             if step.note.is_some() {
                 storyboard.passages.push(show);
-            } else if written.is_some() {
+            } else if !written.is_null() {
                 storyboard.opening = Some(show);
             }
         }
@@ -98,36 +91,21 @@ impl Storyboard {
         Ok(storyboard)
     }
 
-    /// Adds the pictures to the JSON of their scenario.
-    pub fn write(&self, json: &mut Value) {
-        for (index, show) in &self.written {
-            if let Some(Value::Object(step)) = json.get_mut("steps").and_then(|steps| steps.get_mut(index)) {
-                step.insert("show".into(), show.clone());
-            }
-        }
-    }
-
-    /// The `"show"` of the step with this index, as the file has it.
-    pub fn written_at(&self, step: usize) -> Option<&Value> {
-        self.written.iter().find(|(index, _)| *index == step).map(|(_, show)| show)
-    }
-
-    /// The picture of a passage, counted from 1, or the opening for 0. A file without any `"show"` leaves the choice to
-    /// the user.
+    /// The picture of a passage, counted from 1, or the opening for 0.
     pub fn passage(&self, number: usize) -> Option<&Show> {
-        self.opening.iter().chain(&self.passages).nth(number).filter(|_| !self.written.is_empty())
+        self.opening.iter().chain(&self.passages).nth(number)
     }
 }
 
 impl Show {
-    fn read(&mut self, written: &Value, world: &WorldSpec, extras: &Extras) -> Result<(), ShowError> {
+    fn read(&mut self, written: &Value, setup: &Setup) -> Result<(), ShowError> {
         let wrong_form = |found: &Value| ShowError::new(Key::StoryboardWrongForm, found);
         for (field, value) in written.as_object().ok_or_else(|| wrong_form(written))? {
             match field.as_str() {
-                "view" => self.view = read_view(value, world)?,
+                "view" => self.view = read_view(value, setup.spec())?,
                 "highlight" => {
                     for thing in value.as_array().ok_or_else(|| wrong_form(value))? {
-                        let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, world, extras));
+                        let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, setup));
                         added.ok_or_else(|| ShowError::new(Key::StoryboardWrongHighlight, thing))?;
                     }
                 }
@@ -149,6 +127,11 @@ impl ShowError {
     }
 }
 
+/// The `"show"` of a step as the file has it, or null.
+pub fn written(step: &RunStep) -> Value {
+    step.show.as_deref().and_then(|show| serde_json::from_str(show).ok()).unwrap_or_default()
+}
+
 /// The view that has this name in a file.
 pub fn view_named(name: &str) -> Option<View> {
     views_of_files().find(|view| view.name() == name)
@@ -167,7 +150,7 @@ fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
 }
 
 /// Adds what `name` stands for; `None` if it is no name.
-fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec, extras: &Extras) -> Option<()> {
+fn add(highlight: &mut Highlight, name: &str, setup: &Setup) -> Option<()> {
     if name.starts_with('/') {
         path::validate(name).ok()?;
         highlight.znodes.push(name.into());
@@ -176,9 +159,10 @@ fn add(highlight: &mut Highlight, name: &str, world: &WorldSpec, extras: &Extras
         highlight.zxids.push(Zxid::new(Epoch(epoch.into()), counter.parse().ok()?));
     } else if let [letter @ b'A'..=b'Z'] = name.as_bytes() {
         highlight.clients.push(ClientId(u32::from(letter - b'A')));
-    } else if let Some(deployment) = extras.deployment() {
+    } else if let Some(deployment) = setup.deployment() {
         highlight.servers.push(deployment.server(ServerId(name.parse().ok()?))?.id);
     } else {
+        let world = setup.spec();
         // With reconfiguration, more servers can join during the run.
         let last = if world.reconfig { u32::MAX } else { world.servers.saturating_add(world.observers) };
         let id: u32 = name.parse().ok().filter(|id| (1..=last).contains(id))?;

@@ -11,6 +11,3 @@ pub mod lookups;
 pub mod value;
 pub mod wording;
 pub mod world;
-
-/// The address of the live mode.
-pub const ADDRESS: &str = "#/live";

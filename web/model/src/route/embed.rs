@@ -16,11 +16,16 @@ pub struct Query {
 impl Query {
     /// What to open: the text after `#`, or else what the options say. A saved run gets the options that belong to it.
     pub fn route(&self, hash: String) -> String {
-        if hash.starts_with("#/r/") && !hash.contains('?') && !self.beside.is_empty() {
+        if takes_options(&hash) && !self.beside.is_empty() {
             return format!("{hash}?{}", self.beside.join("&"));
         }
         self.hash.clone().filter(|_| hash.len() < 2).unwrap_or(hash)
     }
+}
+
+/// Whether an address is that of a saved run without options of its own.
+pub fn takes_options(hash: &str) -> bool {
+    hash.starts_with("#/r/") && !hash.contains('?')
 }
 
 /// Parses the options after `?`. Unknown ones are ignored.

@@ -1,47 +1,24 @@
 //! Exports a run for other tools: JSON, ShiViz, Mermaid.
 
-use crate::sharing::run_text::{Excess, Run, RunError};
 use std::fmt::Write;
 use zebu_core::collections::{BTreeMap, order};
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::Place;
-
-/// The format name in exported files.
-const NAME: &str = "zebu-run";
-
-/// The longest file that is read, bytes.
-const LONGEST_FILE: usize = 20_000_000;
+use zebu_scenario_file::saved_run::SavedRun;
 
 /// The messages in a Mermaid diagram: more can't be read.
 const MERMAID_MESSAGES: usize = 200;
 
 /// The run as JSON, and everything that happened in it: microseconds, the number of the event, words.
-pub fn json(run: &Run, records: &[TraceRecord]) -> String {
+pub fn json(run: &SavedRun, records: &[TraceRecord]) -> String {
     let event = |r: &TraceRecord| serde_json::json!({ "at": r.at.0, "n": r.event_number, "what": r.event.to_string() });
     let events: Vec<serde_json::Value> = records.iter().map(event).collect();
-    let whole = serde_json::json!({ "format": NAME, "run": run.to_json(), "events": events });
+    let mut whole = run.to_file();
+    whole["events"] = events.into();
+
     let mut text = serde_json::to_string_pretty(&whole).unwrap_or_default();
     text.push('\n');
     text
-}
-
-/// The run of a file that [`json`] wrote. What happened follows from it.
-///
-/// # Errors
-/// What is wrong with it.
-pub fn from_json(text: &str) -> Result<Run, RunError> {
-    if text.len() > LONGEST_FILE {
-        return Err(RunError::TooMuch(Excess::Characters));
-    }
-    let broken = |e: serde_json::Error| RunError::Broken(e.to_string().chars().take(120).collect());
-    let mut value: serde_json::Value = serde_json::from_str(text).map_err(broken)?;
-    if value.get("format").and_then(|f| f.as_str()) != Some(NAME) {
-        return Err(RunError::Broken("format".into()));
-    }
-    match value.get_mut("run") {
-        Some(run) => Run::from_json(run.take()),
-        None => Err(RunError::Broken("run".into())),
-    }
 }
 
 /// A name without spaces.
@@ -145,29 +122,6 @@ mod tests {
     fn records(moves: usize) -> Vec<TraceRecord> {
         let mut t = Timeline::new(Driver::free(WorldSpec::default()));
         (0..moves).flat_map(|_| t.step().unwrap().records).collect()
-    }
-
-    #[test]
-    fn an_exported_run_is_imported_unchanged() {
-        let run = Run {
-            scenario: None,
-            file: None,
-            extras: Default::default(),
-            spec: WorldSpec::default(),
-            branches: vec![crate::history::branches::BranchLog { from: None, commands: Vec::new(), end: 400 }],
-            current: 0,
-            moment: 400,
-            digest: Some(1),
-            bookmarks: Vec::new(),
-            places: crate::action::view_options::Places::default(),
-        };
-        let text = json(&run, &records(400));
-        let again = from_json(&text).unwrap();
-        assert_eq!(again, run);
-        assert_eq!(json(&again, &records(400)), text);
-        for wrong in ["", "{}", "[1]", r#"{"format":"zebu-run"}"#, r#"{"format":"other","run":{}}"#, "{"] {
-            assert!(from_json(wrong).is_err(), "{wrong}");
-        }
     }
 
     #[test]

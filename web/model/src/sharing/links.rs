@@ -1,31 +1,29 @@
 //! Addresses for other people: the shortest one of a run, and the lines that embed the lab in a page.
 
-use crate::action::view_options::Places;
 use crate::lessons::scenarios;
-use crate::route::FURTHEST;
-use crate::settings::{OBSERVERS, SERVERS, free_world, lesson_world};
-use crate::sharing::experiment;
-use crate::sharing::run_text::Run;
-use crate::texts::protocols::PROTOCOLS;
+use crate::route::{FURTHEST, Route, RunAddress, Settings, Source};
+use crate::settings::{free_world, lesson_world};
 use zebu_core::edition::Edition;
-use zebu_core::scenario::Extras;
+use zebu_core::explore::Experiment;
+use zebu_core::scenario::{RunAction, Setup};
 use zebu_core::sim::WorldSpec;
+use zebu_core::sim::timed_fault::TimedFault;
+use zebu_scenario_file::saved_run::{Places, SavedRun, Script};
 
-/// The text after `#` that leads to the same moment as the run's link, if nobody has changed the run: it is short enough
-/// to be typed, and for a QR code. `None` if only the link holds the run.
-pub fn short(run: &Run) -> Option<String> {
+/// The address that leads to the same moment as the run's link, if nobody has changed the run. It is short enough to be
+/// typed, and for a QR code. `None` if only the link holds the run.
+pub fn short(run: &SavedRun) -> Option<RunAddress> {
     let [branch] = run.branches.as_slice() else { return None };
-    let plain = branch.from.is_none() && run.bookmarks.is_empty() && run.file.is_none();
-    if !plain || run.places != Places::default() {
+    if branch.from.is_some() || !run.bookmarks.is_empty() || run.places != Places::default() {
         return None;
     }
 
-    if let Some(experiment) = experiment::of_run(run, &branch.commands) {
-        let link = experiment::link_in(&experiment, run.extras.edition);
-        return Some(if (1..=FURTHEST).contains(&run.moment) { format!("{link}&step={}", run.moment) } else { link });
+    let edition = run.setup.edition();
+    if let Some(experiment) = experiment(&run.setup, &branch.commands).filter(|_| run.script == Script::Free) {
+        let step = (1..=FURTHEST).contains(&run.moment).then_some(run.moment);
+        return Some(RunAddress { step, ..RunAddress::new(Source::Experiment(experiment, edition)) });
     }
-    let edition = run.extras.edition;
-    if !branch.commands.is_empty() || run.extras != Extras::default().in_edition(edition) || run.moment > FURTHEST {
+    if !branch.commands.is_empty() || run.setup.deployment().is_some() || run.setup.bug().is_some() {
         return None;
     }
 
@@ -33,45 +31,56 @@ pub fn short(run: &Run) -> Option<String> {
     in_edition(run, edition).or_else(|| in_edition(run, Edition::First).filter(|_| edition == Edition::Second))
 }
 
+/// The faults that are injected before the first event.
+pub fn planned_faults(commands: &[(u64, RunAction)]) -> Vec<TimedFault> {
+    let planned = commands.iter().map_while(|command| match command {
+        (0, RunAction::Inject(fault)) => Some(fault.clone()),
+        _ => None,
+    });
+    planned.collect()
+}
+
+/// The experiment that a run with these commands is, if it is nothing more.
+fn experiment(setup: &Setup, commands: &[(u64, RunAction)]) -> Option<Experiment> {
+    let (deployment, faults) = (setup.deployment()?.clone(), planned_faults(commands));
+    let is_plain = setup.spec().broken.is_none() && setup.bug().is_none() && faults.len() == commands.len();
+    is_plain.then_some(Experiment { deployment, seed: setup.spec().seed, faults })
+}
+
 /// The short address, if the run has the settings of this edition.
-fn in_edition(run: &Run, edition: Edition) -> Option<String> {
-    let spec = &run.spec;
-    let mut settings = Vec::new();
-    let (path, usual) = match &run.scenario {
-        Some(name) => (format!("s/{name}"), lesson_world(edition, &scenarios::lesson_in(name, edition)?.scenario)),
-        None => {
-            let usual = free_world(edition, spec.protocol);
-            let known = (SERVERS.0..=SERVERS.1).contains(&spec.servers) && spec.observers <= OBSERVERS;
-            let (protocol, _) = PROTOCOLS.iter().find(|(_, protocol)| known && *protocol == spec.protocol)?;
-            settings.push(format!("servers={}", spec.servers));
-            if spec.observers > 0 {
-                settings.push(format!("observers={}", spec.observers));
-            }
-            if !spec.protocol.is_zookeeper() {
-                settings.push(format!("protocol={protocol}"));
-            }
-            (String::new(), WorldSpec { servers: spec.servers, observers: spec.observers, ..usual })
+fn in_edition(run: &SavedRun, edition: Edition) -> Option<RunAddress> {
+    let spec = run.setup.spec();
+    let settings = |usual: WorldSpec| {
+        let seed = (spec.seed != usual.seed).then_some(spec.seed);
+        let is_usual = *spec == WorldSpec { seed: spec.seed, trace: spec.trace, ..usual };
+        is_usual.then_some(Settings { seed, edition, ..Settings::default() })
+    };
+
+    let source = match &run.script {
+        Script::File(_) => return None,
+        Script::BuiltIn(name) => {
+            Source::Lesson(name.clone(), settings(lesson_world(edition, &scenarios::lesson_in(name, edition)?.run))?)
+        }
+        Script::Free => {
+            let WorldSpec { servers, observers, protocol, .. } = *spec;
+            let usual = settings(WorldSpec { servers, observers, ..free_world(edition, protocol) })?;
+            Source::Free(Settings {
+                servers: Some(servers),
+                observers: (observers > 0).then_some(observers),
+                protocol,
+                ..usual
+            })
         }
     };
-    if *spec != (WorldSpec { seed: spec.seed, trace: spec.trace, ..usual.clone() }) {
-        return None;
-    }
 
-    let names_seed = spec.seed != usual.seed;
-    if names_seed {
-        settings.push(format!("seed={}", spec.seed));
-    }
-    // Without a step, the address could begin a new run.
-    if run.moment > 0 || edition == Edition::First {
-        settings.push(format!("step={}", run.moment));
-    }
-    let is_implied = edition == Edition::First || (edition == Edition::CURRENT && !names_seed && run.moment == 0);
-    if spec.protocol.is_zookeeper() && !is_implied {
-        settings.push(format!("v={}", edition.number()));
-    }
+    // Without a step, an address of the first edition would begin a new run.
+    let step = (run.moment > 0 || edition == Edition::First).then_some(run.moment);
+    let address = RunAddress { step, ..RunAddress::new(source) };
 
-    let question_mark = if settings.is_empty() { "" } else { "?" };
-    Some(format!("#/{path}{question_mark}{}", settings.join("&")))
+    // Addresses have narrower limits than links, and can't name a broken rule of Raft.
+    let Ok(Route::Run(read)) = Route::parse(&address.to_string()) else { return None };
+    let has_other_protocol = matches!(&read.source, Source::Free(settings) if settings.protocol != spec.protocol);
+    (!has_other_protocol).then_some(address)
 }
 
 /// The line that shows the lab inside another page. `hash` is what it opens; if that is a saved run that can't be opened,
@@ -110,30 +119,11 @@ pub fn reach(page: &str) -> Reach {
     }
 }
 
-/// The name of a file in an address, as people write it: without `%20` and the like, if that gives a text.
-pub fn readable(name: &str) -> String {
-    let mut bytes = Vec::with_capacity(name.len());
-    let mut rest = name.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let code = after.get(..2).filter(|_| *first == b'%').and_then(|digits| std::str::from_utf8(digits).ok());
-        match code.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => {
-                bytes.push(byte);
-                rest = after.get(2..).unwrap_or_default();
-            }
-            None => {
-                bytes.push(*first);
-                rest = after;
-            }
-        }
-    }
-    String::from_utf8(bytes).unwrap_or_else(|_| name.to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::action::Action;
+    use crate::route::readable;
     use crate::state::State;
     use crate::texts::Lang;
     use zebu_core::id::ServerId;
@@ -165,7 +155,7 @@ mod tests {
         ] {
             let state = open(hash);
             let run = state.run();
-            let short = short(&run).unwrap();
+            let short = short(&run).unwrap().to_string();
             let again = open(&short);
             assert_eq!((again.digest, again.timeline().moment()), (state.digest, run.moment), "{hash} and {short}");
             assert_eq!(again.timeline().driver().current_step(), state.timeline().driver().current_step());

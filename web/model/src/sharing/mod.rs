@@ -1,7 +1,5 @@
 //! Runs as addresses and files. What comes back from outside is bounded and checked.
 
-pub mod experiment;
 pub mod export;
 pub mod links;
 pub mod qr_code;
-pub mod run_text;

@@ -87,11 +87,11 @@ fn has_english(text: &str, typed: &str) -> bool {
 fn every_lesson_speaks_its_language_and_its_protocol() {
     let mut faults = Vec::new();
     for lesson in scenarios::all() {
-        let name = &lesson.name;
+        let name = lesson.name();
         let commands =
-            lesson.steps.iter().filter(|step| matches!(step.what, zebu_core::scenario::StepAction::Command(_)));
+            lesson.steps().iter().filter(|step| matches!(step.what, zebu_core::scenario::RunAction::Press(_)));
         let typed: String = commands.map(|step| step.what.to_string()).collect();
-        let [en, zh] = [Lang::En, Lang::Zh].map(|lang| Texts::about(lang, lesson.world.protocol));
+        let [en, zh] = [Lang::En, Lang::Zh].map(|lang| Texts::about(lang, lesson.setup().spec().protocol));
         let [english, chinese] = everything_said(name, [&en, &zh]);
         english.iter().chain(&chinese).for_each(|text| println!("{name}: {text}"));
 

@@ -1,12 +1,14 @@
 //! Typed commands: operations and recipes of clients, reconfigurations, partitions. A new client is connected first.
 
 use crate::forms::groups::{self, GroupsError};
-use crate::state::State;
+use crate::history::importance::importance;
+use crate::state::{State, error_texts};
 use crate::texts::Key;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::TraceRecord;
 
 impl State {
     pub(super) fn ask(&mut self, client: ClientId, via: Option<ServerId>, line: String) {
@@ -67,5 +69,52 @@ impl State {
             Err(GroupsError::Twice(id)) => self.notify(Key::ErrorGroupsTwice, vec![("id", id.to_string())]),
             Err(GroupsError::TooFew) => self.notify(Key::ErrorGroupsFew, Vec::new()),
         }
+    }
+
+    pub(super) fn check_number(&mut self, what: Key, n: u32, (low, high): (u32, u32)) -> bool {
+        let fine = (low..=high).contains(&n);
+        if !fine {
+            let what = self.texts.t(what);
+            self.notify(Key::ErrorNumber, vec![("what", what), ("from", low.to_string()), ("to", high.to_string())]);
+        }
+        fine
+    }
+
+    pub(super) fn command(&mut self, command: Command) -> bool {
+        self.notice = None;
+        if self.live().is_some() {
+            self.command_real_servers(command);
+            return false;
+        }
+        if self.forbids(&command) {
+            return false;
+        }
+        match self.timeline.command(command) {
+            Ok(records) => {
+                self.intervened(&records);
+                true
+            }
+            Err(e) => {
+                self.refuse(&e);
+                false
+            }
+        }
+    }
+
+    pub(super) fn intervened(&mut self, records: &[TraceRecord]) {
+        let now = self.timeline.moment();
+        self.change_attempt(|attempt| attempt.received_until = attempt.received_until.min(now));
+        let held = records.iter().map(|record| importance(&record.event).seconds()).fold(0.0, f64::max);
+        self.player.disturbed(&self.timeline, held);
+
+        self.commentary = None;
+        self.stale = true;
+        if !self.player.is_playing() {
+            self.refresh();
+        }
+    }
+
+    pub(super) fn refuse(&mut self, error: &CommandError) {
+        self.notify(error_texts::text_key(error.code()), vec![("what", error.to_string())]);
     }
 }

@@ -2,14 +2,13 @@
 
 use crate::history::load::is_routine_message;
 use crate::history::run_until::{Goal, RunUntil};
-use crate::route::{FURTHEST, shorten, take_option};
-use crate::settings::new_world;
-use crate::sharing::experiment;
-use crate::state::{PendingRun, Return, State};
+use crate::route::FURTHEST;
+use crate::state::State;
+use crate::state::time_travel::{PendingRun, Return};
 use crate::texts::{Key, deployments};
 use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
-use zebu_core::scenario::Extras;
+use zebu_core::scenario::Run;
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::timed_fault::{FaultCommand, TimedFault};
 use zebu_core::time::Instant;
@@ -32,36 +31,32 @@ impl State {
         self.timeline.world().simulation()?.deployment()
     }
 
-    pub(super) fn open_experiment(&mut self, hash: &str) {
-        let (hash, step) = take_option(hash, "step");
-        let (hash, paused) = take_option(&hash, "paused");
-        let step = step.map(|text| text.parse().ok().filter(|step| *step <= FURTHEST).ok_or(text)).transpose();
-
-        match (experiment::parse_with_edition(&hash), step) {
-            (Ok((experiment, edition)), Ok(step)) => self.begin_experiment(experiment, edition, step),
-            (Err(what), _) | (_, Err(what)) => {
-                self.begin(new_world(), None);
-                self.notify(Key::ErrorLink, vec![("what", shorten(what))]);
-            }
-        }
-        if paused.is_some() {
-            self.start_servers();
-            self.pause();
-        }
-    }
-
-    fn begin_experiment(&mut self, experiment: Experiment, edition: Edition, step: Option<u64>) {
-        let Experiment { deployment, seed, faults } = experiment.clone();
-        let spec = deployment.world_spec(seed);
-        match Extras::deployed(deployment) {
-            Ok(extras) => self.begin_with(spec, extras.in_edition(edition), None),
+    pub(super) fn begin_experiment(
+        &mut self,
+        experiment: Experiment,
+        edition: Edition,
+        step: Option<u64>,
+        paused: bool,
+    ) {
+        match Run::of_experiment(experiment.clone()) {
+            Ok(run) => self.begin(run.setup().clone().in_edition(edition), None),
             Err(error) => {
-                self.begin(new_world(), None);
+                self.begin_free();
                 return self
                     .notify(Key::TimedRefusedDeployment, vec![("why", deployments::refusal(&self.texts, &error))]);
             }
         }
 
+        self.compute_ahead(&experiment, step);
+        if paused {
+            self.start_servers();
+            self.pause();
+        }
+    }
+
+    /// Plays the whole experiment, so that the charts show what lies ahead, and goes back to before its first fault.
+    fn compute_ahead(&mut self, experiment: &Experiment, step: Option<u64>) {
+        let faults = experiment.faults.clone();
         let opens_ms = faults.iter().map(|fault| fault.after_ms.saturating_sub(LEAD_MS)).min();
         if !self.plan(faults) {
             return;
@@ -70,7 +65,7 @@ impl State {
             (Some(ms), _) => {
                 let returns_to = step.map_or(Return::Instant(Instant(u64::from(ms) * 1000)), Return::Moment);
                 let run_until = RunUntil::new(Goal::Passed(experiment.end()), &self.timeline).at_most(COMPUTED_MOVES);
-                self.start(PendingRun { run_until, digest: None, returns_to: Some(returns_to) });
+                self.start(PendingRun { run_until, saved: None, returns_to: Some(returns_to) });
             }
             (None, Some(step)) => self.until(Goal::Moment(step)),
             (None, None) => {}

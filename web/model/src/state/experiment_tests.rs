@@ -2,30 +2,20 @@
 
 use crate::action::{Action, TimeAction};
 use crate::lessons::scenario_file;
-use crate::sharing::{experiment, export};
+use crate::sharing::export;
 use crate::state::State;
 use crate::texts::{Lang, Texts, failures};
 use zebu_core::explore::Experiment;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Location, Preset};
 use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFault};
+use zebu_scenario_file::experiment;
 
 const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000&v=4";
 const SITE: &str = "北京 & <b>";
 
-fn open(hash: &str) -> State {
-    let mut state = State::new(Lang::En);
-    act(&mut state, Action::Route(hash.into()));
-    state
-}
-
-fn act(state: &mut State, action: Action) {
-    state.reduce(action);
-    state.arrive();
-}
-
 fn skip(state: &mut State, seconds: u32) {
-    act(state, Action::Time(TimeAction::Skip(seconds)));
+    state.act(Action::Time(TimeAction::Skip(seconds)));
 }
 
 fn pause(server: i64, after_ms: u32, for_ms: u32) -> Action {
@@ -45,7 +35,7 @@ fn own_experiment() -> Experiment {
 
 #[test]
 fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
-    let mut state = open(OUTAGE);
+    let mut state = State::at(OUTAGE);
     assert_eq!((state.view.at.millis(), &state.notice), (2000, &None));
     assert!(state.address().starts_with(OUTAGE));
     assert_eq!(state.words().text, "In 1.0 s: Site A is cut off.");
@@ -53,7 +43,7 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     let experiment = experiment::parse(OUTAGE).unwrap();
     let mut world = experiment.world().unwrap();
     world.run_until(experiment.end());
-    act(&mut state, Action::Seek(u64::MAX));
+    state.act(Action::Seek(u64::MAX));
     let shown = state.timeline.world().simulation().unwrap();
     assert_eq!(shown.measurements().unwrap().samples(), world.measurements().unwrap().samples());
 
@@ -61,7 +51,7 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     let sizes = (history.entries().len(), history.highlights().count(), state.run_bytes());
     assert!(sizes.0 < 300 && sizes.1 < 30 && sizes.2 < 30_000_000, "{sizes:?}");
 
-    act(&mut state, Action::Reset);
+    state.act(Action::Reset);
     let mut captions = Vec::new();
     for _ in 0..400 {
         state.reduce(Action::Frame(0.1, 600));
@@ -76,31 +66,29 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
 #[test]
 fn links_saved_runs_and_recordings_keep_deployments_and_faults() {
     for (hash, server) in [(experiment::link(&own_experiment()), 11), ("#/?servers=3".into(), 2)] {
-        let mut state = open(&hash);
-        for action in [Action::Record, pause(server, 0, 500), pause(server, 1500, 9000)] {
-            act(&mut state, action);
+        let mut state = State::at(&hash);
+        for action in [pause(server, 0, 500), pause(server, 1500, 9000)] {
+            state.act(action);
         }
         skip(&mut state, 2);
         assert!(state.view.servers[1].paused);
 
-        act(&mut state, Action::StepBack);
-        act(&mut state, Action::Fault(FaultCommand::EndFault(0)));
+        state.act(Action::StepBack);
+        state.act(Action::Fault(FaultCommand::EndFault(0)));
         skip(&mut state, 1);
         assert!(!state.view.servers[1].paused && state.timeline.branches().len() == 2);
 
-        act(&mut state, Action::Record);
         let saved = TimeAction::Import(export::json(&state.run(), &state.records()));
-        for action in
-            [Action::Route(state.address()), Action::Time(saved), Action::OpenFile(state.file.take().unwrap().1)]
+        for action in [Action::Route(state.address()), Action::Time(saved), Action::OpenFile(state.recorded().unwrap())]
         {
             let mut other = State::new(Lang::Zh);
-            act(&mut other, action);
-            act(&mut other, Action::RunToEnd);
+            other.act(action);
+            other.act(Action::RunToEnd);
             assert_eq!((other.digest, &other.notice), (state.digest, &None), "{hash}");
-            assert_eq!(open(&other.address()).digest, state.digest, "{hash}");
+            assert_eq!(State::at(&other.address()).digest, state.digest, "{hash}");
         }
 
-        act(&mut state, Action::Time(TimeAction::Undo));
+        state.act(Action::Time(TimeAction::Undo));
         assert_eq!((state.timed_faults().len(), state.timeline.diverged()), (1, None));
     }
 }
@@ -131,7 +119,7 @@ fn a_wrong_address_names_its_mistake() {
         ("one-site?pause=server:1,for:0", "from 1 to"),
         ("one-site?step=never", "never"),
     ] {
-        let state = open(&format!("#/run/{end}"));
+        let state = State::at(&format!("#/run/{end}"));
         let told = state.notice.as_ref().unwrap().text(&state.texts);
         assert!(told.contains(named), "{told}");
     }

@@ -2,12 +2,11 @@
 
 use crate::action::{Action, TimeAction};
 use crate::history::driver::Outcome;
-use crate::history::run_until::FARTHEST;
 use crate::state::State;
 use crate::texts::Lang;
 use serde_json::{Value, json};
 use zebu_core::config::BrokenRule;
-use zebu_core::scenario::failed_run::{FailedRun, LAST_MOMENT, fragment};
+use zebu_core::scenario::failed_run::{FailedRun, fragment};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::sweep::{Sweep, SweepOptions};
@@ -91,9 +90,4 @@ fn a_scenario_opens_one_step_before_it_fails_from_a_link_and_from_a_file() {
             assert_eq!((has_failed, violations(&state).is_empty()), (broken.is_none(), broken.is_none()));
         }
     }
-}
-
-#[test]
-fn links_go_as_far_as_the_lab_does() {
-    assert_eq!(LAST_MOMENT, FARTHEST);
 }

@@ -8,10 +8,10 @@ use crate::state::State;
 impl State {
     /// Whether the run has left the lesson's plan.
     pub fn is_interrupted(&self) -> bool {
-        let Some(scenario) = &self.scenario else { return false };
+        let Some(scenario) = self.scenario() else { return false };
 
         // After the steps of a challenge, it is the user's turn.
-        let is_changed = scenario.challenge.is_none() && self.has_command_up_to_next_passage();
+        let is_changed = scenario.challenge().is_none() && self.has_command_up_to_next_passage();
         is_changed || self.timeline.driver().is_interrupted() || self.fails_in_another_world()
     }
 
@@ -27,8 +27,7 @@ impl State {
             return;
         }
         if let Some(lesson) = self.lesson().filter(|_| self.fails_in_another_world()) {
-            self.begin(lesson.scenario.world.clone(), Some(lesson));
-            return self.lead_in();
+            return self.begin_lesson(lesson);
         }
 
         self.stop_run();
@@ -54,7 +53,7 @@ impl State {
 
     /// An address can give a lesson another seed.
     fn fails_in_another_world(&self) -> bool {
-        self.has_failed() && self.scenario.as_ref().is_some_and(|scenario| scenario.world.seed != self.spec.seed)
+        self.has_failed() && self.scenario().is_some_and(|scenario| scenario.setup().spec().seed != self.spec().seed)
     }
 }
 
@@ -73,11 +72,6 @@ mod tests {
     use zebu_core::state_hash::StateHash;
 
     const KILL: Action = Action::Command(Command::Kill { server: ServerId(4) });
-
-    fn act(state: &mut State, action: Action) {
-        state.reduce(action);
-        state.arrive();
-    }
 
     fn assert_silent(state: &State) {
         let page = lesson_text::scenario(state).unwrap();
@@ -104,14 +98,14 @@ mod tests {
     #[test]
     fn every_lesson_is_silent_after_a_kill_a_cut_and_a_write_and_can_be_resumed() {
         for lesson in scenarios::all() {
-            let name = &lesson.name;
+            let name = lesson.name();
             let mut seed = StateHash::new();
             seed.bytes(name.as_bytes());
             let dice = seed.finish() as usize;
 
             let mut state = State::at_start_of(name, [Lang::En, Lang::Zh][dice % 2]);
             let start = state.timeline.moment();
-            act(&mut state, Action::RunToEnd);
+            state.act(Action::RunToEnd);
             let (end, planned) = (state.timeline.moment(), state.trace_digest().unwrap());
 
             let mut moments = (start + seed.finish() % (end - start)..end).chain(start..end);
@@ -120,10 +114,10 @@ mod tests {
                 !faults(&state, dice).is_empty()
             });
             for fault in faults(&state, dice) {
-                act(&mut state, Action::Time(TimeAction::Until(Goal::Moment(moment.unwrap()))));
-                act(&mut state, fault);
+                state.act(Action::Time(TimeAction::Until(Goal::Moment(moment.unwrap()))));
+                state.act(fault);
                 if state.timeline.commands().is_empty() {
-                    assert!(lesson.challenge.is_some(), "{name}: {:?}", state.notice);
+                    assert!(lesson.challenge().is_some(), "{name}: {:?}", state.notice);
                     continue;
                 }
                 assert_silent(&state);
@@ -131,11 +125,11 @@ mod tests {
                 state.stop_run();
                 assert_silent(&state);
 
-                act(&mut state, Action::BackToLesson);
+                state.act(Action::BackToLesson);
                 assert!(state.passage().unwrap().next.is_some(), "{name}");
             }
 
-            act(&mut state, Action::RunToEnd);
+            state.act(Action::RunToEnd);
             assert_eq!((state.trace_digest(), state.timeline.diverged()), (Some(planned), None), "{name}");
         }
     }
@@ -144,18 +138,18 @@ mod tests {
     fn links_and_branches_stay_interrupted_and_tell_who_really_leads() {
         let mut sender = State::at_start_of("leader-crash", Lang::En);
         let first_page = lesson_text::scenario(&sender).unwrap().note;
-        act(&mut sender, KILL);
-        act(&mut sender, Action::RunToEnd);
+        sender.act(KILL);
+        sender.act(Action::RunToEnd);
 
         let mut state = State::new(Lang::En);
-        act(&mut state, Action::Route(format!("#/r/{}", sender.run().to_link())));
+        state.act(Action::Route(format!("#/r/{}", sender.run().to_link())));
         assert_silent(&state);
         let told = lesson_text::scenario(&state).unwrap().interruption.unwrap();
         assert_eq!(told, "Server 3 leads now. Stopped: servers 4 and 5.");
 
-        act(&mut state, Action::BackToLesson);
+        state.act(Action::BackToLesson);
         assert_eq!(lesson_text::scenario(&state).unwrap().note, first_page);
-        act(&mut state, Action::Time(TimeAction::Branch(1)));
+        state.act(Action::Time(TimeAction::Branch(1)));
         assert_silent(&state);
     }
 
@@ -165,38 +159,38 @@ mod tests {
         let first = state.timeline.moment();
         state.finish_passage();
         let second = state.timeline.moment();
-        act(&mut state, Action::Step);
-        act(&mut state, KILL);
+        state.act(Action::Step);
+        state.act(KILL);
 
-        act(&mut state, Action::Seek(first));
+        state.act(Action::Seek(first));
         assert!(state.passage().unwrap().next.is_some());
-        act(&mut state, Action::Seek(second));
+        state.act(Action::Seek(second));
         assert_silent(&state);
-        act(&mut state, Action::PreviousScenarioStep);
+        state.act(Action::PreviousScenarioStep);
         assert_eq!((state.timeline.moment(), state.is_interrupted()), (second, false));
     }
 
     #[test]
     fn only_a_run_that_reached_its_end_unchanged_is_finished() {
         let mut state = State::at_start_of("leader-crash", Lang::En);
-        act(&mut state, Action::Command(Command::HealAll));
-        act(&mut state, Action::RunToEnd);
+        state.act(Action::Command(Command::HealAll));
+        state.act(Action::RunToEnd);
         assert_eq!(state.timeline.driver().outcome(), Some(&Outcome::Interrupted));
 
         for action in [Action::BackToLesson, Action::RunToEnd, KILL] {
-            act(&mut state, action);
+            state.act(action);
         }
         assert_silent(&state);
         assert!(state.trace_digest().is_some());
-        act(&mut state, Action::BackToLesson);
+        state.act(Action::BackToLesson);
         assert!(lesson_text::scenario(&state).unwrap().is_finished);
     }
 
     #[test]
     fn moves_in_a_challenge_are_planned() {
         let mut state = State::at_start_of("exercise-elect-server-1", Lang::En);
-        act(&mut state, Action::RunToEnd);
-        act(&mut state, KILL);
+        state.act(Action::RunToEnd);
+        state.act(KILL);
         assert!(!state.is_interrupted() && state.passage().unwrap().note().is_none());
     }
 }

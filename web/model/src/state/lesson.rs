@@ -7,10 +7,10 @@ use crate::history::run_until::Goal;
 use crate::lessons::scenario_file::{self, FileError};
 use crate::lessons::scenarios;
 use crate::lessons::storyboard::Lesson;
-use crate::settings::new_world;
 use crate::state::State;
+use crate::state::puzzle::Attempt;
 use crate::texts::{Key, Lang};
-use zebu_core::scenario::{Question, Step, StepAction, Text};
+use zebu_core::scenario::{Question, RunAction, RunStep, Text};
 use zebu_core::time::Instant;
 
 /// Seconds for the words that the lab adds to those of a lesson, such as the hint.
@@ -18,6 +18,25 @@ const LABELS: f64 = 3.0;
 
 /// The lesson of an embed without options. Other people's pages rely on it.
 pub(super) const EMBEDDED: &str = "one-after-the-other";
+
+/// A lesson, and how far the student is with it.
+pub struct OpenLesson {
+    pub(super) lesson: Lesson,
+    /// A file may have the name of a built-in lesson.
+    pub(super) is_built_in: bool,
+    pub(super) attempt: Attempt,
+    guide: Guide,
+    /// The answer to the last question was read at this moment, and the next question is shown.
+    read: Option<u64>,
+}
+
+impl OpenLesson {
+    pub(super) fn new(lesson: Lesson) -> OpenLesson {
+        let is_built_in =
+            scenarios::lesson_in(lesson.run.name(), lesson.run.setup().edition()).as_ref() == Some(&lesson);
+        OpenLesson { lesson, is_built_in, attempt: Attempt::default(), guide: Guide::Off, read: None }
+    }
+}
 
 /// Which passages of a lesson start by themselves if nobody does anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,9 +77,9 @@ pub struct Passage<'a> {
     /// How many there are.
     pub count: usize,
     /// The lesson waits, and this is the step that comes next.
-    pub next: Option<&'a Step>,
+    pub next: Option<&'a RunStep>,
     /// The step that was just seen to its end, and its index in the scenario.
-    pub seen: Option<(usize, &'a Step)>,
+    pub seen: Option<(usize, &'a RunStep)>,
 }
 
 impl<'a> Passage<'a> {
@@ -87,7 +106,7 @@ impl State {
     /// Goes to the end of the next passage at once. False if there is none.
     pub(crate) fn finish_passage(&mut self) -> bool {
         let start = self.timeline.moment();
-        if self.scenario.is_some() && self.timeline.driver().outcome().is_none() {
+        if self.scenario().is_some() && self.timeline.driver().outcome().is_none() {
             self.until(Goal::ScenarioStep);
             self.arrive();
         }
@@ -95,19 +114,30 @@ impl State {
     }
 
     pub(super) fn lesson(&self) -> Option<Lesson> {
-        Some(Lesson {
-            scenario: self.scenario.clone()?,
-            extras: self.extras.clone(),
-            storyboard: self.storyboard.clone(),
-        })
+        self.open_lesson().map(|open| open.lesson.clone())
+    }
+
+    pub(super) fn guide(&self) -> Guide {
+        self.open_lesson().map_or(Guide::Off, |open| open.guide)
+    }
+
+    pub(super) fn set_guide(&mut self, guide: Guide) {
+        self.mode.lesson_mut().into_iter().for_each(|open| open.guide = guide);
+    }
+
+    pub(super) fn has_read(&self, moment: u64) -> bool {
+        self.open_lesson().is_some_and(|open| open.read == Some(moment))
+    }
+
+    pub(super) fn set_read(&mut self, moment: Option<u64>) {
+        self.mode.lesson_mut().into_iter().for_each(|open| open.read = moment);
     }
 
     pub(super) fn open_file(&mut self, text: &str) {
         match scenario_file::open(text) {
             Ok((lesson, file)) => {
                 self.dialog = None;
-                self.begin(lesson.scenario.world.clone(), Some(lesson));
-                self.lead_in();
+                self.begin_lesson(lesson);
                 if let Some(what) = scenario_file::warnings(&file, &self.texts) {
                     self.notify(Key::FileWarning, vec![("what", what)]);
                 }
@@ -119,7 +149,7 @@ impl State {
 
     /// The passage at which the lesson stands.
     pub fn passage(&self) -> Option<Passage<'_>> {
-        let steps = &self.scenario.as_ref()?.steps;
+        let steps = self.scenario()?.steps();
         let driver = self.timeline.driver();
         let here = driver.current_step().map(|(index, _)| index);
         let count = |upto: usize| steps.iter().take(upto).filter(|s| s.note.is_some()).count();
@@ -140,7 +170,7 @@ impl State {
         let passage = self.passage()?;
         let question = passage.next?.predict.as_ref()?;
         let (step, _) = self.timeline.driver().current_step()?;
-        let read = passage.answered().is_none() || self.read == Some(self.timeline.moment());
+        let read = passage.answered().is_none() || self.has_read(self.timeline.moment());
         read.then_some((step, question))
     }
 
@@ -154,7 +184,7 @@ impl State {
     pub fn pause_to_read(&self) -> Option<Pause> {
         let passage = self.passage()?;
         let next = passage.next?;
-        let goes_on = match self.guide {
+        let goes_on = match self.guide() {
             Guide::Off => false,
             Guide::First => passage.seen.is_none() && next.predict.is_none() && !self.stage_mode,
             Guide::All => true,
@@ -166,7 +196,7 @@ impl State {
         let asked = question.into_iter().flat_map(|q| std::iter::once(&q.question).chain(&q.choices));
         let answered = passage.answered().filter(|_| question.is_none());
         let answer = answered.into_iter().flat_map(|(_, q)| q.choices.get(q.answer).into_iter().chain([&q.because]));
-        let about = self.scenario.as_ref().map(|scenario| &scenario.about);
+        let about = self.scenario().map(|scenario| scenario.about());
         let said = if passage.seen.is_some() { passage.note() } else { about };
         let texts: Vec<String> = said.into_iter().chain(answer).chain(asked).map(|text| self.texts.own(text)).collect();
         let seconds = reading(texts.iter().map(String::as_str)) + LABELS;
@@ -182,20 +212,19 @@ impl State {
 
     /// Starts the lesson that an embed without options plays by itself.
     pub(super) fn open(&mut self) {
-        let Some(lesson) = scenarios::lesson(EMBEDDED) else { return self.begin(new_world(), None) };
-        self.begin(lesson.scenario.world.clone(), Some(lesson));
-        self.lead_in();
-        self.guide = Guide::All;
+        let Some(lesson) = scenarios::lesson(EMBEDDED) else { return self.begin_free() };
+        self.begin_lesson(lesson);
+        self.set_guide(Guide::All);
     }
 
     /// Plays what comes before the first passage at once, so that a lesson starts close to what it is about, with servers
     /// that run.
     pub(super) fn lead_in(&mut self) {
         let Some(scenario) = self.timeline.driver().scenario() else { return };
-        let first = scenario.steps.iter().position(|step| step.note.is_some());
+        let first = scenario.steps().iter().position(|step| step.note.is_some());
         let waits = matches!(
-            scenario.steps.first().map(|step| &step.what),
-            Some(StepAction::Until { .. } | StepAction::Run { .. } | StepAction::Events(_))
+            scenario.steps().first().map(|step| &step.what),
+            Some(RunAction::Until { .. } | RunAction::Run { .. } | RunAction::Events(_))
         );
         match first {
             Some(0) if waits => {
@@ -226,7 +255,7 @@ impl State {
         } else if self.player.is_playing() {
             self.until(Goal::ScenarioStep);
         } else if passage.next.is_some() && self.has_another_page() {
-            self.read = Some(self.timeline.moment());
+            self.set_read(Some(self.timeline.moment()));
         } else {
             self.play();
         }
@@ -239,7 +268,7 @@ impl State {
         }
 
         self.pause();
-        self.read = None;
+        self.set_read(None);
         let now = self.timeline.moment();
         match self.timeline.scenario_steps().iter().copied().rfind(|start| *start < now) {
             Some(start) => self.seek(start),
@@ -313,10 +342,10 @@ mod tests {
     #[test]
     fn every_lesson_begins_with_servers_that_run_or_says_what_to_do() {
         for scenario in scenarios::all() {
-            let state = open(&scenario.name);
+            let state = open(scenario.name());
             let up = state.view.servers.iter().any(|s| s.state != zebu_core::sim::view::DisplayState::Down);
-            assert!(up || state.pause_to_read().is_some(), "{}", scenario.name);
-            assert!(state.passage().is_some_and(|p| p.next.is_some() && p.number == 1), "{}", scenario.name);
+            assert!(up || state.pause_to_read().is_some(), "{}", scenario.name());
+            assert!(state.passage().is_some_and(|p| p.next.is_some() && p.number == 1), "{}", scenario.name());
         }
     }
 }

@@ -55,8 +55,8 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
     let begins = passage.next.is_some() && passage.seen.is_none();
     let note = match passage.note() {
         Some(note) => t.own(note),
-        None if begins && scenario.about.en.is_empty() => t.own(&scenario.title),
-        None if begins => t.own(&scenario.about),
+        None if begins && scenario.about().en.is_empty() => t.own(scenario.title()),
+        None if begins => t.own(scenario.about()),
         None => String::new(),
     };
     let outcome = state.timeline().driver().outcome().filter(|_| !state.player().is_ending());
@@ -77,13 +77,13 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
     let minutes_left = (seconds_of_lesson(scenario) * share_left / 60.0).round() as usize;
 
     Some(ScenarioText {
-        title: t.own(&scenario.title),
+        title: t.own(scenario.title()),
         note,
         place: (passage.number, passage.count),
         more: outcome.is_none() || is_interrupted,
         next_lesson: state.onward().filter(|_| is_met),
         // A challenge only begins where its steps end.
-        is_finished: is_met && !is_interrupted && scenario.challenge.is_none(),
+        is_finished: is_met && !is_interrupted && scenario.challenge().is_none(),
         minutes_left: if outcome.is_some() || is_interrupted { 0 } else { minutes_left },
         has_steps: outcome.is_none(),
         failure,

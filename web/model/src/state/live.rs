@@ -7,7 +7,7 @@ use crate::history::timeline::Timeline;
 use crate::live::capture::Capture;
 use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
-use crate::state::State;
+use crate::state::{Mode, State};
 use crate::texts::{Key, Texts};
 use bytes::Bytes;
 use std::cell::RefCell;
@@ -15,6 +15,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::origin::{Assumption, Moment, MomentError};
@@ -149,11 +150,6 @@ pub struct WhatIf {
 }
 
 impl State {
-    /// The live mode, while it is shown.
-    pub fn live(&self) -> Option<&Live> {
-        self.live.as_ref()
-    }
-
     /// What the real servers had reported at this moment.
     #[inline(always)]
     pub fn mirror(&self) -> Option<&Mirror> {
@@ -161,21 +157,19 @@ impl State {
         self.timeline.driver().mirror()
     }
 
-    /// Whether the run can't be repeated from a seed, because it is real or has started from real data.
-    pub fn has_real_data(&self) -> bool {
-        self.live.is_some() || self.what_if.is_some()
-    }
-
     /// Changes the live mode. Returns whether the page has to be drawn at once.
     pub(super) fn reduce_live(&mut self, action: LiveAction) -> bool {
         match action {
-            LiveAction::Open => match self.what_if.take().and_then(|what_if| what_if.before) {
-                Some(before) => self.enter(before.0, Some(before.1)),
-                None => self.enter(Live::default(), None),
-            },
+            LiveAction::Open => {
+                let before = if let Mode::WhatIf(what_if) = &mut self.mode { what_if.before.take() } else { None };
+                match before {
+                    Some(before) => self.enter(before.0, Some(before.1)),
+                    None => self.enter(Live::default(), None),
+                }
+            }
             LiveAction::Received(bytes) => return self.receive(&bytes.into()),
             LiveAction::Failed(why) => {
-                let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
+                let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
                 let has_none = why.is_empty() && live.connection == Connection::Opening;
                 live.connection = if has_none { Connection::Unavailable } else { Connection::Lost(why) };
             }
@@ -216,12 +210,12 @@ impl State {
     }
 
     fn enter(&mut self, live: Live, timeline: Option<Timeline>) {
-        self.begin(WorldSpec::default(), None);
+        self.begin(Setup::default(), None);
         self.texts = Texts::about_real_servers(self.texts.lang);
         let follows = timeline.is_none() || live.follows;
         self.pause();
         self.show(timeline.unwrap_or_else(|| timeline_of(&live)));
-        self.live = Some(live);
+        self.mode = Mode::Live(Box::new(live));
         if follows {
             self.follow();
         }
@@ -234,7 +228,7 @@ impl State {
     }
 
     fn receive(&mut self, bytes: &Bytes) -> bool {
-        let Some(live) = self.live.as_mut().filter(|live| live.wanted().is_some()) else { return false };
+        let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
         live.is_outdated = !live.follows && self.timeline.moment() > 0 && !Capture::continues(bytes);
         if live.is_outdated {
             return false;
@@ -266,7 +260,7 @@ impl State {
     }
 
     pub(super) fn follow(&mut self) {
-        let Some(live) = &mut self.live else { return };
+        let Some(live) = self.mode.live_mut() else { return };
         live.follows = true;
         self.timeline.seek(self.timeline.frontier());
         self.play();
@@ -275,7 +269,7 @@ impl State {
     /// Plays the steps that have arrived. Returns whether the picture has changed.
     pub(super) fn catch_up(&mut self) -> bool {
         let played = (0..CATCH_UP).take_while(|_| self.timeline.step().is_some()).count();
-        let Some(live) = self.live.as_ref().filter(|_| self.timeline.world().next_event_time().is_none()) else {
+        let Some(live) = self.live().filter(|_| self.timeline.world().next_event_time().is_none()) else {
             return false;
         };
         if live.connection == Connection::Complete {
@@ -318,7 +312,7 @@ impl State {
 
     /// Passes a command on to the real servers.
     pub(super) fn command_real_servers(&mut self, command: Command) {
-        match &mut self.live {
+        match self.mode.live_mut() {
             Some(live) if live.has_controls() && live.follows => live.commands.push(command),
             Some(live) if live.has_controls() => self.notify(Key::LivePast, Vec::new()),
             _ => self.notify(Key::LiveOnlyWatch, Vec::new()),
@@ -329,7 +323,7 @@ impl State {
     fn explore_real_servers(&mut self) {
         let Some(moment) = self.mirror().map(Mirror::moment) else { return };
         let valid = |moment: Moment| moment.deployment().validate().map(|_| moment).map_err(MomentError::Deployment);
-        match (moment.and_then(valid), &mut self.live) {
+        match (moment.and_then(valid), self.mode.live_mut()) {
             (Err(error), _) => self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
             (Ok(moment), Some(live)) if !moment.assumptions().contains(&Assumption::WrongQuorum) => {
                 live.to_explore = Some(moment.deployment().clone());
@@ -346,10 +340,15 @@ impl State {
         };
 
         let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));
-        // Their responses would find no live mode.
-        self.live.iter_mut().for_each(|live| live.lookups.abandon());
-        let before = self.live.take().filter(|_| real.moment() > 0).map(|live| Box::new((live, real)));
-        self.begin(world.spec().clone(), None);
+        let before = match std::mem::replace(&mut self.mode, Mode::Free) {
+            Mode::Live(mut live) if real.moment() > 0 => {
+                // Their responses would find no live mode.
+                live.lookups.abandon();
+                Some(Box::new((*live, real)))
+            }
+            _ => None,
+        };
+        self.begin(Setup::new(world.spec().clone()), None);
 
         // The election of servers that start from data directories is no part of the question.
         let mut timeline = Timeline::new(Driver::simulating(world));
@@ -360,7 +359,7 @@ impl State {
             }
         }
 
-        self.what_if = Some(WhatIf { assumptions, before });
+        self.mode = Mode::WhatIf(WhatIf { assumptions, before });
         self.selected = timeline.world().leader().unwrap_or(self.selected);
         // The assumptions, and below them the leader's state and controls.
         if self.has_panels() {

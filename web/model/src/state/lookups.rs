@@ -22,7 +22,7 @@ impl State {
     pub fn due_questions(&mut self, now_ms: f64) -> Vec<(Topic, String)> {
         let due = |topic| {
             let wanted = self.question_about(topic);
-            Some((topic, self.live.as_mut()?.lookups.due(topic, wanted, now_ms)?))
+            Some((topic, self.mode.live_mut()?.lookups.due(topic, wanted, now_ms)?))
         };
         Topic::ALL.into_iter().filter_map(due).collect()
     }
@@ -89,7 +89,7 @@ impl State {
 
     /// Returns whether the page has to be drawn.
     pub(super) fn take_answer(&mut self, topic: Topic, response: Result<Vec<u8>, String>) -> bool {
-        let Some(live) = &mut self.live else { return false };
+        let Some(live) = self.mode.live_mut() else { return false };
         if !live.lookups.take(topic, &response) {
             return false;
         }
@@ -97,7 +97,7 @@ impl State {
         if topic == Topic::Part {
             live.to_load = None;
             self.reduce_live(response.map_or_else(LiveAction::Refused, LiveAction::OpenFile));
-            self.live.iter_mut().for_each(|live| live.is_opened_file = false);
+            self.mode.live_mut().into_iter().for_each(|live| live.is_opened_file = false);
         }
         true
     }
@@ -111,7 +111,7 @@ impl State {
 
     /// Shows the servers at a time of the wall clock, from the steps that the page has or else from the recording.
     pub(super) fn show_time(&mut self, at_ms: i64) {
-        let Some(live) = &mut self.live else { return };
+        let Some(live) = self.mode.live_mut() else { return };
         let capture = live.capture.borrow();
         let at =
             u64::try_from(at_ms.saturating_sub(capture.header.began_ms)).map(|ms| Instant(ms.saturating_mul(1000)));

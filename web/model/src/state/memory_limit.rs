@@ -22,7 +22,7 @@ impl State {
     /// Whether the run has reached its memory limit and would grow. Then it stops with a notice.
     pub(super) fn stops_at_memory_limit(&mut self) -> bool {
         // The live mode has its own limits.
-        let grows = self.live.is_none() && self.timeline.moment() >= self.timeline.frontier();
+        let grows = self.live().is_none() && self.timeline.moment() >= self.timeline.frontier();
         if !grows || self.run_bytes() < self.memory_limit {
             return false;
         }
@@ -40,10 +40,6 @@ mod tests {
     use crate::state::State;
     use crate::texts::Lang;
 
-    fn told(s: &State) -> String {
-        s.notice.as_ref().map(|n| n.text(&s.texts)).unwrap_or_default()
-    }
-
     #[test]
     fn a_run_stops_at_its_memory_limit_with_a_notice() {
         let mut s = State::new(Lang::En);
@@ -57,16 +53,16 @@ mod tests {
         }
         let end = s.timeline().moment();
         assert!(end > 600 && end < 100_000, "{end}");
-        assert!(told(&s).contains("8 MB"), "{}", told(&s));
+        assert!(s.notice_text().contains("8 MB"), "{}", s.notice_text());
         assert!(s.run_bytes() < 12_000_000, "{}", s.run_bytes());
         // Nothing makes it grow any more: not a step, not playback.
         s.reduce(Action::Dismiss);
         s.reduce(Action::Step);
-        assert!(told(&s).contains("8 MB"));
+        assert!(s.notice_text().contains("8 MB"));
         s.reduce(Action::Dismiss);
         s.reduce(Action::Play);
         s.reduce(Action::Frame(0.1, 60));
-        assert!(told(&s).contains("8 MB") && !s.player().is_playing());
+        assert!(s.notice_text().contains("8 MB") && !s.player().is_playing());
         assert_eq!(s.timeline().moment(), end);
         // Its past is there, and so is a new beginning.
         s.reduce(Action::StepBack);
@@ -74,6 +70,6 @@ mod tests {
         assert_eq!(s.timeline().moment(), end);
         s.reduce(Action::Reset);
         s.reduce(Action::Step);
-        assert_eq!((s.timeline().moment(), told(&s)), (6, String::new()), "five servers start, and one step");
+        assert_eq!((s.timeline().moment(), s.notice_text()), (6, String::new()), "five servers start, and one step");
     }
 }

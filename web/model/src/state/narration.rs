@@ -39,7 +39,7 @@ impl State {
             None => captions::caption(&self.texts, &entry.what, need),
         });
 
-        if caption.is_none() && self.what_if.is_some() {
+        if caption.is_none() && self.what_if().is_some() {
             return Caption { text: self.texts.t(Key::LiveContinued), why: self.texts.t(Key::LiveContinuedWhy) };
         }
 
@@ -104,10 +104,10 @@ impl State {
     }
 
     pub(super) fn texts_in(&self, lang: Lang) -> Rc<Texts> {
-        if self.live.is_some() {
+        if self.live().is_some() {
             return Texts::about_real_servers(lang);
         }
-        if self.has_seat() { Texts::about_seat(lang) } else { Texts::about(lang, self.spec.protocol) }
+        if self.has_seat() { Texts::about_seat(lang) } else { Texts::about(lang, self.spec().protocol) }
     }
 
     fn told(&self) -> Told {
@@ -120,7 +120,7 @@ impl State {
 
     /// `None` while paused, and in a passage, whose captions are planned.
     fn current_commentary(&self) -> Option<Commentary> {
-        let has_steps = self.scenario.is_some() && self.timeline.driver().outcome().is_none();
+        let has_steps = self.scenario().is_some() && self.timeline.driver().outcome().is_none();
         if !self.player.is_playing() || has_steps || self.player.is_ending() {
             return None;
         }
@@ -150,7 +150,7 @@ mod tests {
     }
 
     fn shown(state: &State) -> String {
-        if state.welcome.is_some() {
+        if state.welcome().is_some() {
             return welcome::sentence(&state.texts, state.situation());
         }
         let words = state.words();
@@ -170,7 +170,7 @@ mod tests {
         while state.player.is_playing() && watched.seconds < longest {
             watched.most_important = watched.most_important.max(state.caption_entry().map(|entry| entry.importance));
             state.reduce(Action::Frame(FRAME, 600));
-            if state.welcome.is_some() {
+            if state.welcome().is_some() {
                 state.look();
             }
             watched.seconds += FRAME;
@@ -213,9 +213,9 @@ mod tests {
 
     fn watch_every_lesson(lang: Lang) {
         for lesson in scenarios::all() {
-            let (name, mut seconds) = (&lesson.name, 0.0);
+            let (name, mut seconds) = (lesson.name(), 0.0);
             let mut state = State::at_start_of(name, lang);
-            for note in lesson.steps.iter().filter_map(|step| step.note.as_ref()) {
+            for note in lesson.steps().iter().filter_map(|step| step.note.as_ref()) {
                 seconds += watch_passage(&mut state, name);
                 assert_eq!(state.passage().unwrap().note(), Some(note), "{name}");
             }

@@ -1,38 +1,23 @@
-//! From an address to what is on screen, and back.
+//! The address of what is on screen, and the way through the course.
 
 use crate::action::Dialog;
-use crate::action::view_options::Places;
 use crate::course::outline::{self, Path};
 use crate::course::page::Page;
 use crate::history::driver::Outcome;
-use crate::history::run_until::Goal;
 use crate::lessons::scenarios;
-use crate::lessons::storyboard::Lesson;
-use crate::route::{percent_encoded, take_option, with_option};
+use crate::route::{Route, RunAddress, Settings, Source};
 use crate::sharing::links;
-use crate::sharing::run_text::Run;
 use crate::state::State;
-use crate::texts::Key;
 use zebu_core::sim::WorldSpec;
-
-/// The address of a run or file that is too large for a link.
-const UNSAVED: &str = "#/unsaved";
+use zebu_scenario_file::saved_run::Places;
+use zebu_scenario_file::saved_run::SavedRun;
 
 /// Where the student is in the course.
 #[derive(Default)]
 pub struct Navigation {
-    path: Option<&'static Path>,
-    /// A file may have the name of a built-in lesson.
-    is_built_in: bool,
+    pub(super) path: Option<&'static Path>,
     /// The text in the search field.
     pub query: String,
-}
-
-impl Navigation {
-    pub(super) fn begin(&mut self, lesson: Option<&Lesson>) {
-        self.is_built_in = lesson
-            .is_some_and(|own| scenarios::lesson_in(&own.scenario.name, own.extras.edition).as_ref() == Some(own));
-    }
 }
 
 /// What gets its own entry in the browser's history.
@@ -64,41 +49,6 @@ pub enum Onward {
 }
 
 impl State {
-    /// Shows what an address asks for. The course covers the current run, and leaves it as it is.
-    pub(super) fn navigate(&mut self, hash: &str) {
-        if let Some(page) = Page::at(hash) {
-            self.navigation.query = take_option(hash, "q").1.map(links::readable).unwrap_or_default();
-            (self.dialog, self.notice) = (Some(Dialog::Course(page)), None);
-            return;
-        }
-        if hash == UNSAVED {
-            self.open_welcome();
-            self.dialog = None;
-            return self.notify(Key::CourseUnsaved, Vec::new());
-        }
-
-        let (hash, path) = take_option(hash, "path");
-        let (hash, question) = take_option(&hash, "question");
-        self.dialog = None;
-        self.route(&hash);
-
-        self.navigation.path = path.and_then(Path::named);
-        if let Some(unknown) = path.filter(|_| self.navigation.path.is_none()) {
-            self.notify(Key::CourseUnknownPath, vec![("name", unknown.chars().take(40).collect())]);
-        }
-        if question.is_some() {
-            self.read = Some(self.destination());
-        }
-    }
-
-    /// The moment that an address has asked for. The run may still be on its way there.
-    fn destination(&self) -> u64 {
-        match self.goal() {
-            Some(Goal::Moment(moment)) => *moment,
-            _ => self.timeline.moment(),
-        }
-    }
-
     pub fn shows_course(&self) -> bool {
         matches!(self.dialog, Some(Dialog::Course(_)))
     }
@@ -106,11 +56,11 @@ impl State {
     pub fn screen(&self) -> Screen {
         match self.dialog {
             Some(Dialog::Course(page)) => Screen::Course(page),
-            _ if self.welcome.is_some() => Screen::Welcome,
+            _ if self.welcome().is_some() => Screen::Welcome,
             _ if self.has_real_data() => Screen::Live,
             _ => {
-                let lesson = self.scenario().map(|scenario| scenario.name.clone());
-                Screen::Run { lesson, spec: Box::new(self.spec.clone()) }
+                let lesson = self.scenario().map(|scenario| scenario.name().into());
+                Screen::Run { lesson, spec: Box::new(self.spec().clone()) }
             }
         }
     }
@@ -130,50 +80,48 @@ impl State {
 
     /// The text after `#` that leads to what is on screen.
     pub fn address(&self) -> String {
-        let query = &self.navigation.query;
-        match self.screen() {
-            Screen::Welcome => "#/".into(),
-            Screen::Live => crate::live::ADDRESS.into(),
-            Screen::Course(page) if query.is_empty() => page.address(),
-            Screen::Course(page) => with_option(&page.address(), &format!("q={}", percent_encoded(query))),
-            Screen::Run { .. } => self.address_of_run().unwrap_or_else(|| UNSAVED.into()),
-        }
+        let route = match self.screen() {
+            Screen::Welcome => Route::Welcome,
+            Screen::Live => Route::Live,
+            Screen::Course(page) => Route::Course(page, self.navigation.query.clone()),
+            Screen::Run { .. } => self.address_of_run().map_or(Route::Unsaved, Route::from),
+        };
+        route.to_string()
     }
 
-    fn address_of_run(&self) -> Option<String> {
+    fn address_of_run(&self) -> Option<RunAddress> {
         // After a reload, the known solution would pass for the student's own.
-        if let Some(name) = self.course_lesson().filter(|_| self.attempt.is_demonstration) {
-            return Some(format!("#/s/{name}?run=end"));
+        if let Some(name) = self.course_lesson().filter(|_| self.attempt().is_demonstration) {
+            let settings = Settings { run_to_end: true, ..Settings::default() };
+            return Some(RunAddress::new(Source::Lesson(name.into(), settings)));
         }
 
         let run = self.run();
-        let mut address = self.address_of_start(&run).or_else(|| links::short(&run)).or_else(|| {
+        let address = self.address_of_start(&run).or_else(|| links::short(&run)).or_else(|| {
             let link = run.to_link();
-            Run::from_link(&link).is_ok().then(|| format!("#/r/{link}"))
+            SavedRun::from_link(&link).is_ok().then(|| RunAddress::new(Source::Saved { link, scenario: None }))
         })?;
-
-        if self.read == Some(run.moment) {
-            address = with_option(&address, "question");
-        }
-        if let Some(path) = self.path() {
-            address = with_option(&address, &format!("path={}", path.name));
-        }
-        Some(address)
+        Some(RunAddress {
+            question: self.has_read(run.moment),
+            path: self.path().map(|path| path.name.into()),
+            ..address
+        })
     }
 
     /// An address with a moment opens paused. So a lesson's start has none, and neither has free mode while it plays.
-    fn address_of_start(&self, run: &Run) -> Option<String> {
+    fn address_of_start(&self, run: &SavedRun) -> Option<RunAddress> {
         let is_start = match self.passage() {
             Some(passage) => passage.number <= 1 && (passage.next.is_some() || self.goal().is_some()),
             None => self.player.is_playing(),
         };
-        let start = is_start.then(|| Run { moment: 0, ..run.clone() })?;
-        links::short(&start).filter(|address| take_option(address, "step").1.is_none())
+        let mut start = is_start.then(|| run.clone())?;
+        start.moment = 0;
+        links::short(&start).filter(|address| address.step.is_none())
     }
 
     /// The name of the lesson on the stage, unless it came from a file.
     pub fn course_lesson(&self) -> Option<&str> {
-        self.scenario().filter(|_| self.navigation.is_built_in).map(|scenario| scenario.name.as_str())
+        self.open_lesson().filter(|open| open.is_built_in).map(|open| open.lesson.run.name())
     }
 
     /// The same, once it has been played to its end.
@@ -202,23 +150,10 @@ mod tests {
     use super::*;
     use crate::action::{Action, LiveAction};
     use crate::course::outline::{CHAPTERS, PATHS};
-    use crate::course::page::lesson_address;
-    use crate::texts::Lang;
     use zebu_core::sim::spec::Protocol;
 
-    fn open(hash: &str) -> State {
-        let mut state = State::new(Lang::En);
-        act(&mut state, Action::Route(hash.into()));
-        state
-    }
-
-    fn act(state: &mut State, action: Action) {
-        state.reduce(action);
-        state.arrive();
-    }
-
     fn reload(state: &State) -> State {
-        let again = open(&state.address());
+        let again = State::at(&state.address());
         assert_eq!((again.screen(), &again.notice), (state.screen(), &None), "{}", state.address());
         again
     }
@@ -231,17 +166,17 @@ mod tests {
     #[test]
     fn every_page_of_a_path_survives_a_reload() {
         let path = &PATHS[0];
-        let mut state = open(&lesson_address(scenarios::FIRST, Some(path)));
+        let mut state = State::at(&Route::lesson(scenarios::FIRST, Some(path)).to_string());
         for lesson in path.lessons() {
-            assert_eq!(state.address(), lesson_address(lesson, Some(path)));
+            assert_eq!(state.address(), Route::lesson(lesson, Some(path)).to_string());
             while state.timeline.driver().outcome().is_none() {
-                act(&mut state, Action::NextScenarioStep);
+                state.act(Action::NextScenarioStep);
                 if !state.player.is_playing() {
                     assert_survives_reload(&state);
                 }
             }
             if let Some(Onward::Lesson(next)) = state.onward() {
-                act(&mut state, Action::Scenario(next.into()));
+                state.act(Action::Scenario(next.into()));
             }
         }
         assert_eq!(state.onward(), Some(Onward::Course(Page::Path(path))));
@@ -254,13 +189,13 @@ mod tests {
             |reconfig| Action::Setup { servers: 7, observers: 1, seed: 9, broken: None, bug: None, protocol, reconfig };
         let file = include_str!("../../../../static/scenarios/leader-crash.json").replace("The leader", "My leader");
 
-        let mut state = open("");
+        let mut state = State::at("");
         let lesson = Action::Scenario("quorum-lost".into());
         for start in [Action::Leave, setup(false), setup(true), lesson, Action::OpenFile(file)] {
-            act(&mut state, start);
+            state.act(start);
             assert_eq!(reload(&state).scenario(), state.scenario());
             for action in [Action::Step, Action::KillSelected] {
-                act(&mut state, action);
+                state.act(action);
                 assert_survives_reload(&state);
             }
         }
@@ -269,22 +204,22 @@ mod tests {
 
     #[test]
     fn the_other_screens_survive_a_reload() {
-        let mut state = reload(&open(""));
-        act(&mut state, Action::Live(LiveAction::Open));
+        let mut state = reload(&State::at(""));
+        state.act(Action::Live(LiveAction::Open));
         reload(&state);
 
         let parts = CHAPTERS.iter().map(Page::Chapter).chain(PATHS.iter().map(Page::Path));
         for page in parts.chain([Page::Overview, Page::Search]) {
-            act(&mut state, Action::Open(Some(Dialog::Course(page))));
-            act(&mut state, Action::SearchLessons("锁 & 100%41?".into()));
+            state.act(Action::Open(Some(Dialog::Course(page))));
+            state.act(Action::SearchLessons("锁 & 100%41?".into()));
             assert_eq!(reload(&state).navigation.query, state.navigation.query);
         }
     }
 
     #[test]
     fn addresses_that_lead_nowhere_say_so() {
-        for hash in ["#/course/nothing", "#/courses", "#/s/leader-crash?path=nothing", UNSAVED] {
-            assert!(open(hash).notice.is_some(), "{hash}");
+        for hash in ["#/course/nothing", "#/courses", "#/s/leader-crash?path=nothing", "#/unsaved"] {
+            assert!(State::at(hash).notice.is_some(), "{hash}");
         }
     }
 }

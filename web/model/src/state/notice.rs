@@ -5,14 +5,8 @@ use crate::state::State;
 use crate::texts::{Key, Texts};
 
 /// Notices that only confirm what somebody has done. They disappear; errors stay until they are closed.
-const CONFIRMATIONS: [Key; 6] = [
-    Key::TimeTravelMarked,
-    Key::TimeTravelUndone,
-    Key::TimeTravelUndoNothing,
-    Key::TimeTravelRests,
-    Key::FilmSaved,
-    Key::RecordFree,
-];
+const CONFIRMATIONS: [Key; 5] =
+    [Key::TimeTravelMarked, Key::TimeTravelUndone, Key::TimeTravelUndoNothing, Key::TimeTravelRests, Key::FilmSaved];
 
 /// A message to the viewer, such as an error.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,7 +36,7 @@ impl OpenPanels {
 impl State {
     /// Whether the page has panels now. The first screen and the classroom have none, and a lesson only on request.
     pub fn has_panels(&self) -> bool {
-        !self.is_embedded && !self.stage_mode && self.welcome.is_none() && (self.tools || self.scenario.is_none())
+        !self.is_embedded && !self.stage_mode && self.welcome().is_none() && (self.tools || self.scenario().is_none())
     }
 
     /// Whether the servers take commands. Real ones may only be watched.
@@ -48,10 +48,10 @@ impl State {
     pub fn offers(&self, panel: Panel) -> bool {
         match panel {
             Panel::Clients | Panel::Faults => self.takes_commands(),
-            Panel::Members => self.spec.reconfig,
-            Panel::Protocol => !self.spec.protocol.is_zookeeper(),
+            Panel::Members => self.spec().reconfig,
+            Panel::Protocol => !self.spec().protocol.is_zookeeper(),
             // A stream has too many gaps for counting or checking.
-            Panel::Checks | Panel::Figures => self.live.is_none(),
+            Panel::Checks | Panel::Figures => self.live().is_none(),
             Panel::Server | Panel::Logs | Panel::Events | Panel::Timeline | Panel::Display => true,
         }
     }
@@ -65,7 +65,7 @@ impl State {
     pub(super) fn show_panel(&mut self, panel: Panel) {
         self.panels.open(panel);
         self.leave_welcome();
-        self.tools |= self.scenario.is_some();
+        self.tools |= self.scenario().is_some();
         (self.stage_mode, self.menu) = (false, None);
     }
 }

@@ -36,12 +36,12 @@ pub fn current_question(state: &State) -> Option<Question> {
     let (step, asked) = state.question()?;
     let t = &state.texts;
     Some(Question {
-        scenario: scenario.name.clone(),
+        scenario: scenario.name().to_owned(),
         step,
         question: t.own(&asked.question),
         choices: shuffled(asked).into_iter().map(|(index, choice)| (index, t.own(choice))).collect(),
         answer: asked.answer,
-        chosen: state.view_options.answers.get(&(scenario.name.clone(), step)).copied(),
+        chosen: state.view_options.answers.get(&(scenario.name().to_owned(), step)).copied(),
     })
 }
 
@@ -75,7 +75,7 @@ impl Answer {
 pub fn current_answer(state: &State) -> Option<Answer> {
     let (step, asked) = state.passage()?.answered().filter(|_| state.question().is_none())?;
     let (scenario, t) = (state.scenario()?, &state.texts);
-    let verdict = match state.view_options.answers.get(&(scenario.name.clone(), step)) {
+    let verdict = match state.view_options.answers.get(&(scenario.name().to_owned(), step)) {
         None => Verdict::Open,
         Some(chosen) if *chosen == asked.answer => Verdict::Right,
         Some(_) => Verdict::Wrong,
@@ -96,7 +96,7 @@ pub struct Challenge {
 
 /// The challenge of the scenario on the stage, unless it is a puzzle.
 pub fn current_challenge(state: &State) -> Option<Challenge> {
-    let challenge = state.scenario()?.challenge.as_ref().filter(|challenge| challenge.allowed.is_empty())?;
+    let challenge = state.scenario()?.challenge().filter(|challenge| challenge.allowed.is_empty())?;
     let reached = challenge.is_reached(&state.view);
     let broken = state.timeline().world().spec().broken.is_some();
     Some(Challenge {

@@ -1,16 +1,18 @@
-//! Records a run as a scenario file, and shows the recordings of the lesson editor.
+//! Hands a run to the lesson editor, and shows its recordings.
 
 use crate::history::driver::Driver;
 use crate::history::timeline::Timeline;
-use crate::lessons::scenario_file;
 use crate::state::State;
-use crate::texts::{Key, Lang, Texts};
-use zebu_core::scenario::{Player, Text};
+use crate::texts::Key;
+use zebu_core::scenario::{Player, Run, RunAction, RunStep};
+
+/// The last moment that can be edited. Each command replays the recording, and the page waits for that.
+pub const MAX_EDITED_MOMENT: u64 = 30_000;
 
 impl State {
     /// Shows a script like a run of free mode, paused at the moment `end`.
     pub(crate) fn load_recording(&mut self, script: Player, end: u64) {
-        self.begin(script.scenario().world.clone(), None);
+        self.begin(script.run().setup().clone(), None);
         self.pause();
         self.replace_recording(script, end);
     }
@@ -29,25 +31,20 @@ impl State {
         self.arrive();
     }
 
-    pub(super) fn record(&mut self) {
-        if self.scenario.is_some() {
-            return self.notify(Key::RecordFree, Vec::new());
+    /// The run up to now as a scenario file without words. A run that is too long for the editor is refused.
+    pub fn recorded(&mut self) -> Option<String> {
+        let (now, commands) = (self.timeline.moment(), self.timeline.commands());
+        // In a file, each step is a move too.
+        if now + 2 * commands.len() as u64 + 2 > MAX_EDITED_MOMENT {
+            self.notify(Key::EditorRefusedLongFile, Vec::new());
+            return None;
         }
-        let now = self.timeline.moment();
-        let Some(from) = self.view_options.recording.take() else {
-            self.view_options.recording = Some(now);
-            return;
-        };
-        let both = |key: Key| {
-            let text = |lang| Texts::load(lang).t(key);
-            Text { en: text(Lang::En), zh: text(Lang::Zh) }
-        };
-        let (commands, mut extras) = (self.timeline.commands(), self.extras.clone());
-        let (title, note) = (both(Key::RecordTitle), both(Key::RecordNote));
-        let scenario = scenario_file::scenario(&self.spec, &mut extras, commands, from, now, title, note);
-        match scenario_file::to_json(&scenario, &extras).and_then(|json| serde_json::to_string_pretty(&json)) {
-            Ok(text) => self.file = Some(("my-run.json".into(), text)),
-            Err(e) => self.notify(Key::RecordFailed, vec![("what", e.to_string())]),
+
+        let (mut steps, mut last) = (Vec::new(), 0);
+        for (at, action) in commands.iter().map(|(at, action)| (*at, Some(action.clone()))).chain([(now, None)]) {
+            let events = u32::try_from(at - std::mem::replace(&mut last, at)).ok().filter(|events| *events > 0);
+            steps.extend(events.map(RunAction::Events).into_iter().chain(action).map(RunStep::from));
         }
+        Some(zebu_scenario_file::write(&Run::new(self.setup.clone()).with_steps(steps)).to_string())
     }
 }

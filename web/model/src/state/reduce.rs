@@ -1,18 +1,18 @@
 //! Maps each action to its change of the state.
 
 use super::lesson::{self, Guide};
-use super::{Action, Dialog, LiveAction, State, Target, Theme, TimeAction};
+use super::{Mode, State};
 use crate::action::TreeAction;
 use crate::action::view_options::ViewAction;
+use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
 use crate::history::run_until::Goal;
-use crate::route as address;
-use crate::route::Route;
-use crate::settings::{OBSERVERS, SERVERS, free_world, new_world};
-use crate::sharing::experiment::planned_faults;
-use crate::texts::{Key, Texts};
+use crate::route::Settings;
+use crate::settings::{OBSERVERS, SERVERS, free_world};
+use crate::sharing::links::planned_faults;
+use crate::texts::Key;
 use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::Extras;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;
 use zebu_core::sim::{PublishedBug, WorldSpec};
@@ -23,34 +23,21 @@ impl State {
         self.prepare_for(&action);
         let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
 
+        if let Some(is_changed) = self.reduce_in_mode(&action) {
+            return is_changed;
+        }
+
         match action {
             // Nothing is missed behind the course.
             Action::Frame(..) if self.shows_course() && self.goal().is_none() => return false,
-            Action::Frame(dt, limit) if self.welcome.is_some() => return self.welcome_frame(dt, limit),
             Action::Frame(dt, limit) => return self.narrated_frame(dt, limit),
-
             Action::Live(action) => return self.reduce_live(action),
-            Action::Reset if self.what_if.is_some() => return self.reduce(Action::Live(LiveAction::Restart)),
-            Action::Record | Action::Open(Some(Dialog::Share)) if self.has_real_data() => {
-                self.notify(Key::LiveNoLink, Vec::new())
-            }
-            Action::Ask { client, via, line } if self.live().is_some() => {
-                self.command_real_servers(Command::Ask { client, line, via })
-            }
-            // Real servers have no lesson and nothing to undo.
-            Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo)
-                if self.live().is_some() => {}
             Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
-            Action::Language(lang) if self.live().is_some() => {
-                self.texts = Texts::about_real_servers(lang);
-                self.stale = true;
-            }
 
             Action::View(choice) => self.choose_view(choice),
-            // The page opens it.
-            Action::Notes => {}
+            // The page opens them.
+            Action::Notes | Action::Record => {}
             Action::Film(what) => self.film(what),
-            Action::Record => self.record(),
             Action::OpenFile(text) => self.open_file(&text),
             Action::Search(broken, bug) => self.start_search(broken, bug),
             Action::CancelSearch => self.search = None,
@@ -87,12 +74,11 @@ impl State {
             Action::SearchLessons(query) => self.navigation.query = query,
             Action::ForgetAnswers => self.view_options.answers.clear(),
             Action::Scenario(name) => self.choose_scenario(name),
-            Action::Leave if self.welcome.is_some() => self.leave_welcome(),
-            Action::Leave => self.begin(new_world(), None),
+            Action::Leave => self.begin_free(),
             Action::Puzzle(action) => self.reduce_puzzle(action),
             Action::NextScenarioStep if self.referee().is_some() => self.next_event(),
             Action::NextScenarioStep => self.next_scenario_step(),
-            Action::Continue if self.guide == Guide::Off => {}
+            Action::Continue if self.guide() == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),
             Action::PreviousScenarioStep => self.previous_scenario_step(),
             Action::BackToLesson => self.back_to_lesson(),
@@ -124,6 +110,36 @@ impl State {
         true
     }
 
+    /// Takes the actions that have another meaning in this mode. Returns whether the page has to be drawn.
+    fn reduce_in_mode(&mut self, action: &Action) -> Option<bool> {
+        match (&self.mode, action) {
+            (Mode::Welcome(_), Action::Frame(dt, limit)) if !self.shows_course() => {
+                return Some(self.welcome_frame(*dt, *limit));
+            }
+            (Mode::Welcome(_), Action::Leave) => self.leave_welcome(),
+
+            (Mode::WhatIf(_), Action::Reset) => return Some(self.reduce_live(LiveAction::Restart)),
+            (Mode::Live(_) | Mode::WhatIf(_), Action::Open(Some(Dialog::Share))) => {
+                self.notify(Key::LiveNoLink, Vec::new())
+            }
+
+            (Mode::Live(_), Action::Ask { client, via, line }) => {
+                self.command_real_servers(Command::Ask { client: *client, line: line.clone(), via: *via });
+            }
+            // Real servers have no lesson and nothing to undo.
+            (
+                Mode::Live(_),
+                Action::PreviousScenarioStep | Action::NextScenarioStep | Action::Time(TimeAction::Undo),
+            ) => {}
+            _ => return None,
+        }
+
+        if !self.player.is_playing() {
+            self.look();
+        }
+        Some(true)
+    }
+
     /// Ends what an action interrupts, and updates the view that it may read.
     fn prepare_for(&mut self, action: &Action) {
         self.jumped = false;
@@ -132,7 +148,7 @@ impl State {
             self.look();
         }
         if !lesson::leaves_guide(action) {
-            self.guide = Guide::Off;
+            self.set_guide(Guide::Off);
         }
 
         let goes_on = matches!(
@@ -184,7 +200,7 @@ impl State {
 
     fn command_from_user(&mut self, command: Command) {
         // In a puzzle, the menu would cover the next link or server to click.
-        if self.scenario.as_ref().is_some_and(|scenario| scenario.challenge.is_some()) {
+        if self.scenario().is_some_and(|scenario| scenario.challenge().is_some()) {
             self.menu = None;
             self.wait_for_moves();
         }
@@ -193,8 +209,8 @@ impl State {
 
     fn reset(&mut self) {
         let planned = planned_faults(self.timeline.commands());
-        self.begin_with(self.spec.clone(), self.extras.clone(), self.lesson());
-        if self.scenario.is_none() && self.deployment().is_some() {
+        self.begin(self.setup.clone(), self.lesson());
+        if self.scenario().is_none() && self.deployment().is_some() {
             self.plan(planned);
         }
         self.lead_in();
@@ -202,7 +218,7 @@ impl State {
 
     fn choose_scenario(&mut self, name: String) {
         self.dialog = None;
-        self.go(Route { scenario: Some(name), settings: address::Settings::default() });
+        self.go(Some(name), &Settings::default(), None, false);
     }
 
     fn select(&mut self, id: ServerId) {
@@ -265,6 +281,6 @@ impl State {
             (spec.observers, spec.broken, spec.reconfig, bug) = (0, None, false, None);
         }
         self.dialog = None;
-        self.begin_with(spec, Extras::with_bug(bug), None);
+        self.begin(Setup::new(spec).with_bug(bug), None);
     }
 }

@@ -1,9 +1,9 @@
 //! The search for a lost write, and the run that it finds.
 
-use crate::lessons::scenario_file;
 use crate::state::State;
 use crate::texts::Key;
 use zebu_core::config::BrokenRule;
+use zebu_core::scenario::Run;
 use zebu_core::shrink::Search;
 use zebu_core::sim::PublishedBug;
 
@@ -16,7 +16,7 @@ impl State {
         self.dialog = None;
 
         let broken = broken.or(bug.is_none().then_some(BrokenRule::CommitWithoutQuorum));
-        self.search = Some(Search::new(self.spec.seed, broken, bug));
+        self.search = Some(Search::new(self.spec().seed, broken, bug));
     }
 
     /// Returns whether there was a search.
@@ -35,10 +35,8 @@ impl State {
         let tried = search.tried().to_string();
         let Some(found) = search.best() else { return self.notify(Key::SearchNone, vec![("n", tried)]) };
 
-        match scenario_file::to_json(&found.scenario(), &found.extras()) {
-            Ok(json) => self.open_file(&json.to_string()),
-            Err(error) => return self.notify(Key::RecordFailed, vec![("what", error.to_string())]),
-        }
+        let run = Run::from_parts(found.scenario(), &found.extras());
+        self.open_file(&zebu_scenario_file::write(&run).to_string());
         if self.notice.is_none() {
             let (faults, removed) = (found.faults().to_string(), found.removed_faults().to_string());
             self.notify(Key::SearchFound, vec![("n", faults), ("removed", removed), ("tried", tried)]);

@@ -5,9 +5,7 @@ use crate::history::driver::Outcome;
 use crate::lessons::scenarios;
 use crate::sharing::links;
 use crate::state::State;
-use crate::texts::Lang;
 use zebu_core::edition::Edition;
-use zebu_core::scenario::Scenario;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::{FirstVote, Protocol};
 
@@ -20,13 +18,6 @@ const SECOND_EDITION: &str = include_str!("../../released/lessons-2.txt");
 /// Links that the first edition of the lab has made.
 const RELEASED_LINKS: &str = include_str!("../../released/links.txt");
 
-fn open(address: &str) -> State {
-    let mut state = State::new(Lang::En);
-    state.reduce(Action::Route(address.into()));
-    state.arrive();
-    state
-}
-
 fn is_like_a_real_server(world: &WorldSpec) -> bool {
     world.settles_early && world.history_from_disk && world.first_vote == FirstVote::Present
 }
@@ -34,13 +25,13 @@ fn is_like_a_real_server(world: &WorldSpec) -> bool {
 #[test]
 fn new_runs_have_the_settings_of_a_real_server() {
     for address in ["", "#/?", "#/?servers=3", "#/?seed=7&step=9&v=4", "#/s/leader-crash"] {
-        assert!(is_like_a_real_server(open(address).spec()), "{address}");
+        assert!(is_like_a_real_server(State::at(address).spec()), "{address}");
     }
 
     let protocol = Protocol::ZooKeeper;
     let setup = Action::Setup { servers: 3, observers: 0, seed: 4, broken: None, bug: None, protocol, reconfig: false };
     for action in [setup, Action::Leave] {
-        let mut state = open("#/?seed=7");
+        let mut state = State::at("#/?seed=7");
         assert_eq!(*state.spec(), WorldSpec { seed: 7, ..WorldSpec::default() });
         state.reduce(action);
         assert!(is_like_a_real_server(state.spec()));
@@ -49,9 +40,10 @@ fn new_runs_have_the_settings_of_a_real_server() {
 
 #[test]
 fn a_lesson_with_other_settings_says_so() {
-    for Scenario { name, world, about, .. } in scenarios::all() {
+    for run in scenarios::all() {
+        let (name, world, about) = (run.name(), run.setup().spec(), run.about());
         let says_so = about.en.contains("real server") && about.zh.contains("真实服务器");
-        assert!(says_so || is_like_a_real_server(&world) || !world.protocol.is_zookeeper(), "{name}");
+        assert!(says_so || is_like_a_real_server(world) || !world.protocol.is_zookeeper(), "{name}");
     }
 }
 
@@ -59,7 +51,7 @@ fn a_lesson_with_other_settings_says_so() {
 fn the_steps_of_released_lessons_lead_to_the_same_states() {
     for line in RELEASED_LESSONS.lines() {
         let name = line.split(' ').next().unwrap();
-        let mut driver = open(&format!("#/s/{name}?step=1")).driver();
+        let mut driver = State::at(&format!("#/s/{name}?step=1")).driver();
 
         let mut moves = 0;
         while driver.outcome().is_none() {
@@ -91,13 +83,16 @@ fn an_address_keeps_its_edition_when_it_is_shared() {
         ("#/run/two-sites?seed=1&step=50", Edition::Second),
         ("#/run/two-sites?seed=1&v=3&step=50", Edition::Third),
     ] {
-        let state = open(address);
+        let state = State::at(address);
         let run = state.run();
-        assert_eq!((run.extras.edition, links::short(&run).as_deref()), (edition, Some(address)));
-
-        let again = open(&format!("#/r/{}", run.to_link()));
         assert_eq!(
-            (again.run().extras.edition, again.digest, again.notice.is_none()),
+            (run.setup.edition(), links::short(&run).map(|short| short.to_string()).as_deref()),
+            (edition, Some(address))
+        );
+
+        let again = State::at(&format!("#/r/{}", run.to_link()));
+        assert_eq!(
+            (again.run().setup.edition(), again.digest, again.notice.is_none()),
             (edition, state.digest, true),
             "{address}"
         );
@@ -107,10 +102,10 @@ fn an_address_keeps_its_edition_when_it_is_shared() {
 #[test]
 fn released_links_open_at_their_digest_and_can_be_shared_again() {
     for link in RELEASED_LINKS.lines() {
-        let state = open(link);
+        let state = State::at(link);
         assert!(state.notice.is_none() && state.timeline().moment() > 0, "{link}");
 
-        let again = links::short(&state.run()).unwrap_or_else(|| format!("#/r/{}", state.run().to_link()));
-        assert_eq!(open(&again).digest, state.digest, "{again}");
+        let again = state.address();
+        assert_eq!(State::at(&again).digest, state.digest, "{again}");
     }
 }

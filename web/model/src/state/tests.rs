@@ -15,7 +15,7 @@ fn an_embed_without_options_plays_a_lesson_by_itself() {
     let mut state = State::new(Lang::En);
     state.is_embedded = true;
     state.reduce(Action::Route(String::new()));
-    assert_eq!(state.scenario().map(|l| l.name.as_str()), Some(EMBEDDED));
+    assert_eq!(state.scenario().map(|l| l.name()), Some(EMBEDDED));
     for _ in 0..200 {
         let pause = state.pause_to_read();
         assert!(pause.is_some() || state.player().is_playing());
@@ -55,15 +55,12 @@ fn a_recorded_run_opens_again_and_ends_in_the_same_state() {
     for _ in 0..150 {
         state.reduce(Action::Step);
     }
-    state.reduce(Action::Record);
     state.reduce(Action::Command(Command::Kill { server: ServerId(2) }));
     for _ in 0..60 {
         state.reduce(Action::Step);
     }
     let digest = state.timeline().world().digest();
-    state.reduce(Action::Record);
-    let (name, text) = state.file.take().unwrap();
-    assert_eq!(name, "my-run.json");
+    let text = state.recorded().unwrap();
     state.reduce(Action::OpenFile(text));
     state.reduce(Action::RunToEnd);
     assert!(matches!(state.timeline().driver().outcome(), Some(Outcome::Met { .. })));

@@ -1,24 +1,17 @@
-//! Time travel: running to a goal, branches, bookmarks, and runs from links and files.
+//! Time travel: running to a goal, branches, bookmarks.
 
 use crate::action::{Dialog, TimeAction};
-use crate::history::driver::Driver;
+use crate::history::branch_diff::Comparison;
 use crate::history::milestones::Milestone;
-use crate::history::playback::player::Player;
 use crate::history::run_until::{Goal, RunResult, RunUntil};
-use crate::history::timeline::Timeline;
-use crate::lessons::scenarios;
-use crate::route::{Route, SavedRun, Settings};
-use crate::settings::new_world;
-use crate::sharing::export;
-use crate::sharing::run_text::{Bookmark, Run, RunError};
-use crate::state::{PendingRun, Return, State, TimeState};
+use crate::state::State;
+use crate::state::scene::SceneMemory;
 use crate::texts::{Key, captions};
 use std::rc::Rc;
 use std::time::Duration;
-use zebu_core::scenario::{self, Extras, Scenario};
-use zebu_core::sim::WorldSpec;
-
-use zebu_core::sim::trace::TraceRecord;
+use zebu_core::sim::fault::{ActiveFaults, Upcoming};
+use zebu_core::sim::view::WorldView;
+use zebu_scenario_file::saved_run::{Bookmark, SavedRun};
 
 /// Moves that are made at once; longer runs continue frame by frame.
 const AT_ONCE: u64 = 600;
@@ -28,6 +21,41 @@ const PER_FRAME: u64 = 8;
 
 /// Events that the future strip shows.
 const FUTURE: usize = 8;
+
+/// A run towards a goal.
+#[derive(Clone, Debug)]
+pub(super) struct PendingRun {
+    pub(super) run_until: RunUntil,
+    /// The saved run that is being opened. Its digest is expected at the goal.
+    pub(super) saved: Option<Box<SavedRun>>,
+    /// Where it goes back to from the goal, so that the charts show what lies ahead.
+    pub(super) returns_to: Option<Return>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Return {
+    Moment(u64),
+    Instant(zebu_core::time::Instant),
+}
+
+/// The state of time travel.
+#[derive(Default)]
+pub struct TimeState {
+    pending: Option<PendingRun>,
+    pub(super) scene: SceneMemory,
+    /// The milestones at which the last run stopped, and the moment.
+    stopped: Option<(u64, Vec<Milestone>)>,
+    /// Named moments.
+    pub bookmarks: Vec<Bookmark>,
+    /// The moment the pointer is over, and the world then.
+    pub preview: Option<(u64, Rc<WorldView>)>,
+    /// The last comparison of two branches.
+    pub comparison: Option<Rc<Comparison>>,
+    /// The faults that are still active.
+    pub active_faults: Rc<ActiveFaults>,
+    /// The next events, while paused.
+    pub upcoming: Rc<Vec<Upcoming>>,
+}
 
 impl State {
     /// The goal of the current run to a goal, if there is one.
@@ -93,7 +121,7 @@ impl State {
                 self.dialog = self.time.comparison.as_ref().map(|_| Dialog::Branches);
             }
             TimeAction::Hover(place) => self.hover(place),
-            TimeAction::Import(text) => match export::from_json(&text) {
+            TimeAction::Import(text) => match SavedRun::from_file(&text) {
                 Ok(run) => {
                     self.dialog = None;
                     self.open_run(run);
@@ -128,7 +156,7 @@ impl State {
 
     /// Starts to run to a goal; if it is near, it is reached at once.
     pub(super) fn until(&mut self, goal: Goal) {
-        self.start(PendingRun { run_until: RunUntil::new(goal, &self.timeline), digest: None, returns_to: None });
+        self.start(PendingRun { run_until: RunUntil::new(goal, &self.timeline), saved: None, returns_to: None });
     }
 
     pub(super) fn start(&mut self, pending: PendingRun) {
@@ -147,7 +175,7 @@ impl State {
     }
 
     /// Completes the run to a goal without waiting for frames.
-    pub(super) fn arrive(&mut self) {
+    pub(crate) fn arrive(&mut self) {
         while self.goal().is_some() {
             self.travel(AT_ONCE);
         }
@@ -181,10 +209,8 @@ impl State {
             None => {}
         }
         self.arrived();
-        if let Some(digest) = pending.digest
-            && digest != self.timeline.world().view().digest()
-        {
-            self.notify(Key::ShareDiffers, Vec::new());
+        if let Some(saved) = pending.saved {
+            self.check_saved(&saved);
         }
     }
 
@@ -212,6 +238,7 @@ impl State {
         let words = entry.and_then(|e| captions::caption(&self.texts, &e.what, need)).map(|c| c.text);
         let name = words.unwrap_or_else(|| self.texts.t(Key::TimeTravelMarkStart));
         let name = name.chars().take(60).collect();
+        self.timeline.keep_anchor();
         self.time.bookmarks.push(Bookmark { name, line, moment });
         self.notify(Key::TimeTravelMarked, vec![("n", moment.to_string())]);
     }
@@ -245,123 +272,6 @@ impl State {
         }
     }
 
-    /// Everything that makes this run, and where it stands.
-    pub fn run(&self) -> Run {
-        let (branches, current) = self.timeline.logs();
-        let numbers: Vec<u32> = self.timeline.branches().iter().map(|l| l.id).collect();
-        let index = |line: u32| numbers.iter().position(|n| *n == line).and_then(|i| u32::try_from(i).ok());
-        let marks = self.time.bookmarks.iter();
-        let bookmarks = marks.filter_map(|b| Some(Bookmark { line: index(b.line)?, ..b.clone() })).collect();
-        let edition = self.extras.edition;
-        let built_in = |name| scenarios::lesson_in(name, edition);
-        let file = self.lesson();
-        let is_built_in = file.as_ref().is_some_and(|own| built_in(&own.scenario.name).as_ref() == Some(own));
-        Run {
-            scenario: self.scenario.as_ref().map(|l| l.name.clone()),
-            file: file.filter(|_| !is_built_in),
-            spec: self.spec.clone(),
-            extras: if self.scenario.is_some() { Extras::default().in_edition(edition) } else { self.extras.clone() },
-            branches,
-            current,
-            moment: self.timeline.moment(),
-            digest: Some(self.timeline.world().view().digest()),
-            bookmarks,
-            places: self.view_options.places(),
-        }
-    }
-
-    /// All records of this branch up to now.
-    pub fn records(&self) -> Vec<TraceRecord> {
-        let mut driver = self.driver();
-        let mut commands = self.timeline.commands().iter().peekable();
-        let mut now = 0;
-        loop {
-            while let Some((_, command)) = commands.next_if(|(at, _)| *at == now) {
-                if !driver.repeat(command) {
-                    return driver.trace();
-                }
-            }
-            if now >= self.timeline.moment() || driver.advance().is_none() {
-                return driver.trace();
-            }
-            now += 1;
-        }
-    }
-
-    pub(super) fn driver(&self) -> Driver {
-        let Some(scenario) = &self.scenario else { return Driver::free_with(self.spec.clone(), &self.extras) };
-        let scenario = Scenario { world: self.spec.clone(), ..scenario.clone() };
-        Driver::playing(scenario::Player::with_extras(scenario, self.extras.clone())).judged_by(self.new_referee())
-    }
-
-    /// Opens the run of an address.
-    pub(super) fn open_link(&mut self, saved: &SavedRun<'_>) {
-        match Run::from_link(saved.link) {
-            Ok(run) => match saved.step {
-                // The digest belongs to the saved moment.
-                Some(step) => self.open_run(Run { moment: step, digest: None, ..run }),
-                None => self.open_run(run),
-            },
-            Err(RunError::Version { theirs, scenario, seed }) => {
-                let scenario = scenario.or(saved.scenario.map(Into::into));
-                self.refuse_run(RunError::Version { theirs, scenario, seed });
-            }
-            Err(error) => {
-                let scenario = saved.scenario.filter(|name| scenarios::find(name).is_some()).map(Into::into);
-                self.go(Route { scenario, settings: Settings { paused: true, ..Settings::default() } });
-                self.refuse_run(error);
-            }
-        }
-    }
-
-    fn open_run(&mut self, run: Run) {
-        let scenario = match &run.scenario {
-            Some(_) if run.file.is_some() => run.file,
-            Some(name) => match scenarios::lesson_in(name, run.extras.edition) {
-                Some(scenario) => Some(scenario),
-                None => {
-                    self.begin(WorldSpec { ..run.spec }, None);
-                    self.notify(Key::ErrorScenario, vec![("name", name.clone())]);
-                    return;
-                }
-            },
-            None => None,
-        };
-        let scenario = scenario.map(|lesson| lesson.in_edition(run.extras.edition));
-        self.begin_with(run.spec, run.extras, scenario);
-        self.view_options.take_places(&run.places);
-        self.pause();
-        self.timeline = Timeline::with_branches(self.driver(), run.branches, run.current);
-        self.attempt.received_until = self.timeline.end();
-        let speed = self.player.speed();
-        self.player = Player::new(false);
-        self.player.set_speed(speed);
-        let page = |b: Bookmark| Bookmark { line: b.line.saturating_add(1), ..b };
-        self.time.bookmarks = run.bookmarks.into_iter().map(page).collect();
-
-        let returns_to = self.deployment().map(|_| Return::Moment(run.moment));
-        let end = if returns_to.is_some() { self.timeline.end() } else { run.moment };
-        let run_until = RunUntil::new(Goal::Moment(end), &self.timeline);
-        self.start(PendingRun { run_until, digest: run.digest, returns_to });
-    }
-
-    /// Reports an error in a link or file. For a run of another version, it opens the closest match.
-    fn refuse_run(&mut self, error: RunError) {
-        match error {
-            RunError::Version { theirs, scenario, seed } => {
-                let scenario = scenario.and_then(|name| scenarios::lesson(&name));
-                let seed = seed.unwrap_or(new_world().seed);
-                let spec = scenario.as_ref().map_or_else(new_world, |lesson| lesson.scenario.world.clone());
-                self.begin(WorldSpec { seed, ..spec }, scenario);
-                self.pause();
-                self.notify(Key::ShareVersion, vec![("theirs", theirs)]);
-            }
-            RunError::Show(error) => self.notify(error.key, error.values),
-            RunError::TooMuch(what) => self.notify(what.key(), Vec::new()),
-            RunError::Broken(what) => self.notify(Key::ShareBroken, vec![("what", what)]),
-        }
-    }
-
     /// Resets time travel for a new run.
     pub(super) fn forget_time(&mut self) {
         self.time = TimeState::default();
@@ -372,11 +282,11 @@ impl State {
 mod tests {
     use super::*;
     use crate::action::Action;
-    use crate::action::view_options::{Geometry, ViewAction};
+    use crate::action::view_options::ViewAction;
     use crate::texts::Lang;
-    use zebu_core::id::{ServerId, Zxid};
+    use zebu_core::id::ServerId;
     use zebu_core::sim::command::Command;
-    use zebu_core::sim::view::DisplayState;
+    use zebu_scenario_file::saved_run::Geometry;
 
     fn state() -> State {
         let mut s = State::new(Lang::En);
@@ -399,10 +309,6 @@ mod tests {
         finish(s);
     }
 
-    fn told(s: &State) -> String {
-        s.notice.as_ref().map(|n| n.text(&s.texts)).unwrap_or_default()
-    }
-
     #[test]
     fn a_link_opens_at_the_same_digest_with_its_branches_and_bookmarks() {
         let mut s = state();
@@ -421,7 +327,10 @@ mod tests {
         other.reduce(Action::Route(format!("#/r/{link}")));
         assert!(other.goal().is_some(), "a long way is cut into pieces");
         finish(&mut other);
-        assert_eq!((other.digest.unwrap(), other.timeline().moment(), told(&other)), (digest, moment, String::new()));
+        assert_eq!(
+            (other.digest.unwrap(), other.timeline().moment(), other.notice_text()),
+            (digest, moment, String::new())
+        );
         assert_eq!(other.time.bookmarks, s.time.bookmarks);
         other.reduce(Action::Time(TimeAction::Branch(1)));
         finish(&mut other);
@@ -431,25 +340,6 @@ mod tests {
             s.reduce(Action::Time(TimeAction::Branch(1)));
             s.records().len()
         });
-    }
-
-    /// A link that the first released lab made.
-    #[test]
-    fn a_link_of_an_earlier_version_opens_at_its_moment_without_a_warning() {
-        const RELEASED: &str = concat!(
-            "#/r/eyJiIjowLCJkIjoiY2UyMTVjNWJmODkyNzhkMyIsImwiOlt7ImMiOltbMTI3LHsiY29ubmVjdCI6eyJjbGllbnQiOjAsInNl",
-            "cnZlciI6MX19XSxbMTI3LHsiYXNrIjp7ImNsaWVudCI6MCwibGluZSI6ImNyZWF0ZSAvYSAxIiwidmlhIjpudWxsfX1dXSwiZSI6",
-            "MTQ0fV0sIm0iOjE0NCwidiI6MX0",
-        );
-        let mut s = State::new(Lang::En);
-        s.reduce(Action::Route(RELEASED.to_string()));
-        finish(&mut s);
-        assert_eq!((s.timeline().moment(), told(&s)), (144, String::new()));
-        let servers = s.timeline().world().view().servers;
-        let seen: Vec<_> = servers.iter().map(|s| (s.id.0, s.state, s.epoch.0, s.logged, s.committed)).collect();
-        let follows = |id| (id, DisplayState::Following, 1, Zxid::ZERO, Zxid::ZERO);
-        let leads = (5, DisplayState::Leading, 1, Zxid::ZERO, Zxid::ZERO);
-        assert_eq!(seen, [follows(1), follows(2), follows(3), follows(4), leads]);
     }
 
     #[test]
@@ -462,7 +352,7 @@ mod tests {
         other.reduce(Action::View(ViewAction::Move(ServerId(1), (0.5, 0.5))));
         other.reduce(Action::Route(format!("#/r/{}", run.to_link())));
         assert_eq!(
-            (other.view_options.geometry, &other.view_options.moved, told(&other)),
+            (other.view_options.geometry, &other.view_options.moved, other.notice_text()),
             (Geometry::Row, &s.view_options.moved, String::new())
         );
         for (key, value) in [("p", "[[4,4000000000,1]]"), ("p", "[[77,1,1]]"), ("g", "\"spiral\"")] {
@@ -470,7 +360,7 @@ mod tests {
             json[key] = serde_json::from_str(value).unwrap();
             let mut s = State::new(Lang::En);
             s.reduce(Action::Time(TimeAction::Import(format!("{{\"format\":\"zebu-run\",\"run\":{json}}}"))));
-            assert!(told(&s).contains(key) && s.view_options.moved.is_empty(), "{}", told(&s));
+            assert!(s.notice_text().contains(key) && s.view_options.moved.is_empty(), "{}", s.notice_text());
         }
     }
 
@@ -493,7 +383,7 @@ mod tests {
     #[test]
     fn an_invalid_link_shows_a_notice_and_a_working_page() {
         let good = state().run();
-        let wrong_digest = Run { digest: Some(5), ..good.clone() }.to_link();
+        let wrong_digest = SavedRun::new(good.setup.clone(), good.script.clone(), 0, Some(5)).to_link();
         let mut foreign = good.to_json();
         foreign["v"] = 99.into();
         foreign["s"] = "leader-crash".into();
@@ -506,40 +396,44 @@ mod tests {
         ] {
             let mut s = State::new(Lang::En);
             s.reduce(Action::Route(hash));
-            assert!(told(&s).contains(words), "{}", told(&s));
+            assert!(s.notice_text().contains(words), "{}", s.notice_text());
             assert_eq!(s.view.servers.len(), 5, "there is something to go on with");
         }
         let mut s = state();
         s.reduce(Action::Time(TimeAction::Import(foreign)));
-        assert!(told(&s).contains("99"), "{}", told(&s));
-        assert_eq!(s.scenario().map(|l| l.name.as_str()), Some("leader-crash"), "the nearest scenario");
+        assert!(s.notice_text().contains("99"), "{}", s.notice_text());
+        assert_eq!(s.scenario().map(|l| l.name()), Some("leader-crash"), "the nearest scenario");
     }
 
     #[test]
     fn a_broken_run_is_explained_over_the_lesson_it_belongs_to() {
         let mut s = State::new(Lang::En);
         s.reduce(Action::Route("#/r/AAAA?scenario=leader-crash".into()));
-        assert!(told(&s).contains("damaged") && s.notice.as_ref().unwrap().offers_lessons(), "{}", told(&s));
-        assert_eq!(s.scenario().map(|l| l.name.as_str()), Some("leader-crash"));
+        assert!(
+            s.notice_text().contains("damaged") && s.notice.as_ref().unwrap().offers_lessons(),
+            "{}",
+            s.notice_text()
+        );
+        assert_eq!(s.scenario().map(|l| l.name()), Some("leader-crash"));
         assert!(!s.player().is_playing());
         // The same run, sound, at another moment.
         let link = s.run().to_link();
         s.reduce(Action::Route(format!("#/r/{link}?scenario=leader-crash&step=200")));
         finish(&mut s);
-        assert_eq!((s.timeline().moment(), told(&s)), (200, String::new()));
+        assert_eq!((s.timeline().moment(), s.notice_text()), (200, String::new()));
     }
 
     #[test]
     fn the_link_of_a_scenario_file_holds_its_explanations() {
-        let mut own = scenarios::find("leader-crash").unwrap();
-        own.name = "my-lesson".into();
+        let mut own = zebu_scenario_file::write(&crate::lessons::scenarios::find("leader-crash").unwrap());
+        own["name"] = "my-lesson".into();
         let mut s = State::new(Lang::En);
         s.reduce(Action::OpenFile(serde_json::to_string(&own).unwrap()));
         go(&mut s, Goal::Moment(250));
         let mut other = State::new(Lang::Zh);
         other.reduce(Action::Route(format!("#/r/{}", s.run().to_link())));
         finish(&mut other);
-        assert_eq!((other.digest, told(&other)), (s.digest, String::new()));
+        assert_eq!((other.digest, other.notice_text()), (s.digest, String::new()));
         assert_eq!(other.timeline().driver().current_step(), s.timeline().driver().current_step());
     }
 

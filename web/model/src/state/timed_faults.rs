@@ -1,10 +1,10 @@
 //! Faults with a size and a duration.
 
 use crate::history::event_index::Entry;
-use crate::history::intervention::Intervention;
 use crate::state::State;
 use crate::texts::{Caption, Key, failures};
 use std::time::Duration;
+use zebu_core::scenario::RunAction;
 use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
 use zebu_core::sim::trace::TraceEvent;
 
@@ -15,7 +15,7 @@ impl State {
     /// Real servers, other protocols and puzzles don't. The first screen keeps its menus short.
     pub fn takes_timed_faults(&self) -> bool {
         let driver = self.timeline.driver();
-        driver.world().simulation().is_some() && driver.referee().is_none() && self.welcome.is_none()
+        driver.world().simulation().is_some() && driver.referee().is_none() && self.welcome().is_none()
     }
 
     /// The timed faults that have not ended.
@@ -58,7 +58,7 @@ impl State {
             .commands()
             .iter()
             .rfind(|(at, _)| *at == entry.event)
-            .is_some_and(|(_, last)| !matches!(last, Intervention::Timed(FaultCommand::Inject(_))));
+            .is_some_and(|(_, last)| !matches!(last, RunAction::Inject(_)));
 
         let begun = self.timed_faults().iter().filter(|fault| is_fault && !is_by_hand && fault.begins == entry.at);
         let names: Vec<String> = begun.map(|fault| failures::describe(&self.texts, &fault.what)).collect();

@@ -1,8 +1,7 @@
 //! The first screen: an ordinary run of free mode, in which the page has client A write again and again.
 
 use crate::action::{Action, Highlight, View};
-use crate::settings::new_world;
-use crate::state::State;
+use crate::state::{Mode, State};
 use crate::texts::{Key, Texts};
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::command::{ClientId, Command};
@@ -67,7 +66,7 @@ pub enum Situation {
 impl State {
     /// Opens the first screen, after the election and the first writes.
     pub(super) fn open_welcome(&mut self) {
-        self.begin(new_world(), None);
+        self.begin_free();
         self.player.set_speed(0);
         self.view_options.view = View::Servers;
         self.view_options.highlight = Highlight { znodes: vec![ZNODE.into()], ..Highlight::default() };
@@ -78,12 +77,13 @@ impl State {
             self.write_next();
             self.settle();
         }
-        self.welcome = Some(Welcome::default());
+        self.mode = Mode::Welcome(Welcome::default());
     }
 
     /// Hands the run over to free mode.
     pub(super) fn leave_welcome(&mut self) {
-        if self.welcome.take().is_some() {
+        if self.welcome().is_some() {
+            self.mode = Mode::Free;
             self.view_options.highlight = Highlight::default();
         }
     }
@@ -105,7 +105,7 @@ impl State {
 
     /// Takes note of what the visitor does.
     pub(super) fn welcome_action(&mut self, action: &Action) {
-        let Some(welcome) = &mut self.welcome else { return };
+        let Some(welcome) = self.mode.welcome_mut() else { return };
         match action {
             Action::Frame(..) | Action::Resize(..) => return,
             Action::Ask { .. }
@@ -128,7 +128,7 @@ impl State {
         let situation = self.situation();
         let is_away = self.writer().is_some_and(|writer| !writer.connected);
         let is_pending = self.writer().is_some_and(|writer| writer.waiting.is_some());
-        let Some(welcome) = self.welcome.as_mut().filter(|_| self.player.is_playing()) else {
+        let Some(welcome) = self.mode.welcome_mut().filter(|_| self.player.is_playing()) else {
             return self.frame(seconds, limit);
         };
 
@@ -167,7 +167,7 @@ impl State {
     fn write_next(&mut self) -> bool {
         self.look();
         let Some(command) = self.next_write() else { return false };
-        if let Some(welcome) = &mut self.welcome {
+        if let Some(welcome) = self.mode.welcome_mut() {
             (welcome.rest, welcome.written_at) = (REST, self.view.at);
         }
 
@@ -293,7 +293,7 @@ mod tests {
             assert!(within(&mut state, 5.0, |state| matches!(state.situation(), Situation::NewLeader(_))), "{delay}");
             let before = value(&state).unwrap().to_owned();
             assert!(within(&mut state, 4.0, |state| value(state) != Some(&before)), "{delay}");
-            assert!(state.welcome.as_ref().unwrap().offers_ways);
+            assert!(state.welcome().unwrap().offers_ways);
         }
     }
 

@@ -6,7 +6,7 @@ use crate::drawing::check;
 use crate::lessons::scenarios;
 use crate::state::State;
 use crate::texts::Lang;
-use zebu_core::scenario::{Scenario, Text};
+use zebu_core::scenario::{Run, Text};
 
 /// How a term begins in English and in Chinese, and English words of the text that explains it.
 const TERMS: [(&str, &str, &str); 28] = [
@@ -46,9 +46,9 @@ fn uses(text: &str, english: &str, chinese: &str) -> bool {
 }
 
 /// Without the title, which may name what the lesson will explain.
-fn texts_of(lesson: Scenario) -> Vec<Text> {
-    let mut texts = vec![lesson.about];
-    for step in lesson.steps {
+fn texts_of(lesson: Run) -> Vec<Text> {
+    let mut texts = vec![lesson.about().clone()];
+    for step in lesson.steps().iter().cloned() {
         if let Some(asked) = &step.predict {
             texts.extend([&asked.question].into_iter().chain(&asked.choices).cloned());
         }
@@ -95,11 +95,11 @@ fn captions_and_pictures_of_the_prologue_have_no_term_but_majority() {
 fn no_right_choice_stands_out_by_its_length() {
     let width = |text: &String| text.chars().map(|c| if c.is_ascii() { 1 } else { 2 }).sum::<usize>();
     for lesson in scenarios::all() {
-        for asked in lesson.steps.iter().filter_map(|step| step.predict.as_ref()) {
+        for asked in lesson.steps().iter().filter_map(|step| step.predict.as_ref()) {
             let mut widths: Vec<_> = asked.choices.iter().map(|choice| [&choice.en, &choice.zh].map(width)).collect();
             for (language, right) in widths.remove(asked.answer).into_iter().enumerate() {
                 let has_equal = widths.iter().any(|wrong| right <= wrong[language] * 5 / 4 + 3);
-                assert!(has_equal, "{}: {:?}", lesson.name, asked.choices);
+                assert!(has_equal, "{}: {:?}", lesson.name(), asked.choices);
             }
         }
     }

@@ -250,19 +250,19 @@ mod tests {
 
     #[test]
     fn a_watch_is_only_explained_where_clients_set_one() {
-        use zebu_core::scenario::{Action, Scenario, StepAction};
-        let sets_watches = |scenario: &Scenario| {
-            scenario.steps.iter().any(|step| match &step.what {
-                StepAction::Command(Action::Client(_)) => true,
+        use zebu_core::scenario::{Action, Run, RunAction};
+        let sets_watches = |scenario: &Run| {
+            scenario.steps().iter().any(|step| match &step.what {
+                RunAction::Press(Action::Client(_)) => true,
                 what => ["-w", "watch"].iter().any(|word| what.to_string().to_lowercase().contains(word)),
             })
         };
         for scenario in crate::lessons::scenarios::all().into_iter().filter(|scenario| !sets_watches(scenario)) {
-            let notes = scenario.steps.iter().filter_map(|step| step.note.as_ref());
-            let asked = scenario.steps.iter().filter_map(|step| step.predict.as_ref());
+            let notes = scenario.steps().iter().filter_map(|step| step.note.as_ref());
+            let asked = scenario.steps().iter().filter_map(|step| step.predict.as_ref());
             let asked = asked.flat_map(|ask| [&ask.question, &ask.because]);
-            for text in notes.chain(asked).chain([&scenario.about]) {
-                assert!(!terms(Lang::En, &text.en).contains(&"watch"), "{}: {}", scenario.name, text.en);
+            for text in notes.chain(asked).chain([scenario.about()]) {
+                assert!(!terms(Lang::En, &text.en).contains(&"watch"), "{}: {}", scenario.name(), text.en);
             }
         }
         assert_eq!(terms(Lang::En, "Watch the votes."), ["vote"]);

@@ -4,14 +4,14 @@
 mod video_encoder;
 
 use crate::browser::film::video_encoder::VideoEncoder;
-use crate::browser::picture::{self, words};
-use crate::browser::{self, svg_painter};
+use crate::browser::{self, files, picture, svg_painter, words};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{Blob, BlobPropertyBag, CanvasRenderingContext2d, HtmlCanvasElement};
+use wasm_bindgen_futures::spawn_local;
+use web_sys::{Blob, CanvasRenderingContext2d, HtmlCanvasElement};
 use yew::Callback;
-use zebu_lab_model::film::webm::Frame;
-use zebu_lab_model::film::{line_break, webm};
+use zebu_lab_model::film::line_break;
+use zebu_lab_model::film::webm::{self, Frame};
 use zebu_lab_model::history::playback::pace::reading;
 
 /// Milliseconds of a picture.
@@ -211,11 +211,7 @@ impl Film {
     /// Why the browser refuses.
     pub fn save(&self) -> Result<(f64, usize), String> {
         let film = webm::film(self.canvas.width(), self.canvas.height(), EACH, &self.frames);
-        let parts = js_sys::Array::of1(&js_sys::Uint8Array::from(&film[..]).into());
-        let options = BlobPropertyBag::new();
-        options.set_type("video/webm");
-        let blob = Blob::new_with_u8_array_sequence_and_options(&parts, &options).map_err(words)?;
-        picture::save_blob("zebu.webm", &blob)?;
+        files::save("zebu.webm", &film, "video/webm")?;
         Ok((self.frames.len() as f64 * STEP, film.len()))
     }
 }
@@ -229,16 +225,14 @@ impl Drop for Film {
 /// Encodes the picture on the canvas by itself, as WebP: that is a frame too, only larger and slower.
 fn still(canvas: &HtmlCanvasElement, at: u64, done: Callback<Result<Frame, String>>) -> Result<(), String> {
     let taken = Closure::once_into_js(move |blob: Option<Blob>| {
-        let Some(blob) = blob else { return done.emit(Err("image/webp".into())) };
-        let read = Closure::once_into_js(move |buffer: JsValue| {
-            let file = js_sys::Uint8Array::new(&buffer).to_vec();
+        spawn_local(async move {
+            let file = match blob {
+                Some(blob) => files::bytes_of(&blob).await.unwrap_or_default(),
+                None => Vec::new(),
+            };
             let data = webm::frame_of_webp(&file).map(<[u8]>::to_vec).ok_or_else(|| "image/webp".to_string());
             done.emit(data.map(|data| Frame { at, key: true, data, colours: None }));
         });
-        let promise = JsValue::from(blob.array_buffer());
-        // A promise has `then`, and takes whatever it is given.
-        let then = js_sys::Reflect::get(&promise, &"then".into()).map(JsCast::unchecked_into::<js_sys::Function>);
-        let _ = then.and_then(|then| then.call1(&promise, &read));
     });
     canvas.to_blob_with_type_and_encoder_options(taken.unchecked_ref(), "image/webp", &QUALITY.into()).map_err(words)
 }

@@ -1,7 +1,7 @@
 //! The browser's video encoder, which turns the pictures on a canvas into frames of VP8. Not every browser has one, and
 //! none has one on a page that came over plain HTTP from another computer.
 
-use crate::browser::picture::words;
+use crate::browser::words;
 use js_sys::{Array, Function, Object, Reflect, Uint8Array};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};

@@ -5,10 +5,10 @@ use crate::widgets::Dispatch;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::course::outline::{Chapter, Path};
-use zebu_lab_model::course::page::{Page, lesson_address};
-use zebu_lab_model::course::progress::{Progress, Status};
+use zebu_lab_model::course::page::Page;
 use zebu_lab_model::lessons::catalog::{self, Catalog, Entry};
-use zebu_lab_model::route::handout;
+use zebu_lab_model::lessons::progress::{Progress, Status};
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts};
 
 /// What the cards are made from.
@@ -22,8 +22,8 @@ pub(super) struct Cards<'a> {
 }
 
 impl Cards<'_> {
-    pub fn go(&self, address: String) -> Callback<MouseEvent> {
-        self.send.reform(move |_| Action::Route(address.clone()))
+    pub fn go(&self, route: Route) -> Callback<MouseEvent> {
+        self.send.reform(move |_| Action::Route(route.to_string()))
     }
 
     /// The title of a chapter, a path or a section.
@@ -40,7 +40,7 @@ impl Cards<'_> {
         let is_current = chapter.lessons().any(|lesson| Some(lesson) == self.current);
         html! {
             <li class="course-card" aria-current={is_current.then_some("true")}>
-                <button type="button" data-chapter={name} onclick={self.go(Page::Chapter(chapter).address())}>
+                <button type="button" data-chapter={name} onclick={self.go(Route::course(Page::Chapter(chapter)))}>
                     <Thumbnail lesson={chapter.cover}/>
                     <b>{ format!("{number}. {}", self.title(name)) }</b>
                     { self.totals(&self.catalog.entries(chapter.main.lessons())) }
@@ -52,7 +52,7 @@ impl Cards<'_> {
     pub fn path(&self, path: &'static Path, is_current: bool) -> Html {
         html! {
             <li class="course-card" aria-current={is_current.then_some("true")}>
-                <button type="button" data-path={path.name} onclick={self.go(Page::Path(path).address())}>
+                <button type="button" data-path={path.name} onclick={self.go(Route::course(Page::Path(path)))}>
                     <b>{ self.title(path.name) }</b>
                     { self.totals(&self.catalog.entries(path.lessons())) }
                 </button>
@@ -84,7 +84,7 @@ impl Cards<'_> {
         let is_new = entries.iter().all(|entry| self.progress.status(entry) == Status::New);
         let label = if is_new { Key::CourseStart } else { Key::CourseContinue };
         Some(html! {
-            <button type="button" class="btn primary course-start" onclick={self.go(lesson_address(next.name, path))}>
+            <button type="button" class="btn primary course-start" onclick={self.go(Route::lesson(next.name, path))}>
                 { self.texts.fill(label, &[("title", &self.texts.own(&next.title))]) }
             </button>
         })
@@ -99,13 +99,13 @@ impl Cards<'_> {
         let title = texts.own(&entry.title);
         html! {
             <li key={name} class="course-card" aria-current={(self.current == Some(name)).then_some("true")}>
-                <button type="button" data-scenario={name} onclick={self.go(lesson_address(name, path))}>
+                <button type="button" data-scenario={name} onclick={self.go(Route::lesson(name, path))}>
                     <Thumbnail lesson={name}/>
                     <b>{ &title }</b>
                     <span class="course-about">{ texts.own(&entry.about) }</span>
                     <span class="course-facts">{ self.duration(entry.minutes) }{ self.status(entry) }</span>
                 </button>
-                <a href={handout::address(name)} target="_blank"
+                <a href={Route::Handout(name.to_string()).to_string()} target="_blank"
                     aria-label={texts.fill(Key::HandoutOf, &[("title", &title)])}>{ texts.t(Key::HandoutOpen) }</a>
             </li>
         }

@@ -10,10 +10,11 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::course::outline::Path;
 use zebu_lab_model::course::page::Page;
-use zebu_lab_model::course::progress::Progress;
 use zebu_lab_model::explore::questions;
 use zebu_lab_model::lessons::catalog::Catalog;
+use zebu_lab_model::lessons::progress::Progress;
 use zebu_lab_model::lessons::search::Index;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
 
 thread_local! {
@@ -91,7 +92,7 @@ fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) 
                 aria-label={texts.t(Key::LessonsSearch)} autocomplete="off" spellcheck="false" maxlength="200"
                 data-takes-focus={(page == Page::Search).then_some("true")}/>
             if matches!(page, Page::Chapter(_) | Page::Path(_)) {
-                <button type="button" class="btn" onclick={cards.go(Page::Overview.address())}>
+                <button type="button" class="btn" onclick={cards.go(Route::course(Page::Overview))}>
                     { texts.t(Key::CourseOverview) }
                 </button>
             } else {
@@ -105,17 +106,11 @@ fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) 
 fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
     let texts = cards.texts;
     let open = cards.send.reform(Action::OpenFile);
-    let onchange = move |event: Event| {
-        if let Some(field) = event.target_dyn_into::<HtmlInputElement>() {
-            browser::read_file(&field, open.clone());
-            // Otherwise the same file can't be chosen again after a correction.
-            field.set_value("");
-        }
-    };
+    let onchange = move |event: Event| browser::files::read_text(&event, &open);
     html! {
         <div class="course-tools">
-            <a class="btn" href="#/compare" title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
-            <a class="btn" href="#/edit">{ texts.t(Key::CourseWrite) }</a>
+            <a class="btn" href={Route::Compare.to_string()} title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
+            <a class="btn" href={Route::Editor.to_string()}>{ texts.t(Key::CourseWrite) }</a>
             <label class="btn open-file">
                 { texts.t(Key::CourseOpenFile) }<input type="file" accept=".json,application/json" {onchange}/>
             </label>

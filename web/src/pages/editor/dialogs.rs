@@ -40,7 +40,7 @@ pub fn share(controls: &Controls, draft: &Draft, file: &str, link: Option<&str>)
     let title = controls.words_or(&draft.title, Key::EditorUntitled);
     let name: String = title.replace(' ', "-").chars().take(LONGEST_NAME).collect();
     let file = file.to_owned();
-    let onclick = move |_| browser::picture::save(&format!("{name}.json"), &file, "application/json");
+    let onclick = move |_| browser::files::save_text(&format!("{name}.json"), &file, "application/json");
 
     html! {
         <Frame title={texts.t(Key::EditorShare)}>

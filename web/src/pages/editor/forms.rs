@@ -83,7 +83,7 @@ fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64)
 }
 
 fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
-    let suitable = View::ALL.into_iter().filter(|view| view.suits(draft.recording.world.protocol));
+    let suitable = View::ALL.into_iter().filter(|view| view.suits(draft.recording.setup.spec().protocol));
     let views = suitable.chain(view_named(chosen).filter(|view| !View::ALL.contains(view)));
     let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
     let onchange = controls.send.reform(|event: Event| {

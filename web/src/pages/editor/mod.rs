@@ -15,6 +15,7 @@ use zebu_lab_model::editor::draft::Draft;
 use zebu_lab_model::editor::edit::{Change, Edit};
 use zebu_lab_model::editor::session::{Editor, Screen};
 use zebu_lab_model::editor::storage::Saved;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
 
@@ -87,7 +88,7 @@ impl<'a> Page<'a> {
         let theme = Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)"));
         html! {
             <header class="head editor-head">
-                <a class="btn head-home" href="#/" aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
+                <a class="btn head-home" href={Route::Welcome.to_string()} aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
                 <h1 class="crumb">{ texts.t(title) }</h1>
                 <nav class="editor-row">{ self.entries() }</nav>
                 <Button class="ghost" label={texts.t(Key::HeadLang)} action={Action::Language(texts.lang.other())}/>

@@ -3,7 +3,7 @@
 use super::controls::Controls;
 use crate::browser;
 use crate::widgets::options;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_lab_model::course::outline::{CHAPTERS, Chapter};
 use zebu_lab_model::editor::draft::{Draft, words};
@@ -61,8 +61,8 @@ fn record(Controls { texts, send, .. }: &Controls) -> Html {
 
 fn copy(Controls { texts, send, .. }: &Controls) -> Html {
     let names = CHAPTERS.iter().flat_map(Chapter::lessons);
-    let lessons = names.filter_map(scenarios::find).filter(|lesson| lesson.challenge.is_none());
-    let entries = lessons.map(|lesson| (lesson.name, words(&lesson.title, texts.lang).into())).collect();
+    let lessons = names.filter_map(scenarios::find).filter(|lesson| lesson.challenge().is_none());
+    let entries = lessons.map(|lesson| (lesson.name().into(), words(lesson.title(), texts.lang).into())).collect();
 
     let lesson = NodeRef::default();
     let list = list(texts.t(Key::EditorLesson), &lesson, options(entries, scenarios::FIRST));
@@ -72,8 +72,7 @@ fn copy(Controls { texts, send, .. }: &Controls) -> Html {
 
 fn open_file(Controls { texts, send, .. }: &Controls) -> Html {
     let open = send.reform(Edit::OpenFile);
-    let onchange =
-        move |event: Event| browser::read_file(&event.target_unchecked_into::<HtmlInputElement>(), open.clone());
+    let onchange = move |event: Event| browser::files::read_text(&event, &open);
     html! { <label class="btn">{ texts.t(Key::EditorFileGo) }<input class="sr" type="file" {onchange}/></label> }
 }
 

@@ -158,7 +158,7 @@ pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -
     let Controls { texts, send, .. } = controls;
     let typed = |event: InputEvent| Message::Type(event.target_unchecked_into::<HtmlTextAreaElement>().value());
     let done = send.reform(Message::ReadFiles);
-    let onchange = move |event: Event| files::read_chosen(&event.target_unchecked_into(), LARGEST, done.clone());
+    let onchange = move |event: Event| files::read_chosen(&event, LARGEST, done.clone());
 
     let choose = texts.t(Key::DesignerImportChoose);
     let buttons = vec![

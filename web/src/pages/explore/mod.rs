@@ -31,8 +31,8 @@ use zebu_lab_model::explore::designer::edit::{Edit, Piece};
 use zebu_lab_model::explore::designer::import::{File, Importer};
 use zebu_lab_model::explore::designer::refusal::Refusal;
 use zebu_lab_model::explore::questions::QUESTIONS;
-use zebu_lab_model::route::deployments::{self, MOST_DEPLOYMENTS};
-use zebu_lab_model::sharing::experiment;
+use zebu_lab_model::route::deployments::MOST_DEPLOYMENTS;
+use zebu_lab_model::route::{Route, RouteError};
 use zebu_lab_model::texts::{self, Key, Lang, Texts};
 
 /// The browser keeps the latest address under this key, for a visit without a deployment.
@@ -82,8 +82,11 @@ impl Component for ExplorePage {
         let texts = Texts::load(Lang::from_tag(&browser::language()));
         appearance::begin(texts.lang, &texts.t(Key::DesignerTitle));
 
-        let latest = browser::stored(LATEST).and_then(|hash| deployments::parse(&hash).ok());
-        let latest = latest.filter(|list| !list.is_empty()).unwrap_or_else(|| vec![Preset::TwoSites.deployment()]);
+        let latest = browser::stored(LATEST).map(|hash| Route::parse(&hash));
+        let latest = match latest {
+            Some(Ok(Route::Explore(list))) if !list.is_empty() => list,
+            _ => vec![Preset::TwoSites.deployment()],
+        };
         let mut page = ExplorePage {
             lab: Lab { texts, send: ctx.link().callback(|action| Input(Source::Page(Box::new(action)))) },
             deployments: Rc::new(latest),
@@ -99,7 +102,7 @@ impl Component for ExplorePage {
     }
 
     fn changed(&mut self, _: &Context<Self>, _: &Props) -> bool {
-        let is_from_outside = browser::hash() != deployments::link(&self.deployments);
+        let is_from_outside = browser::hash() != self.route().to_string();
         if is_from_outside {
             (self.cards, self.import, self.refusal) = Default::default();
             self.follow_address();
@@ -162,15 +165,21 @@ impl Component for ExplorePage {
 
 impl ExplorePage {
     fn follow_address(&mut self) {
-        match deployments::parse(&browser::hash()) {
-            Ok(list) if list.is_empty() => browser::redirect(&deployments::link(&self.deployments)),
-            Ok(list) => self.show(list),
-            Err(error) => self.refusal = Some(error.into()),
+        match browser::route() {
+            Ok(Route::Explore(list)) if list.is_empty() => browser::redirect(&self.route()),
+            Ok(Route::Explore(list)) => self.show(list),
+            Err(RouteError::Explore(error)) => self.refusal = Some(error.into()),
+            // Another page is about to open.
+            Ok(_) | Err(RouteError::Part(_)) => {}
         }
     }
 
+    fn route(&self) -> Route {
+        Route::Explore(self.deployments.to_vec())
+    }
+
     fn show(&mut self, list: Vec<Deployment>) {
-        browser::store(LATEST, &deployments::link(&list));
+        browser::store(LATEST, &Route::Explore(list.clone()).to_string());
         (self.deployments, self.refusal) = (Rc::new(list), None);
     }
 
@@ -225,7 +234,7 @@ impl ExplorePage {
                 self.put(card, None);
             }
             Message::Save => save(&deployment),
-            Message::Run => browser::go(&experiment::link(&Experiment { deployment, seed: 1, faults: Vec::new() })),
+            Message::Run => browser::go(&Route::experiment(Experiment { deployment, seed: 1, faults: Vec::new() })),
         }
         Ok(())
     }
@@ -267,7 +276,7 @@ impl ExplorePage {
             second.name = self.lab.texts.t(Key::DesignerAlternative);
         }
 
-        browser::go(&deployments::link(&list));
+        browser::go(&Route::Explore(list.clone()));
         self.show(list);
     }
 
@@ -324,7 +333,7 @@ impl ExplorePage {
             None if self.shows_link => html! {
                 <Frame title={texts.t(Key::ShareShare)}>
                     <CopyField label={texts.t(Key::DesignerLink)} primary=true
-                        value={browser::page_address() + &deployments::link(&self.deployments)}/>
+                        value={browser::page_address() + &self.route().to_string()}/>
                     { words("quiet", texts.t(Key::DesignerLinkAbout)) }
                 </Frame>
             },
@@ -336,7 +345,7 @@ impl ExplorePage {
 fn save(deployment: &Deployment) {
     // Indenting through a `Value` needs no second serializer for deployments in the program.
     match serde_json::to_string(deployment).and_then(|json| serde_json::from_str::<serde_json::Value>(&json)) {
-        Ok(json) => browser::download("deployment.json", &format!("{json:#}\n")),
+        Ok(json) => browser::files::save_text("deployment.json", &format!("{json:#}\n"), "application/json"),
         Err(error) => browser::log_error(&error.to_string().into()),
     }
 }

@@ -4,7 +4,7 @@ use yew::prelude::*;
 use zebu_core::explore::{Conclusion, Figure, Report, Row, Scope};
 use zebu_lab_model::explore::report::lines::{self, Line};
 use zebu_lab_model::explore::report::wording;
-use zebu_lab_model::sharing::experiment;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const COLUMNS: [&str; 6] = ["writes", "median", "worst", "sessions", "latency", "elections"];
@@ -112,7 +112,7 @@ impl Table<'_> {
 
     fn line(&self, line: &Line<'_>) -> Html {
         let first = self.reports.iter().zip(&line.rows).find_map(|(report, row)| Some((report, (*row)?)));
-        let link = first.map(|(report, row)| experiment::link(&report.worst_experiment(row)));
+        let link = first.map(|(report, row)| Route::experiment(report.worst_experiment(row)).to_string());
         let cells = self.each_side(&|side, report| match line.rows[side] {
             Some(row) => self.cells(side, report, row),
             None => {
@@ -134,7 +134,7 @@ impl Table<'_> {
     fn cells(&self, side: usize, report: &Report, row: &Row) -> Html {
         let cells = Cell::all(self.texts, row);
         let view = |(index, cell): (usize, &Cell)| {
-            let link = cell.run.map(|run| experiment::link(&report.experiment(&row.case, run)));
+            let link = cell.run.map(|run| Route::experiment(report.experiment(&row.case, run)).to_string());
             cell.view(side, link, cells[..index].iter().all(|earlier| earlier.run != cell.run))
         };
         cells.iter().enumerate().map(view).collect()

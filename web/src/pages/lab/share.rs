@@ -12,7 +12,7 @@ use web_sys::{HtmlInputElement, HtmlTextAreaElement};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Filming, TimeAction};
 use zebu_lab_model::lessons::scenarios;
-use zebu_lab_model::route::handout;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
 
 /// A file to be saved.
@@ -46,8 +46,9 @@ pub fn Share(props: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();
-    let address = format!("{page}#/r/{link}");
-    let moment = short.clone().unwrap_or_else(|| format!("#/r/{link}"));
+    let saved = Route::saved(link.clone()).to_string();
+    let address = format!("{page}{saved}");
+    let moment = short.clone().unwrap_or(saved);
     // Another lab doesn't know a scenario that came from a file.
     let lesson = scenario.clone().filter(|name| scenarios::find(name).is_some());
     let handout = lesson.clone();
@@ -55,7 +56,7 @@ pub fn Share(props: &Props) -> Html {
         let file = file.clone();
         let onclick = Callback::from(move |_: MouseEvent| {
             let (name, text) = file.emit(kind);
-            picture::save(&name, &text, "text/plain");
+            browser::files::save_text(&name, &text, "text/plain");
         });
         html! { <button type="button" class="btn" {onclick}>{ t.t(key) }</button> }
     };
@@ -89,9 +90,7 @@ pub fn Share(props: &Props) -> Html {
     let chosen = {
         let send = send.clone();
         Callback::from(move |e: Event| {
-            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
-                browser::read_file(&input, send.reform(|text| Action::Time(TimeAction::Import(text))));
-            }
+            browser::files::read_text(&e, &send.reform(|text| Action::Time(TimeAction::Import(text))))
         })
     };
     html! {
@@ -100,7 +99,7 @@ pub fn Share(props: &Props) -> Html {
             <CopyField label={t.t(Key::ShareLink)} value={address} primary=true testid="share-link"/>
             <p class="quiet small">{ t.t(if browser::is_local_file() { Key::ShareLinkLocal } else { Key::ShareLinkAbout }) }</p>
             <h3>{ t.t(Key::QrTitle) }</h3>
-            <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| format!("#/s/{name}"))}/>
+            <QrCode page={page.clone()} moment={moment.clone()} lesson={lesson.as_ref().map(|name| Route::lesson(name, None).to_string())}/>
             <h3>{ t.t(Key::ShareEmbed) }</h3>
             <Embedding {page} {moment} scenario={lesson}/>
             <h3>{ t.t(Key::ShareFiles) }</h3>
@@ -120,7 +119,7 @@ pub fn Share(props: &Props) -> Html {
             <p class="quiet small">{ t.t(Key::FilmAbout) }</p>
             if let Some(name) = &handout {
                 <h3>{ t.t(Key::HandoutOpen) }</h3>
-                <p><a class="btn" href={handout::address(name)} target="_blank">{ t.t(Key::HandoutShare) }</a></p>
+                <p><a class="btn" href={Route::Handout(name.to_string()).to_string()} target="_blank">{ t.t(Key::HandoutShare) }</a></p>
             }
             <h3>{ t.t(Key::ShareImport) }</h3>
             <textarea ref={pasted} rows="3" aria-label={t.t(Key::ShareImportHint)} placeholder={t.t(Key::ShareImportHint)} spellcheck="false"/>

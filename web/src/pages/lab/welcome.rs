@@ -7,7 +7,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::lessons::scenarios::FIRST;
-use zebu_lab_model::route::deployments;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
 
 /// Properties of [`Invitation`].
@@ -44,7 +44,7 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
         <div class="invitation">
             <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
             { way(Key::WelcomeLearn, Action::Scenario(FIRST.into())) }
-            <a class="btn way-on" href={deployments::ADDRESS}>
+            <a class="btn way-on" href={Route::Explore(Vec::new()).to_string()}>
                 <b>{ texts.t(Key::WelcomeExplore) }</b>{ " " }<span>{ texts.t(Key::WelcomeExploreAbout) }</span>
             </a>
             if *offers_ways {

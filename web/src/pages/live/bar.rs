@@ -2,7 +2,6 @@
 
 use crate::browser;
 use crate::widgets::{Button, Dispatch};
-use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
 use zebu_lab_model::action::view_options::ViewAction;
@@ -11,6 +10,8 @@ use zebu_lab_model::live::{assumptions, incidents, wording as words};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live, WhatIf};
 use zebu_lab_model::texts::Key;
+
+const MAX_FILE_BYTES: usize = 200_000_000;
 
 /// The most incidents among the highlights.
 const LISTED_INCIDENTS: usize = 10;
@@ -24,8 +25,8 @@ pub struct Bar<'a> {
 impl Bar<'_> {
     /// What the page shows, for its style sheet.
     pub fn kind(&self) -> Option<&'static str> {
-        match &self.state.live {
-            None => self.state.what_if.as_ref().map(|_| "what-if"),
+        match self.state.live() {
+            None => self.state.what_if().map(|_| "what-if"),
             Some(live) if live.capture.borrow().steps.is_empty() => Some("empty"),
             Some(live) if live.has_controls() => Some("demo"),
             Some(_) => Some("watch"),
@@ -39,7 +40,7 @@ impl Bar<'_> {
 
     /// The bar above the stage. Without steps, it explains how to get some.
     pub fn view(&self) -> Html {
-        let parts = match (&self.state.live, &self.state.what_if) {
+        let parts = match (self.state.live(), self.state.what_if()) {
             (Some(live), _) => self.live_parts(live),
             (None, Some(what_if)) => self.what_if_parts(what_if),
             (None, None) => return html! {},
@@ -62,7 +63,9 @@ impl Bar<'_> {
 
     /// What a simulation of real servers assumes and has measured.
     pub fn assumptions(&self) -> Html {
-        let (Some(what_if), Some(deployment)) = (&self.state.what_if, self.state.deployment()) else { return html! {} };
+        let (Some(what_if), Some(deployment)) = (self.state.what_if(), self.state.deployment()) else {
+            return html! {};
+        };
         let (t, all) = (&self.state.texts, &what_if.assumptions);
         let item = |assumption| html! { <li>{ assumptions::describe(t, assumption, deployment) }</li> };
         html! {
@@ -160,7 +163,7 @@ impl Bar<'_> {
     fn save_button(&self, live: &Live) -> Html {
         let (file, at, send) = (live.file(), self.state.view.at, self.send.clone());
         let onclick = move |_| {
-            if let Err(why) = browser::live::save_file("capture.zebu", &file(at)) {
+            if let Err(why) = browser::files::save("capture.zebu", &file(at), "application/octet-stream") {
                 send.emit(Action::Live(LiveAction::Refused(why)));
             }
         };
@@ -169,12 +172,11 @@ impl Bar<'_> {
     }
 
     fn open_button(&self) -> Html {
-        let open = self.send.reform(|bytes| Action::Live(LiveAction::OpenFile(bytes)));
-        let onchange = move |event: Event| {
-            if let Some(input) = event.target_dyn_into::<HtmlInputElement>() {
-                browser::live::read_file(&input, open.clone());
-            }
-        };
+        let open = self.send.reform(|bytes: Vec<u8>| {
+            // The beginning of a larger file would pass for a whole one.
+            Action::Live(LiveAction::OpenFile(if bytes.len() > MAX_FILE_BYTES { Vec::new() } else { bytes }))
+        });
+        let onchange = move |event: Event| browser::files::read_one(&event, MAX_FILE_BYTES, &open);
         html! { <label class="btn ghost">{ self.state.texts.t(Key::LiveOpen) }<input class="sr" type="file" {onchange}/></label> }
     }
 }

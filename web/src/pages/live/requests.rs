@@ -6,7 +6,7 @@ use gloo_timers::callback::Timeout;
 use yew::Callback;
 use zebu_core::sim::command::Command;
 use zebu_lab_model::action::{Action, LiveAction};
-use zebu_lab_model::route::deployments;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live};
 
@@ -41,9 +41,9 @@ impl Requests {
             browser::live::request(&address, None, answered);
         }
 
-        let Some(live) = &mut state.live else { return };
+        let Some(live) = state.live_mut() else { return };
         if let Some(deployment) = live.to_explore.take() {
-            return browser::go(&deployments::link(&[deployment]));
+            return browser::go(&Route::Explore(vec![deployment]));
         }
         live.commands.drain(..).for_each(|command| self.command(&command));
         self.poll(live);

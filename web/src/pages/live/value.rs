@@ -43,7 +43,7 @@ pub(super) fn Value(Props { details }: &Props) -> Html {
 
     let (details, send) = (details.clone(), lab.send.clone());
     let save = move |_| {
-        if let Err(why) = browser::live::save_file("znode.bin", bytes(&details)) {
+        if let Err(why) = browser::files::save("znode.bin", bytes(&details), "application/octet-stream") {
             send.emit(Action::Live(LiveAction::Refused(why)));
         }
     };

@@ -2,10 +2,8 @@
 //!
 //! Only the starting points are stored. The simulator computes the answers.
 
-use crate::course::page::lesson_address;
 use crate::lessons::search::Index;
-use crate::route::deployments;
-use crate::sharing::experiment;
+use crate::route::Route;
 use crate::texts::{Lang, Texts};
 use zebu_core::explore::Experiment;
 use zebu_core::id::ServerId;
@@ -51,9 +49,9 @@ const LEADER: Location = Location::Server(ServerId(3));
 impl Setup {
     pub fn address(&self) -> String {
         match self {
-            Setup::Comparison(both) => deployments::link(both),
-            Setup::Run(run) => experiment::link(run),
-            Setup::Lesson(name) => lesson_address(name, None),
+            Setup::Comparison(both) => Route::Explore(both.to_vec()).to_string(),
+            Setup::Run(run) => Route::experiment((**run).clone()).to_string(),
+            Setup::Lesson(name) => Route::lesson(name, None).to_string(),
         }
     }
 }

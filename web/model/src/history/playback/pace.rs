@@ -13,7 +13,7 @@ use std::ops::Range;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::scenario::{Scenario, Text};
+use zebu_core::scenario::{Run, Text};
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::protocol::StepKind;
 use zebu_core::time::Instant;
@@ -75,33 +75,33 @@ pub fn reading_of_event(texts: &Texts, event: &TraceEvent, with_reason: bool) ->
 }
 
 /// About how many seconds a lesson takes for somebody who reads and watches all of it.
-pub fn seconds_of_lesson(scenario: &Scenario) -> f64 {
+pub fn seconds_of_lesson(scenario: &Run) -> f64 {
     // Many passages need less than their share, most of all those with hardly a message between servers.
-    let used = if scenario.world.servers < 3 { 0.4 } else { 0.75 };
+    let used = if scenario.setup().spec().servers < 3 { 0.4 } else { 0.75 };
     reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * used
 }
 
 /// Seconds to read everything that a lesson shows between its passages, in the language that takes longer.
-pub fn reading_of_lesson(scenario: &Scenario) -> f64 {
+pub fn reading_of_lesson(scenario: &Run) -> f64 {
     let in_language = |own: fn(&Text) -> &str| {
-        let steps = scenario.steps.iter().map(|step| {
+        let steps = scenario.steps().iter().map(|step| {
             let question = step.predict.as_ref().map_or(0.0, |ask| {
                 reading(std::iter::once(own(&ask.question)).chain(ask.choices.iter().map(own)))
                     + reading([own(&ask.because)])
             });
             question + step.note.as_ref().map_or(0.0, |note| reading([own(note)]))
         });
-        reading([own(&scenario.about)]) + steps.sum::<f64>()
+        reading([own(scenario.about())]) + steps.sum::<f64>()
     };
     in_language(|text| &text.en).max(in_language(|text| &text.zh))
 }
 
-fn passages(scenario: &Scenario) -> f64 {
-    scenario.steps.iter().filter(|step| step.note.is_some()).count().max(1) as f64
+fn passages(scenario: &Run) -> f64 {
+    scenario.steps().iter().filter(|step| step.note.is_some()).count().max(1) as f64
 }
 
 /// The most seconds for one passage.
-fn limit(scenario: &Scenario) -> f64 {
+fn limit(scenario: &Run) -> f64 {
     (ALL_PASSAGES / passages(scenario)).clamp(PASSAGE.0, PASSAGE.1)
 }
 

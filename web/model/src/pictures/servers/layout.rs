@@ -3,7 +3,6 @@
 use super::arrangement::{Room, divide};
 use super::islands::Island;
 use super::site_plan::{Grid, ROW, SitePlan};
-use crate::action::view_options::Geometry;
 use crate::drawing::point;
 use crate::geometry::{Area, Point, Taken};
 use crate::pictures::Scene;
@@ -13,6 +12,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::view::Place;
+use zebu_scenario_file::saved_run::Geometry;
 
 /// The heights of an island's title and of its meter.
 pub(super) const TITLE: f64 = 2.2;

@@ -1,7 +1,7 @@
 use super::gestures::Gesture;
 use super::*;
 use crate::action::Action;
-use crate::action::view_options::{Geometry, ViewAction};
+use crate::action::view_options::ViewAction;
 use crate::drawing::check::{faults, words};
 use crate::drawing::point;
 use crate::geometry::Point;
@@ -9,6 +9,7 @@ use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::view::WorldView;
+use zebu_scenario_file::saved_run::Geometry;
 
 /// The stage of a hand-made view.
 pub(crate) fn stage_of(view: &WorldView) -> Stage {

@@ -11,11 +11,11 @@ use crate::puzzle::referee::{Referee, Refusal, Verdict};
 use crate::state::State;
 use crate::texts::Key;
 use crate::texts::puzzles::fault_names;
-use zebu_core::sim::WorldSpec;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
 
 /// What the page knows about an attempt besides its run.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub struct Attempt {
     /// How often a hint was asked for.
     pub hints: usize,
@@ -37,6 +37,16 @@ pub enum Help {
 }
 
 impl State {
+    pub fn attempt(&self) -> Attempt {
+        self.open_lesson().map(|open| open.attempt).unwrap_or_default()
+    }
+
+    pub(super) fn change_attempt(&mut self, change: impl FnOnce(&mut Attempt)) {
+        if let Some(open) = self.mode.lesson_mut() {
+            change(&mut open.attempt);
+        }
+    }
+
     /// The referee of the puzzle on the stage, once it is the student's turn.
     pub fn referee(&self) -> Option<&Referee> {
         self.timeline.driver().referee().filter(|referee| referee.start.is_some() && !self.player.is_ending())
@@ -45,7 +55,7 @@ impl State {
     /// The name of the puzzle, if it was solved here. Watching a solution doesn't count.
     pub fn solved_puzzle(&self) -> Option<&str> {
         let Verdict::Solved(moment) = self.referee()?.verdict else { return None };
-        self.course_lesson().filter(|_| !self.attempt.is_demonstration && moment > self.attempt.received_until)
+        self.course_lesson().filter(|_| !self.attempt().is_demonstration && moment > self.attempt().received_until)
     }
 
     /// What a menu has in a built-in puzzle.
@@ -63,7 +73,7 @@ impl State {
     }
 
     pub(super) fn new_referee(&self) -> Option<Referee> {
-        Referee::new(self.scenario()?.challenge.as_ref()?, self.course_lesson().and_then(Puzzle::named))
+        Referee::new(self.scenario()?.challenge()?, self.course_lesson().and_then(Puzzle::named))
     }
 
     /// Refuses a command that the puzzle doesn't allow; whether it did.
@@ -71,7 +81,7 @@ impl State {
         let Some(referee) = self.timeline.driver().referee() else { return false };
         let faults = fault_names(&self.texts, &referee.challenge.allowed);
         match referee.refusal(command) {
-            _ if self.attempt.is_demonstration => self.notify(Key::PuzzleForbiddenWatching, Vec::new()),
+            _ if self.attempt().is_demonstration => self.notify(Key::PuzzleForbiddenWatching, Vec::new()),
             Some(Refusal::Fault) => self.notify(Key::ExerciseForbidden, vec![("faults", faults)]),
             Some(Refusal::Request) if referee.start.is_some() => self.notify(Key::PuzzleForbiddenRequest, Vec::new()),
             Some(Refusal::Request) | None => return false,
@@ -88,8 +98,10 @@ impl State {
 
     pub(super) fn reduce_puzzle(&mut self, action: PuzzleAction) {
         match action {
-            PuzzleAction::Hint => (self.attempt.hints, self.attempt.help) = (self.attempt.hints + 1, Help::Hint),
-            PuzzleAction::TryAgain => self.begin_attempt(self.spec.clone()),
+            PuzzleAction::Hint => {
+                self.change_attempt(|attempt| (attempt.hints, attempt.help) = (attempt.hints + 1, Help::Hint))
+            }
+            PuzzleAction::TryAgain => self.begin_attempt(self.setup.clone()),
             PuzzleAction::ShowSolution => self.show_solution(),
             PuzzleAction::Replay => self.replay_attempt(),
         }
@@ -101,28 +113,28 @@ impl State {
         self.until(Goal::Caption);
     }
 
-    fn begin_attempt(&mut self, spec: WorldSpec) {
-        let hints = self.attempt.hints;
-        self.begin(spec, self.lesson());
-        self.attempt =
-            Attempt { hints, help: if hints > 0 { Help::Hint } else { Help::Nothing }, ..Attempt::default() };
+    fn begin_attempt(&mut self, setup: Setup) {
+        let hints = self.attempt().hints;
+        self.begin(setup, self.lesson());
+        let help = if hints > 0 { Help::Hint } else { Help::Nothing };
+        self.change_attempt(|attempt| (attempt.hints, attempt.help) = (hints, help));
         self.run_to_end();
     }
 
     fn show_solution(&mut self) {
         let puzzle = self.referee().and_then(|referee| referee.puzzle);
         // The solution is known for the file's own seed and settings.
-        if let Some((puzzle, world)) = puzzle.zip(self.scenario().map(|scenario| scenario.world.clone())) {
-            self.begin_attempt(world);
+        if let Some((puzzle, setup)) = puzzle.zip(self.scenario().map(|scenario| scenario.setup().clone())) {
+            self.begin_attempt(setup);
             self.arrive();
             puzzle.solution.iter().for_each(|step| self.take_step(*step));
 
-            self.attempt.is_demonstration = true;
+            self.change_attempt(|attempt| attempt.is_demonstration = true);
             self.replay_attempt();
             // Some solutions are over before their description can be read.
             self.pause();
         }
-        self.attempt.help = Help::Solution;
+        self.change_attempt(|attempt| attempt.help = Help::Solution);
     }
 
     fn take_step(&mut self, step: Step) {
@@ -139,7 +151,9 @@ impl State {
 
     fn replay_attempt(&mut self) {
         let Some(start) = self.referee().and_then(|referee| referee.start) else { return };
-        self.attempt.help = if self.attempt.is_demonstration { Help::Solution } else { Help::Moves };
+        self.change_attempt(|attempt| {
+            attempt.help = if attempt.is_demonstration { Help::Solution } else { Help::Moves }
+        });
 
         self.pause();
         self.seek(start);

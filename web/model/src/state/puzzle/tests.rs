@@ -14,14 +14,9 @@ const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);
 const ANSWERED: Step = Until(|view| view.clients.iter().all(|client| client.waiting.is_none()));
 
-fn act(state: &mut State, action: Action) {
-    state.reduce(action);
-    state.arrive();
-}
-
 fn open(address: &str) -> State {
     let mut state = State::new(Lang::En);
-    act(&mut state, Action::Route(address.into()));
+    state.act(Action::Route(address.into()));
     state
 }
 
@@ -43,8 +38,8 @@ fn choose(state: &mut State, command: Command) {
     let target = targets.find(|target| state.offered_moves(*target).unwrap().contains(&command));
     assert!(target.is_some() && move_name(&state.texts, &command).is_some(), "no menu has {command}");
 
-    act(state, Action::Menu(target));
-    act(state, Action::Command(command));
+    state.act(Action::Menu(target));
+    state.act(Action::Command(command));
     assert!(state.notice.is_none(), "{:?}", state.notice);
 }
 
@@ -60,7 +55,7 @@ fn follow(state: &mut State, steps: &[Step]) {
                 break;
             }
             assert!(presses < 30, "{:?} needs too many presses", state.course_lesson());
-            act(state, Action::NextScenarioStep);
+            state.act(Action::NextScenarioStep);
         }
     }
 }
@@ -69,7 +64,7 @@ fn follow(state: &mut State, steps: &[Step]) {
 fn run(state: &mut State) -> Verdict {
     let mut frames = 0;
     while verdict(state) == Verdict::Open {
-        act(state, Action::Play);
+        state.act(Action::Play);
         while state.player.is_playing() {
             state.reduce(Action::Frame(0.1, 600));
             frames += 1;
@@ -100,7 +95,7 @@ fn each_puzzle_is_solved_from_its_menus_and_its_link_replays_that() {
 
         let mut teacher = open(&student.address());
         assert_eq!((verdict(&teacher), moves(&teacher)), (solved, moves(&student)));
-        act(&mut teacher, Action::Puzzle(PuzzleAction::Replay));
+        teacher.act(Action::Puzzle(PuzzleAction::Replay));
         assert_eq!(verdict(&teacher), Verdict::Open);
         assert_eq!((run(&mut teacher), teacher.solved_puzzle()), (solved, None));
     }
@@ -139,7 +134,7 @@ fn each_puzzle_has_a_near_miss_and_can_be_tried_again() {
         }
         assert!(matches!(run(&mut state), Verdict::Missed(_)), "{name}");
 
-        act(&mut state, Action::Puzzle(PuzzleAction::TryAgain));
+        state.act(Action::Puzzle(PuzzleAction::TryAgain));
         assert_eq!((verdict(&state), moves(&state)), (Verdict::Open, 0), "{name}");
     }
 }
@@ -153,7 +148,7 @@ fn solutions_without_a_write_under_way_also_work_later() {
             if state.view.clients.iter().any(|client| client.waiting.is_some()) {
                 break;
             }
-            (0..events).for_each(|_| act(&mut state, Action::Step));
+            (0..events).for_each(|_| state.act(Action::Step));
             follow(&mut state, puzzle.solution);
             assert!(matches!(run(&mut state), Verdict::Solved(_)), "{} after {events} events", puzzle.name);
         }
@@ -164,8 +159,8 @@ fn solutions_without_a_write_under_way_also_work_later() {
 fn the_known_solution_plays_to_its_end_and_does_not_count() {
     for puzzle in &LADDER {
         let mut state = turn(puzzle.name);
-        act(&mut state, Action::Puzzle(PuzzleAction::ShowSolution));
-        act(&mut state, Action::Play);
+        state.act(Action::Puzzle(PuzzleAction::ShowSolution));
+        state.act(Action::Play);
         while state.player.is_playing() {
             state.reduce(Action::Frame(0.1, 600));
         }
@@ -183,7 +178,7 @@ fn cheap_tricks_are_refused_and_do_not_count_in_a_link() {
         ("puzzle-stale-read", Ask(A, "set /price older"), "menus"),
     ] {
         let (mut state, command) = (turn(name), trick.command().unwrap());
-        act(&mut state, Action::Command(command.clone()));
+        state.act(Action::Command(command.clone()));
         assert!(state.notice.as_ref().unwrap().text(&state.texts).contains(told), "{name}");
         assert!(state.timeline.commands().is_empty());
 
@@ -209,8 +204,8 @@ fn killing_the_holder_or_the_leader_is_a_miss_with_a_reason() {
 fn a_partition_costs_its_links_and_an_attempt_survives_a_reload() {
     let mut state = turn("puzzle-stop-all-writes");
     follow(&mut state, &[Cut(1, 5), Cut(1, 2)]);
-    act(&mut state, Action::Time(TimeAction::Undo));
-    act(&mut state, Action::Partition("1,2 | 3,4 | 5".into()));
+    state.act(Action::Time(TimeAction::Undo));
+    state.act(Action::Partition("1,2 | 3,4 | 5".into()));
 
     let mut reloaded = open(&state.address());
     run(&mut reloaded);
@@ -220,7 +215,7 @@ fn a_partition_costs_its_links_and_an_attempt_survives_a_reload() {
 #[test]
 fn a_run_waits_when_a_client_has_its_answer() {
     let mut state = turn("puzzle-lose-a-write");
-    act(&mut state, Action::Play);
+    state.act(Action::Play);
     while state.player.is_playing() {
         state.reduce(Action::Frame(0.1, 600));
     }
@@ -230,13 +225,13 @@ fn a_run_waits_when_a_client_has_its_answer() {
 
 #[test]
 fn a_file_is_judged_by_its_own_goal() {
-    let mut file = scenarios::find("exercise-two-leaders").unwrap();
-    file.name = "puzzle-no-majority".into();
+    let mut file = zebu_scenario_file::write(&scenarios::find("exercise-two-leaders").unwrap());
+    file["name"] = "puzzle-no-majority".into();
 
     let mut state = State::new(Lang::En);
-    act(&mut state, Action::OpenFile(serde_json::to_string(&file).unwrap()));
-    act(&mut state, Action::RunToEnd);
-    act(&mut state, Action::Partition("5 | 1,2,3,4".into()));
+    state.act(Action::OpenFile(serde_json::to_string(&file).unwrap()));
+    state.act(Action::RunToEnd);
+    state.act(Action::Partition("5 | 1,2,3,4".into()));
     assert!(matches!(run(&mut state), Verdict::Solved(_)));
     assert_eq!((state.solved_puzzle(), moves(&state)), (None, 4));
 }

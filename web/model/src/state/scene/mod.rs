@@ -5,6 +5,7 @@ mod tests;
 
 use crate::action::{Highlight, View};
 use crate::history::event_index::Entry;
+use crate::lessons::storyboard::Show;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::state::State;
 use std::rc::Rc;
@@ -70,16 +71,20 @@ impl State {
     /// It already holds while the last caption before the question is still being read.
     fn is_at_first_question(&self) -> bool {
         let driver = self.timeline.driver();
-        let first =
-            self.scenario.as_ref().and_then(|lesson| lesson.steps.iter().position(|step| step.predict.is_some()));
+        let first = self.scenario().and_then(|lesson| lesson.steps().iter().position(|step| step.predict.is_some()));
         self.script_holds()
             && driver.begins_passage()
             && driver.current_step().is_some_and(|(step, _)| Some(step) == first)
     }
 
+    /// The picture of a passage, counted from 1, or the opening for 0.
+    fn show_of(&self, passage: usize) -> Option<&Show> {
+        self.open_lesson()?.lesson.storyboard.passage(passage)
+    }
+
     /// Whether the lesson shows the sale of a seat.
     pub fn has_seat(&self) -> bool {
-        (0..).map_while(|number| self.storyboard.passage(number)).any(|show| show.view == View::Seat)
+        (0..).map_while(|number| self.show_of(number)).any(|show| show.view == View::Seat)
     }
 
     /// Brings the wording, the choice of the picture, and the start of the recent events, up to this moment.
@@ -104,7 +109,7 @@ impl State {
     /// is shown then.
     fn starts_of_passages(&self) -> Vec<u64> {
         let driver = self.timeline.driver();
-        let first_step = self.scenario.as_ref().and_then(|scenario| scenario.steps.first());
+        let first_step = self.scenario().and_then(|scenario| scenario.steps().first());
         let waits_at_first_step = driver.begins_passage() && matches!(driver.current_step(), Some((0, _)));
         let has_begun_at_once = first_step.is_some_and(|step| step.note.is_some()) && !waits_at_first_step;
 
@@ -113,11 +118,11 @@ impl State {
     }
 
     fn follow_storyboard(&mut self, passages_begun: usize) {
-        let Some(show) = self.storyboard.passage(passages_begun) else { return };
+        let Some(show) = self.show_of(passages_begun).cloned() else { return };
 
         // Within a passage, the user's own choice of a view holds.
         let is_new = self.time.scene.passages_begun.replace(passages_begun) != Some(passages_begun);
-        if is_new && show.view != self.view_options.view && show.view.suits(self.spec.protocol) {
+        if is_new && show.view != self.view_options.view && show.view.suits(self.spec().protocol) {
             self.view_options.view = show.view;
             self.menu = None;
         }

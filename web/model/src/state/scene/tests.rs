@@ -5,13 +5,13 @@ use crate::handout;
 use crate::history::run_until::Goal;
 use crate::lessons::scenarios;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
-use crate::sharing::run_text::Run;
 use crate::state::State;
-use crate::texts::{Key, Lang, Texts};
+use crate::texts::{Lang, Texts};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::DisplayState;
+use zebu_scenario_file::saved_run::SavedRun;
 
 const LOGS: &str = r#"{"view": "logs", "highlight": ["3", "A", "/x", "1:4"]}"#;
 
@@ -109,7 +109,7 @@ fn the_first_screen_keeps_its_own_highlight() {
 fn links_and_saved_runs_keep_the_pictures() {
     let mut state = open(LOGS, "null");
     state.finish_passage();
-    assert_eq!(Run::from_json(state.run().to_json()).unwrap().file, state.lesson());
+    assert_eq!(SavedRun::from_json(&state.run().to_json()).unwrap().script, state.run().script);
 
     let mut other = State::new(Lang::Zh);
     other.reduce(Action::Route(format!("#/r/{}", state.run().to_link())));
@@ -147,7 +147,9 @@ fn a_wrong_picture_is_refused_with_its_step_and_a_remedy() {
 
     let mut saved = open(LOGS, "null").run().to_json();
     saved["f"]["steps"][1]["note"] = serde_json::Value::Null;
-    assert!(format!("{:?}", Run::from_json(saved)).contains(Key::StoryboardNoPassage.name()));
+    let mut state = State::new(Lang::En);
+    state.open_run(SavedRun::from_json(&saved).unwrap());
+    assert!(state.notice.unwrap().text(&state.texts).starts_with("Step 2 "));
 }
 
 #[test]
@@ -198,8 +200,8 @@ fn the_end_of_every_passage_can_be_read_everywhere() {
     let mut faults = Vec::new();
     for name in scenarios::names() {
         let mut state = State::at_start_of(name, Lang::En);
-        let languages = [Lang::En, Lang::Zh].map(|lang| Texts::about(lang, state.spec.protocol));
-        assert!(state.storyboard.passage(0).is_some(), "{name} chooses no picture");
+        let languages = [Lang::En, Lang::Zh].map(|lang| Texts::about(lang, state.spec().protocol));
+        assert!(state.show_of(0).is_some(), "{name} chooses no picture");
 
         let mut passage = 0;
         while state.finish_passage() {

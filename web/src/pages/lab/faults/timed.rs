@@ -8,7 +8,7 @@ use yew::prelude::*;
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
 use zebu_lab_model::action::{Action, Panel, Target, TimeAction};
-use zebu_lab_model::route::deployments;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, failures};
 
@@ -70,7 +70,7 @@ pub fn bar(state: &State) -> Html {
                     action={Action::Time(TimeAction::Skip(SKIP_SECONDS))}/>
             }
             if let Some(deployment) = deployment {
-                <a class="btn ghost edit-deployment" href={deployments::link(std::slice::from_ref(deployment))}>
+                <a class="btn ghost edit-deployment" href={Route::Explore(vec![deployment.clone()]).to_string()}>
                     { texts.t(Key::TimedDeployment) }
                 </a>
             }

@@ -5,8 +5,9 @@ use crate::widgets::context::{Lab, use_lab};
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::action::view_options::{Geometry, ViewAction, ViewOptions};
+use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::texts::Key;
+use zebu_scenario_file::saved_run::Geometry;
 
 /// Properties of [`Display`].
 #[derive(Properties, PartialEq)]

@@ -55,7 +55,7 @@ fn caption(state: &State) -> Html {
 fn success(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
     let heading = match referee.puzzle.map(Puzzle::fewest_moves).map(|fewest| referee.moves.len().cmp(&fewest)) {
-        _ if state.attempt.is_demonstration => t.t(Key::PuzzleSolvedKnown),
+        _ if state.attempt().is_demonstration => t.t(Key::PuzzleSolvedKnown),
         Some(Ordering::Less) => t.t(Key::PuzzleSolvedRecord),
         Some(Ordering::Equal) => t.t(Key::PuzzleSolvedBest),
         Some(Ordering::Greater) | None => t.t(Key::PuzzleSolved),
@@ -79,14 +79,14 @@ fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
 
 fn help(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
-    let (heading, text) = match (state.attempt.help, referee.puzzle, referee.progress(state.view.at)) {
+    let (heading, text) = match (state.attempt().help, referee.puzzle, referee.progress(state.view.at)) {
         (Help::Solution, Some(_), _) if !state.player().is_playing() => {
             (t.t(Key::PuzzleWatch), t.own(&referee.challenge.proof))
         }
         (Help::Solution, ..) => (t.t(Key::PuzzleKnown), t.own(&referee.challenge.proof)),
         (.., Some((held, needed))) => (t.fill(Key::PuzzleHolding, &[("n", &held), ("all", &needed)]), String::new()),
         (Help::Hint, Some(puzzle), _) => {
-            let number = state.attempt.hints.saturating_sub(1) % HINTS + 1;
+            let number = state.attempt().hints.saturating_sub(1) % HINTS + 1;
             let heading = t.fill(Key::PuzzleHintNumber, &[("n", &number), ("all", &HINTS)]);
             (heading, t.named(&puzzle.key_of(&format!("hint.{number}"))))
         }
@@ -97,7 +97,7 @@ fn help(state: &State, referee: &Referee) -> Html {
         (Help::Nothing | Help::Hint, ..) => return introduction(state, referee),
     };
 
-    let class = (state.attempt.help == Help::Solution).then_some("proof");
+    let class = (state.attempt().help == Help::Solution).then_some("proof");
     html! { <p {class}><b>{ heading }</b>{ " " }{ text }</p> }
 }
 
@@ -113,7 +113,7 @@ fn introduction(state: &State, referee: &Referee) -> Html {
 }
 
 fn buttons(state: &State, referee: &Referee, is_solved: bool) -> Html {
-    let (t, is_own) = (&state.texts, !state.attempt.is_demonstration);
+    let (t, is_own) = (&state.texts, !state.attempt().is_demonstration);
     let is_missed = matches!(referee.verdict, Verdict::Missed(_));
     html! {
         <>

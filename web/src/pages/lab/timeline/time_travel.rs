@@ -5,6 +5,7 @@ use crate::widgets::{Button, Dispatch, icons};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::scenario::RunAction;
 use zebu_core::sim::fault::Upcoming;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{DisplayState, Flight, WorldView};
@@ -12,12 +13,11 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, TimeAction, View};
 use zebu_lab_model::drawing::point;
 use zebu_lab_model::history::branches::BranchView;
-use zebu_lab_model::history::intervention::Intervention;
 use zebu_lab_model::history::milestones::Milestone;
 use zebu_lab_model::history::run_until::Goal;
 use zebu_lab_model::pictures::epoch::epoch_class;
-use zebu_lab_model::sharing::run_text::Bookmark;
 use zebu_lab_model::texts::{Key, Texts, captions, failures, next_event};
+use zebu_scenario_file::saved_run::Bookmark;
 
 /// What a branch is called: the command that made it.
 fn branch_words(t: &Texts, line: &BranchView) -> String {
@@ -25,8 +25,8 @@ fn branch_words(t: &Texts, line: &BranchView) -> String {
         return t.t(Key::TimeTravelLineFirst);
     }
     let command = match &line.what {
-        Some(Intervention::Plain(command)) => command,
-        Some(Intervention::Timed(command)) => return failures::command(t, command),
+        Some(RunAction::Give(command)) => command,
+        Some(other) => return other.fault_command().map(|command| failures::command(t, &command)).unwrap_or_default(),
         None => return t.t(Key::TimeTravelLineUndone),
     };
     let event = TraceEvent::Command { command: command.clone() };

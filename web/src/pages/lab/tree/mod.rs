@@ -23,7 +23,7 @@ pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Htm
     let popover = Details::opened(&scene).map(|details| {
         let at = drawing.place_of(&TreeAction::Open(options.opened.clone()).into());
         let at = at.map_or(point(0.5, 0.5), |at| point(at.x / drawing.size.0, at.y / drawing.size.1));
-        let (key, is_real) = (details.path.clone(), state.live.is_some());
+        let (key, is_real) = (details.path.clone(), state.live().is_some());
         html! { <Popover {key} {details} {at} clients={senders(state)} free={state.free_client()} {is_real} {read}/> }
     });
 
@@ -41,7 +41,7 @@ pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Htm
 
 /// The clients that can send a request, the best choice first. There are none if real servers take no commands.
 fn senders(state: &State) -> Vec<ClientId> {
-    if state.live.as_ref().is_some_and(|live| !live.has_controls()) {
+    if state.live().is_some_and(|live| !live.has_controls()) {
         return Vec::new();
     }
     let awake = |is_busy: bool| {

@@ -2,13 +2,13 @@ use crate::action::{Action, View};
 use crate::drawing::check::{faults, words};
 use crate::pictures::Scene;
 use crate::pictures::servers::Stage;
-use crate::sharing::experiment;
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::explore::Experiment;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Preset, Site};
 use zebu_core::time::Instant;
+use zebu_scenario_file::experiment;
 
 /// A second after `faults` have begun.
 fn run(deployment: Deployment, faults: &[&str]) -> State {

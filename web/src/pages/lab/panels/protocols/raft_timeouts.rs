@@ -1,13 +1,15 @@
 //! Sliders for the election timeouts of Raft. Every change starts a new run, which has an address of its own.
 
 use crate::browser;
-use crate::widgets::context::use_lab;
+use crate::widgets::Dispatch;
+use crate::widgets::context::{Lab, use_lab};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::sim::spec::ElectionTimeout;
+use zebu_core::sim::spec::{ElectionTimeout, Protocol};
 use zebu_core::sim::view::RaftOptions;
+use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::raft_timeouts::effect;
-use zebu_lab_model::route::TIMEOUT;
+use zebu_lab_model::route::{RunAddress, Settings, Source, TIMEOUT};
 use zebu_lab_model::texts::Key;
 
 /// Properties of [`RaftTimeouts`].
@@ -23,7 +25,7 @@ pub struct Props {
 #[component]
 pub fn RaftTimeouts(props: &Props) -> Html {
     let Props { options, servers } = props;
-    let t = &use_lab().texts;
+    let Lab { texts: t, send } = &use_lab();
     // While a slider moves, its run has not begun yet.
     let moving = use_state(|| None::<ElectionTimeout>);
     let shown = moving.unwrap_or(options.timeout_ms);
@@ -33,11 +35,11 @@ pub fn RaftTimeouts(props: &Props) -> Html {
             Callback::from(move |e: InputEvent| moving.set(value_of(e.target_dyn_into()).map(|ms| with(shown, ms))))
         };
         let change = {
-            let (moving, options, servers) = (moving.clone(), *options, *servers);
+            let (moving, options, servers, send) = (moving.clone(), *options, *servers, send.clone());
             Callback::from(move |e: Event| {
                 let Some(ms) = value_of(e.target_dyn_into()) else { return };
                 moving.set(None);
-                begin(RaftOptions { timeout_ms: with(shown, ms), ..options }, servers);
+                begin(RaftOptions { timeout_ms: with(shown, ms), ..options }, servers, &send);
             })
         };
         let text = t.fill(Key::RaftTimeoutsValue, &[("n", &value)]);
@@ -65,13 +67,14 @@ fn value_of(slider: Option<HtmlInputElement>) -> Option<u32> {
 }
 
 /// Starts a run with these options.
-fn begin(RaftOptions { seed, timeout_ms: ElectionTimeout { min, max } }: RaftOptions, servers: usize) {
-    let settings = format!("servers={servers}&seed={seed}&timeout={min}-{max}");
-    let address = format!("#/?protocol=raft&{settings}");
+fn begin(RaftOptions { seed, timeout_ms }: RaftOptions, servers: usize, send: &Dispatch) {
+    let (servers, protocol) = (u32::try_from(servers).ok(), Protocol::Raft { timeout_ms, broken: None });
+    let route = RunAddress::new(Source::Free(Settings { servers, protocol, seed: Some(seed), ..Settings::default() }));
+
     // The page notices only an address that changes. This one can be there already, from before the last run.
-    if browser::hash() == address {
-        browser::go(&format!("#/?{settings}&protocol=raft"));
+    if browser::hash() == route.to_string() {
+        send.emit(Action::Route(route.to_string()));
     } else {
-        browser::go(&address);
+        browser::go(&route.into());
     }
 }

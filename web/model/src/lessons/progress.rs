@@ -1,7 +1,13 @@
 //! How far a student is.
 
+use crate::action::view_options::ViewOptions;
 use crate::lessons::catalog::Entry;
 use zebu_core::collections::BTreeSet;
+
+/// The keys under which a browser keeps it.
+pub const FINISHED: &str = "zebu-finished";
+pub const SOLVED: &str = "zebu-solved";
+pub const ANSWERS: &str = "zebu-answers";
 
 /// What a browser remembers.
 #[derive(Debug, Default, PartialEq)]
@@ -21,7 +27,20 @@ pub enum Status {
     Done,
 }
 
+/// The lessons in a stored list.
+pub fn names(stored: Option<String>) -> BTreeSet<String> {
+    stored.unwrap_or_default().split_whitespace().map(String::from).collect()
+}
+
 impl Progress {
+    pub fn read(stored: impl Fn(&str) -> Option<String>) -> Progress {
+        let mut options = ViewOptions::default();
+        options.take_answers(&stored(ANSWERS).unwrap_or_default());
+
+        let answered = options.answers.keys().map(|(lesson, _)| lesson.clone()).collect();
+        Progress { finished: names(stored(FINISHED)), solved: names(stored(SOLVED)), answered }
+    }
+
     pub fn status(&self, entry: &Entry) -> Status {
         let answers = self.answered.iter().filter(|name| *name == entry.name).count();
         let is_done = match entry.is_puzzle {

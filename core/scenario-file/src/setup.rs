@@ -1,0 +1,101 @@
+//! Reads and writes a [`Setup`]. Scenario files, saved runs and drafts have the same fields for it.
+
+use crate::json::{read_part, to_json};
+use crate::problem::{Mistake, Name, Problem};
+use serde_json::{Value, json};
+use zebu_core::edition::Edition;
+use zebu_core::scenario::Setup;
+use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_core::sim::{PublishedBug, WorldSpec};
+
+/// Adds the fields `deployment`, `bug` and `edition` of `json` to `spec`. Mistakes get their line from `text`.
+///
+/// # Errors
+/// The first mistake in them.
+pub fn read(spec: WorldSpec, json: &Value, text: &str) -> Result<Setup, Problem> {
+    let edition = json.get("edition").map_or(Some(Edition::unnamed()), |number| Edition::numbered(number.as_u64()?));
+    let edition = edition.ok_or_else(|| Problem::at(text, "/edition", Mistake::Range(1, Edition::CURRENT.number())))?;
+    let setup = Setup::new(spec).in_edition(edition).with_bug(read_bug(&json["bug"], text)?);
+
+    let Some(written) = json.get("deployment") else { return Ok(setup) };
+    let deployed = setup.with_deployment(read_deployment(written, text)?);
+    deployed.map_err(|error| Problem::at(text, "/deployment", Mistake::Deployment(error)))
+}
+
+/// The reverse of [`read`], for a JSON object.
+pub fn write(setup: &Setup, json: &mut Value) {
+    if let Some(deployment) = setup.deployment() {
+        json["deployment"] = preset_of(deployment).map_or_else(|| to_json(deployment), |preset| preset.name().into());
+    }
+    if let Some(bug) = setup.bug() {
+        json["bug"] = bug.name().into();
+    }
+    json["edition"] = setup.edition().number().into();
+}
+
+/// The options that are neither the default nor decided by the deployment.
+pub(crate) fn own_settings(setup: &Setup) -> Value {
+    let (mut json, usual) = (to_json(setup.spec()), to_json(&WorldSpec::default()));
+    if let Value::Object(settings) = &mut json {
+        let is_own = |name: &str| setup.deployment().is_none() || OWN_SETTINGS.contains(&name);
+        settings.retain(|name, value| is_own(name) && usual.get(name) != Some(value));
+    }
+    if let Some(Value::Object(sweep)) = json.get_mut("sweep") {
+        sweep.retain(|_, value| ![json!(false), json!(0), json!("")].contains(value));
+    }
+    json
+}
+
+/// The fields of `world` that a deployment doesn't decide.
+pub(crate) const OWN_SETTINGS: [&str; 2] = ["seed", "broken"];
+
+pub(crate) fn preset_of(deployment: &Deployment) -> Option<Preset> {
+    Preset::named(&deployment.name).filter(|preset| preset.deployment() == *deployment)
+}
+
+fn read_bug(written: &Value, text: &str) -> Result<Option<PublishedBug>, Problem> {
+    if written.is_null() {
+        return Ok(None);
+    }
+
+    let name = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
+    PublishedBug::named(&name).map(Some).ok_or_else(|| {
+        let known: Vec<&str> = PublishedBug::ALL.iter().map(|bug| bug.name()).collect();
+        Problem::at(text, "/bug", Mistake::Unknown(Name::new(&name, &known)))
+    })
+}
+
+fn read_deployment(written: &Value, text: &str) -> Result<Deployment, Problem> {
+    let Some(name) = written.as_str() else { return read_part(written, "/deployment", text) };
+    Preset::named(name).map(Preset::deployment).ok_or_else(|| {
+        let known: Vec<&str> = Preset::ALL.iter().map(|preset| preset.name()).collect();
+        Problem::at(text, "/deployment", Mistake::Unknown(Name::new(name, &known)))
+    })
+}
+
+/// One more than free mode offers, because a lesson has so many.
+const MOST_OBSERVERS: u32 = 3;
+
+/// The first setting that the lab can't run: its path in a file, and its lowest and highest value.
+pub fn setting_out_of_range(setup: &Setup) -> Option<(&'static str, u64, u64)> {
+    // A deployment has its own limits.
+    let spec = Some(setup.spec()).filter(|_| setup.deployment().is_none())?;
+    let settings = [
+        ("servers", spec.servers.into(), 1, 9),
+        ("observers", spec.observers.into(), 0, MOST_OBSERVERS.into()),
+        ("latency/max_us", spec.latency.max_us, spec.latency.min_us, 60_000_000),
+        ("client_latency/max_us", spec.client_latency.max_us, spec.client_latency.min_us, 60_000_000),
+        ("disk_sync/max_us", spec.disk_sync.max_us, spec.disk_sync.min_us, 60_000_000),
+        ("tick_ms", spec.tick_ms.into(), 10, 60_000),
+        ("init_limit", spec.init_limit.into(), 1, 1000),
+        ("sync_limit", spec.sync_limit.into(), 1, 1000),
+        ("max_notification_ms", spec.max_notification_ms.into(), 100, 600_000),
+        ("session_ms", u64::try_from(spec.session_ms).unwrap_or(0), 100, 3_600_000),
+        ("snap_count", spec.snap_count.into(), 1, 10_000_000),
+        ("commit_log_count", spec.commit_log_count as u64, 1, 1_000_000),
+        ("drift_ppm", spec.drift_ppm.into(), 0, 500_000),
+        ("power_loss_ppm", spec.power_loss_ppm.into(), 0, 1_000_000),
+    ];
+    let wrong = settings.into_iter().find(|(_, value, low, high)| !(low..=high).contains(&value));
+    wrong.map(|(path, _, low, high)| (path, low, high))
+}

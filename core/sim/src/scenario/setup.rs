@@ -1,0 +1,99 @@
+//! What a run begins with.
+
+use crate::compare::AnyWorld;
+use crate::sim::deployment::{Deployment, DeploymentError};
+use crate::sim::{PublishedBug, World, WorldSpec};
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use zebu_protocol::edition::Edition;
+
+/// Everything that determines a world at time 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Setup {
+    spec: WorldSpec,
+    /// It is valid.
+    deployment: Option<Arc<Deployment>>,
+    bug: Option<PublishedBug>,
+    edition: Edition,
+}
+
+impl Setup {
+    /// A world with the present rules.
+    pub fn new(spec: WorldSpec) -> Setup {
+        Setup { spec, ..Setup::default() }
+    }
+
+    /// The same with a deployment, which decides all options but the seed, the broken rule and the trace.
+    ///
+    /// # Errors
+    /// Like [`Deployment::validate`].
+    pub fn with_deployment(self, deployment: Deployment) -> Result<Setup, DeploymentError> {
+        deployment.validate()?;
+        let spec = self.spec.clone();
+        Ok(Setup { deployment: Some(Arc::new(deployment)), ..self }.with_spec(spec))
+    }
+
+    /// The same with other options, as far as its deployment doesn't decide them.
+    #[must_use]
+    pub fn with_spec(self, spec: WorldSpec) -> Setup {
+        let spec = match self.deployment() {
+            Some(deployment) => {
+                WorldSpec { broken: spec.broken, trace: spec.trace, ..deployment.world_spec(spec.seed) }
+            }
+            None => spec,
+        };
+        Setup { spec, ..self }
+    }
+
+    /// The same with another seed.
+    #[must_use]
+    pub fn with_seed(self, seed: u64) -> Setup {
+        let spec = WorldSpec { seed, ..self.spec.clone() };
+        self.with_spec(spec)
+    }
+
+    /// The same with a bug in all servers, if they run ZooKeeper's protocol.
+    #[must_use]
+    pub fn with_bug(self, bug: Option<PublishedBug>) -> Setup {
+        Setup { bug, ..self }
+    }
+
+    /// The same with the rules of another edition.
+    #[must_use]
+    pub fn in_edition(self, edition: Edition) -> Setup {
+        Setup { edition, ..self }
+    }
+
+    /// The options in effect.
+    pub fn spec(&self) -> &WorldSpec {
+        &self.spec
+    }
+
+    /// The deployment that runs.
+    pub fn deployment(&self) -> Option<&Deployment> {
+        self.deployment.as_deref()
+    }
+
+    /// The bug that all servers have.
+    pub fn bug(&self) -> Option<PublishedBug> {
+        self.bug
+    }
+
+    /// The rules of the servers.
+    pub fn edition(&self) -> Edition {
+        self.edition
+    }
+
+    /// The world at time 0.
+    pub fn world(&self) -> AnyWorld {
+        let spec = self.spec.clone();
+        let world = match self.deployment() {
+            Some(deployment) => {
+                World::deployed_in(deployment, spec, self.edition).expect("the deployment was validated")
+            }
+            None if spec.protocol.is_zookeeper() => World::in_edition(spec, self.edition),
+            None => return AnyWorld::new(spec),
+        };
+        AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
+    }
+}

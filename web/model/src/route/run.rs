@@ -1,0 +1,191 @@
+//! The addresses of runs: free mode, lessons, saved runs and experiments.
+
+use super::{RouteError, options, wrong};
+use crate::settings::{OBSERVERS, SERVERS};
+use crate::texts::protocols::{PROTOCOLS, protocol_key};
+use std::fmt;
+use zebu_core::edition::Edition;
+use zebu_core::explore::Experiment;
+use zebu_core::sim::spec::{ElectionTimeout, Protocol};
+use zebu_scenario_file::experiment;
+
+/// The furthest moment that an address may ask for.
+pub const FURTHEST: u64 = zebu_core::scenario::failed_run::LAST_MOMENT;
+
+/// Milliseconds that an election timeout of Raft may have.
+pub const TIMEOUT: (u32, u32) = (10, 3000);
+
+/// Megabytes that a run may be given: a phone has less than a laptop.
+const MEMORY: (u32, u32) = (5, 1000);
+
+/// A run, and the place in it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunAddress {
+    pub source: Source,
+    /// Go to this moment and pause.
+    pub step: Option<u64>,
+    pub paused: bool,
+    /// The answer at that moment has been read, and the next question is shown.
+    pub question: bool,
+    /// The name of a path through the course.
+    pub path: Option<String>,
+}
+
+/// Where a run comes from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// `#/?servers=3`
+    Free(Settings),
+    /// `#/s/leader-crash`
+    Lesson(String, Settings),
+    /// `#/r/LINK`, with the lesson to show if the link is damaged.
+    Saved { link: String, scenario: Option<String> },
+    /// `#/run/two-sites?crash=site:A`
+    Experiment(Experiment, Edition),
+}
+
+/// What an address changes about free mode or a lesson.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Settings {
+    pub servers: Option<u32>,
+    pub observers: Option<u32>,
+    pub protocol: Protocol,
+    pub seed: Option<u64>,
+    pub edition: Edition,
+    /// Play a lesson to its end at once.
+    pub run_to_end: bool,
+    /// The memory limit, megabytes.
+    pub memory: Option<u32>,
+}
+
+impl RunAddress {
+    pub fn new(source: Source) -> RunAddress {
+        RunAddress { source, step: None, paused: false, question: false, path: None }
+    }
+
+    pub(super) fn parse(path: &str, query: &str) -> Result<RunAddress, RouteError> {
+        let (mut run, mut own) = (RunAddress::new(Source::Free(Settings::default())), Vec::new());
+        for option in options(query) {
+            match option.split_once('=').unwrap_or((option, "")) {
+                ("step", step) => {
+                    run.step = Some(step.parse().ok().filter(|step| *step <= FURTHEST).ok_or_else(|| wrong(option))?)
+                }
+                ("paused", _) => run.paused = true,
+                ("question", _) => run.question = true,
+                ("path", name) => run.path = Some(name.into()),
+                _ => own.push(option),
+            }
+        }
+
+        run.source = match path.split_once('/').unwrap_or((path, "")) {
+            ("", _) => Source::Free(Settings::parse(&own, run.step)?),
+            ("s", name) if is_name(name) => Source::Lesson(name.into(), Settings::parse(&own, run.step)?),
+            ("r", link) => {
+                let name = |option: &&str| {
+                    let name = option.strip_prefix("scenario=").filter(|name| is_name(name));
+                    name.map(String::from).ok_or_else(|| wrong(option))
+                };
+                Source::Saved { link: link.into(), scenario: own.last().map(name).transpose()? }
+            }
+            ("run", _) => {
+                let address = format!("#/{path}?{}", own.join("&"));
+                let (experiment, edition) = experiment::parse_with_edition(&address).map_err(wrong)?;
+                Source::Experiment(experiment, edition)
+            }
+            _ => return Err(wrong(path)),
+        };
+        Ok(run)
+    }
+}
+
+impl Settings {
+    fn parse(options: &[&str], step: Option<u64>) -> Result<Settings, RouteError> {
+        let (mut settings, mut timeout, mut edition) = (Settings::default(), None, None);
+        for option in options {
+            let (key, value) = option.split_once('=').unwrap_or((option, ""));
+            let within = |text: &str, (low, high)| text.parse().ok().filter(|n: &u32| (low..=high).contains(n));
+            let understood = match key {
+                "servers" => within(value, SERVERS).map(|n| settings.servers = Some(n)),
+                "observers" => within(value, (0, OBSERVERS)).map(|n| settings.observers = Some(n)),
+                "memory" => within(value, MEMORY).map(|mb| settings.memory = Some(mb)),
+                "seed" => value.parse().ok().map(|seed| settings.seed = Some(seed)),
+                "run" => (value == "end").then(|| settings.run_to_end = true),
+                "v" => value.parse().ok().and_then(Edition::numbered).map(|named| edition = Some(named)),
+                "protocol" => {
+                    PROTOCOLS.iter().find(|(name, _)| *name == value).map(|(_, found)| settings.protocol = *found)
+                }
+                "timeout" => value
+                    .split_once('-')
+                    .and_then(|(min, max)| within(min, TIMEOUT).zip(within(max, TIMEOUT)))
+                    .map(|(min, max)| timeout = Some((ElectionTimeout { min, max }, option))),
+                _ => None,
+            };
+            understood.ok_or_else(|| wrong(option))?;
+        }
+
+        settings.edition = edition.unwrap_or(settings.implied_edition(step));
+        match (&mut settings.protocol, timeout) {
+            (Protocol::Raft { timeout_ms, .. }, Some((timeout, _))) => *timeout_ms = timeout,
+            (_, Some((_, option))) => return Err(wrong(option)),
+            (_, None) => {}
+        }
+        Ok(settings)
+    }
+
+    /// Only a seed or a step names one particular run, which has to stay as it was first released.
+    fn implied_edition(&self, step: Option<u64>) -> Edition {
+        if self.seed.is_some() || step.is_some() { Edition::First } else { Edition::CURRENT }
+    }
+
+    fn options(&self, step: Option<u64>) -> Vec<Option<String>> {
+        let (protocol, is_zookeeper) = (self.protocol, self.protocol.is_zookeeper());
+        let timeout = match protocol {
+            Protocol::Raft { timeout_ms, .. } if timeout_ms != ElectionTimeout::default() => Some(timeout_ms),
+            _ => None,
+        };
+        vec![
+            self.servers.map(|n| format!("servers={n}")),
+            self.observers.map(|n| format!("observers={n}")),
+            (!is_zookeeper).then(|| format!("protocol={}", protocol_key(protocol))),
+            timeout.map(|timeout| format!("timeout={}-{}", timeout.min, timeout.max)),
+            self.seed.map(|seed| format!("seed={seed}")),
+            step.map(|step| format!("step={step}")),
+            // The other protocols are the same in all editions.
+            (is_zookeeper && self.edition != self.implied_edition(step))
+                .then(|| format!("v={}", self.edition.number())),
+            self.run_to_end.then(|| "run=end".into()),
+            self.memory.map(|mb| format!("memory={mb}")),
+        ]
+    }
+}
+
+impl fmt::Display for RunAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let step = self.step.map(|step| format!("step={step}"));
+        let (start, mut options) = match &self.source {
+            Source::Free(settings) => ("#/?".into(), settings.options(self.step)),
+            Source::Lesson(name, settings) => (format!("#/s/{name}"), settings.options(self.step)),
+            Source::Saved { link, scenario } => {
+                (format!("#/r/{link}"), vec![scenario.as_ref().map(|name| format!("scenario={name}")), step])
+            }
+            Source::Experiment(run, edition) => (experiment::link_in(run, *edition), vec![step]),
+        };
+        options.extend(
+            [(self.paused, "paused"), (self.question, "question")].map(|(is_on, key)| is_on.then(|| key.into())),
+        );
+        options.push(self.path.as_ref().map(|name| format!("path={name}")));
+
+        let options = options.into_iter().flatten().collect::<Vec<_>>().join("&");
+        let separator = match start.split_once('?') {
+            _ if options.is_empty() => "",
+            Some((_, "")) => "",
+            Some(_) => "&",
+            None => "?",
+        };
+        write!(f, "{start}{separator}{options}")
+    }
+}
+
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.len() <= 80 && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
+}

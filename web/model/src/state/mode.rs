@@ -1,0 +1,70 @@
+//! What the lab is doing, with the data that only this needs.
+
+use crate::state::State;
+use crate::state::lesson::OpenLesson;
+use crate::state::live::{Live, WhatIf};
+use crate::state::welcome::Welcome;
+use zebu_core::scenario::Run;
+
+pub enum Mode {
+    /// The first screen.
+    Welcome(Welcome),
+    /// Only events and commands move the simulation.
+    Free,
+    /// A lesson, a puzzle or a scenario file.
+    Lesson(Box<OpenLesson>),
+    /// Real servers, or their recordings.
+    Live(Box<Live>),
+    /// A simulation that has started from real servers.
+    WhatIf(WhatIf),
+}
+
+impl Mode {
+    pub(super) fn welcome_mut(&mut self) -> Option<&mut Welcome> {
+        if let Mode::Welcome(welcome) = self { Some(welcome) } else { None }
+    }
+
+    pub(super) fn lesson_mut(&mut self) -> Option<&mut OpenLesson> {
+        if let Mode::Lesson(lesson) = self { Some(lesson) } else { None }
+    }
+
+    pub(super) fn live_mut(&mut self) -> Option<&mut Live> {
+        if let Mode::Live(live) = self { Some(live) } else { None }
+    }
+}
+
+impl State {
+    pub fn mode(&self) -> &Mode {
+        &self.mode
+    }
+
+    pub fn welcome(&self) -> Option<&Welcome> {
+        if let Mode::Welcome(welcome) = &self.mode { Some(welcome) } else { None }
+    }
+
+    pub(super) fn open_lesson(&self) -> Option<&OpenLesson> {
+        if let Mode::Lesson(lesson) = &self.mode { Some(lesson) } else { None }
+    }
+
+    /// The run of the open lesson.
+    pub fn scenario(&self) -> Option<&Run> {
+        self.open_lesson().map(|open| &open.lesson.run)
+    }
+
+    pub fn live(&self) -> Option<&Live> {
+        if let Mode::Live(live) = &self.mode { Some(live) } else { None }
+    }
+
+    pub fn live_mut(&mut self) -> Option<&mut Live> {
+        self.mode.live_mut()
+    }
+
+    pub fn what_if(&self) -> Option<&WhatIf> {
+        if let Mode::WhatIf(what_if) = &self.mode { Some(what_if) } else { None }
+    }
+
+    /// Whether the run can't be repeated from a seed.
+    pub fn has_real_data(&self) -> bool {
+        matches!(self.mode, Mode::Live(_) | Mode::WhatIf(_))
+    }
+}
