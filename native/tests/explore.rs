@@ -127,7 +127,7 @@ fn assert_both_read_alike(lines: &str, is_valid: bool) {
 
     for bytes in saved_forms(&format!("dataDir={data_dir}\n{SETTINGS}{MEMBERS}{lines}\n")) {
         fs::write(&file, &bytes).unwrap();
-        match (ZooCfg::load(&file), zebu_config_file::deployment(&[(file.to_str().unwrap(), &bytes)])) {
+        match (ZooCfg::load(&file), zebu_scenario_file::import::deployment(&[(file.to_str().unwrap(), &bytes)])) {
             (Ok(server), Ok(lab)) if is_valid => {
                 assert_eq!(lab.deployment.validate().unwrap(), server.ensemble, "{lines}");
 

@@ -6,10 +6,10 @@ use crate::members::PREFIXES;
 use crate::properties::{self, Entry};
 use crate::server_line::SPEC;
 use std::path::Path;
-use zebu_core::config::{Ensemble, Member};
+use zebu_protocol::config::{Ensemble, Member};
 
 /// In a syntax error, text from the file comes only after this.
-pub(crate) const BEFORE_QUOTE: &str = ", found ";
+pub const BEFORE_QUOTE: &str = ", found ";
 
 /// The entry of `zoo.cfg` that names a dynamic file. Members in both files are an error.
 pub fn entry<'a>(keys: &mut Keys<'a>) -> Result<Option<&'a Entry>, ConfigError> {
@@ -54,7 +54,7 @@ pub fn with_sum(lines: &str) -> String {
 }
 
 /// Verifies the checksum of a file. Files of Apache's server have none.
-pub(crate) fn check_sum(path: &Path, text: &str) -> Result<(), ConfigError> {
+pub fn check_sum(path: &Path, text: &str) -> Result<(), ConfigError> {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     if text.starts_with(SUM) && text != with_sum(lines) {
         let what = "the checksum is wrong, so the file is damaged or was edited. Copy the file from another server, \

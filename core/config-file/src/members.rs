@@ -5,12 +5,12 @@ use crate::keys::Keys;
 use crate::properties::Entry;
 use crate::server_line::{SPEC, ServerLine};
 use std::path::Path;
-use zebu_core::collections::BTreeMap;
-use zebu_core::config::{Ensemble, LARGEST_ID, Member, MemberKind};
-use zebu_core::id::ServerId;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::config::{Ensemble, LARGEST_ID, Member, MemberKind};
+use zebu_protocol::id::ServerId;
 
 /// The beginnings of the keys that describe members.
-pub(crate) const PREFIXES: [&str; 3] = ["server.", "group.", "weight."];
+pub const PREFIXES: [&str; 3] = ["server.", "group.", "weight."];
 
 /// The `server.N` lines.
 pub fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, ConfigError> {

@@ -1,7 +1,7 @@
 //! The value of a `server.N` line.
 
 use std::fmt;
-use zebu_core::config::{Member, MemberKind};
+use zebu_protocol::config::{Member, MemberKind};
 
 /// One `server.N=host:quorumPort:electionPort[:role][;[clientHost:]clientPort][;[tlsHost:]tlsPort]`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use crate::mistakes;
 use crate::properties::Entry;
 use std::cell::RefCell;
 use std::rc::Rc;
-use zebu_core::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::collections::{BTreeMap, BTreeSet};
 
 /// What the parser has asked for and noted. Clones share the record, so it outlives a parser that fails.
 #[derive(Clone, Debug, Default)]

@@ -3,7 +3,7 @@
 use crate::locks::Lock;
 use crate::unknown::{Gathered, Known};
 use serde::{Deserialize, Serialize};
-use zebu_core::id::{ServerId, SessionId};
+use zebu_protocol::id::{ServerId, SessionId};
 
 /// A session, and its connection as far as that is known.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

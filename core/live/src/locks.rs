@@ -3,9 +3,9 @@
 use crate::applications::{Client, Locks};
 use crate::znodes::sequence;
 use serde::{Deserialize, Serialize};
-use zebu_core::collections::order;
-use zebu_core::id::SessionId;
-use zebu_core::tree::{Tree, path};
+use zebu_protocol::collections::order;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::tree::{Tree, path};
 
 /// The most locks that are listed, and the most contenders of each.
 const MOST_LOCKS: usize = 30;

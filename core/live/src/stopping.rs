@@ -1,8 +1,8 @@
 //! "Can I stop this server now?"
 
 use std::fmt;
-use zebu_core::config::Ensemble;
-use zebu_core::id::ServerId;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
 
 /// What a server can do for a quorum now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

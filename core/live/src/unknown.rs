@@ -1,7 +1,7 @@
 //! Why something can't be known. An answer has such a reason wherever it would otherwise have to say "none".
 
 use serde::{Deserialize, Serialize};
-use zebu_core::id::ServerId;
+use zebu_protocol::id::ServerId;
 
 /// The reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,9 +4,9 @@ use crate::applications::Client;
 use crate::unknown::{Gathered, Known};
 use base64ct::{Base64, Encoding as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use zebu_core::id::{ServerId, Zxid};
-use zebu_core::tree::NodeKind;
-use zebu_core::wire::record::{Acl, Stat};
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::tree::NodeKind;
+use zebu_protocol::wire::record::{Acl, Stat};
 
 /// The most paths that a search returns.
 pub const MOST_FOUND: usize = 24;
@@ -33,7 +33,7 @@ impl Znode {
             (0, Some(ttl_ms)) => NodeKind::Ttl(ttl_ms),
             (0, None) if self.is_container => NodeKind::Container,
             (0, None) => NodeKind::Persistent,
-            (owner, _) => NodeKind::Ephemeral(zebu_core::id::SessionId(owner)),
+            (owner, _) => NodeKind::Ephemeral(zebu_protocol::id::SessionId(owner)),
         }
     }
 

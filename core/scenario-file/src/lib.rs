@@ -1,9 +1,10 @@
-//! Reads and writes runs: scenario files, saved runs, and the addresses of experiments. It takes files as people write
+//! Reads and writes runs: scenario files, saved runs, the addresses of experiments, and deployments from `zoo.cfg`. It takes files as people write
 //! them, and says where a mistake is and how to correct it. The lab and the command line share it. It is not a part of
 //! `zebu-core`, which knows no JSON.
 
 mod edition;
 pub mod experiment;
+pub mod import;
 mod json;
 mod names;
 mod outline;

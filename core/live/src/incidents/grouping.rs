@@ -4,7 +4,7 @@
 use super::journal::MOST_SESSIONS;
 use super::{AFTERMATH_MS, Entry, Event, Incident, Kind, Writes};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
 /// Servers that lose their leader within this time lose it for the same reason.
 const TOGETHER_MS: i64 = 2500;

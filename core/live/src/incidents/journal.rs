@@ -2,8 +2,8 @@
 
 use super::{Load, Witness};
 use serde::{Deserialize, Serialize};
-use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
-use zebu_core::protocol_event::StandDown;
+use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
+use zebu_protocol::protocol_event::StandDown;
 
 /// The most entries of one kind.
 const MOST_ENTRIES: usize = 200;

@@ -11,7 +11,7 @@ pub use load::Load;
 
 use crate::applications::Client;
 use serde::{Deserialize, Serialize};
-use zebu_core::id::{Epoch, ServerId};
+use zebu_protocol::id::{Epoch, ServerId};
 
 /// Sessions that expire within so many milliseconds after an incident count as its victims. A new leader gives each
 /// session its whole timeout, which is at most 40 s by default.

@@ -1,6 +1,6 @@
 use super::*;
-use zebu_core::id::SessionId;
-use zebu_core::protocol_event::StandDown;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::protocol_event::StandDown;
 
 const HOUR: i64 = 3_600_000;
 

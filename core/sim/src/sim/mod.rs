@@ -13,7 +13,6 @@ mod actor;
 mod build_view;
 pub mod check;
 mod client_events;
-mod client_id;
 mod client_port;
 mod clock;
 pub mod command;

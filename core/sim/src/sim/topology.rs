@@ -1,12 +1,12 @@
 //! The network beyond the links between servers: sites, the links of their clients, and machines without power.
 
-use crate::sim::client_id::ClientId;
 use crate::sim::spec::Span;
 use crate::sim::view::Place;
 use alloc::sync::Arc;
 use core::time::Duration;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::ServerId;
+use zebu_stream::ClientId;
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,11 +1,11 @@
 //! What the messages of real servers show about the links between them.
 
-use super::record::Item;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::order;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
+use zebu_stream::Item;
 
 /// A round trip is the median of this many samples.
 const SAMPLES: usize = 9;

@@ -1,9 +1,7 @@
 //! The state of a real ensemble, as far as its streams have reported it. The znodes follow from the reported
 //! transactions, by the same code that applies them in a server.
 
-use super::annex::{Annex, Observation, Presence, Unread};
 use super::links::Links;
-use super::record::{ExtendedStep, Item, Message, ServerState, Step, Summary, Traffic};
 use crate::sim::origin::{Origin, OriginServer, Settings};
 use crate::sim::view::ClientView;
 use alloc::boxed::Box;
@@ -18,9 +16,9 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
-
-/// The number of transactions that are kept of each log.
-pub const LOG_ENTRIES: usize = 2000;
+use zebu_stream::LOG_ENTRIES;
+use zebu_stream::{Annex, Observation, Presence, Unread};
+use zebu_stream::{ExtendedStep, Item, Message, ServerState, Step, Summary, Traffic};
 
 /// The most bytes of applied transactions in each log.
 const LOG_BYTES: usize = 16 << 20;
@@ -116,7 +114,7 @@ impl Mirror {
             Some(Annex::AllEphemerals) => {
                 self.server_or_new(step.server).into_iter().for_each(|server| server.has_all_ephemerals = true);
             }
-            Some(Annex::Incidents(_)) | None => {}
+            Some(_) | None => {}
         }
     }
 

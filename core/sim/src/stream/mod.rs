@@ -8,20 +8,15 @@
 //!
 //! A server's stream and a capture have the same format, which `docs/event-stream.md` describes.
 
-mod annex;
-mod codec;
-mod fields;
-mod flights;
-mod format;
 mod links;
 mod mirror;
 mod moment;
 mod presence;
-mod record;
 mod view;
 
-pub use annex::{Annex, Observation, Presence, Sample, Unread};
-pub use flights::{Flights, InFlight};
-pub use format::{Decoder, FormatError, VERSION, begin};
-pub use mirror::{LOG_ENTRIES, Mirror, MirroredServer};
-pub use record::{ExtendedStep, Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
+pub use mirror::{Mirror, MirroredServer};
+#[doc(inline)]
+pub use zebu_stream::{
+    Annex, Decoder, ExtendedStep, Flights, FormatError, Header, InFlight, Item, LOG_ENTRIES, Message, Observation,
+    Presence, Record, Sample, ServerState, Source, Step, Summary, Traffic, Unread, VERSION, begin,
+};

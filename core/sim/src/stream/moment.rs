@@ -1,6 +1,5 @@
 //! Makes the moment that a simulation continues from what real servers have reported.
 
-use super::annex::{Observation, Presence, Unread};
 use super::mirror::{Mirror, MirroredServer};
 use crate::sim::deployment::{Location, RoundTrip};
 use crate::sim::origin::{Assumption, Moment, MomentError, OriginError, Role};
@@ -8,6 +7,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::Status;
+use zebu_stream::{Observation, Presence, Unread};
 
 /// Learners send nothing to each other. After this time, their last losses no longer count.
 const LOSSES_COUNT_FOR: Duration = Duration::from_secs(5);

@@ -1,11 +1,11 @@
 //! What is known about each server, and how. Nothing that wasn't observed counts as down.
 
-use super::annex::{Observation, Presence, Sample, Unread};
 use super::mirror::{Mirror, MirroredServer};
 use core::time::Duration;
 use zebu_protocol::id::{Epoch, ServerId};
 use zebu_protocol::status::Status;
 use zebu_protocol::wire::notification::ServerState;
+use zebu_stream::{Observation, Presence, Sample, Unread};
 
 /// The other servers notice within this time that a process has ended.
 const NOTICED_WITHIN: Duration = Duration::from_secs(2);

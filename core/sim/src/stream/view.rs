@@ -1,6 +1,5 @@
 //! The view of a real ensemble, in the same form as that of a simulated one.
 
-use super::annex::Presence;
 use super::mirror::{Mirror, MirroredServer};
 use crate::sim::label::Labels;
 use crate::sim::view::data::{self, ZnodeDetails};
@@ -10,6 +9,7 @@ use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::status::{Status, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
+use zebu_stream::Presence;
 
 impl Mirror {
     /// The established leader of the highest epoch among the servers with a stream, with its status.

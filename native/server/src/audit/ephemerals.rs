@@ -8,9 +8,9 @@ use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
-use zebu_core::id::{SessionId, Zxid};
-use zebu_core::server::Recovered;
-use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::server::Recovered;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 
 /// With more sessions waiting for a slow audit log, the server waits too.
 const MOST_WAITING: usize = 4096;

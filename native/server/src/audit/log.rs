@@ -11,8 +11,8 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::{error, info};
-use zebu_core::auth;
-use zebu_core::wire::record::Id;
+use zebu_protocol::auth;
+use zebu_protocol::wire::record::Id;
 
 /// How an operation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

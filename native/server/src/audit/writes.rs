@@ -5,15 +5,15 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::Arc;
-use zebu_core::auth;
-use zebu_core::client::access;
-use zebu_core::effect::ToClient;
-use zebu_core::id::SessionId;
-use zebu_core::input::Submission;
-use zebu_core::tree::path;
-use zebu_core::wire::client::{OpResult, Outcome, Request, Response};
-use zebu_core::wire::op::{CreateMode, OpCode};
-use zebu_core::wire::record::Acl;
+use zebu_client::client::access;
+use zebu_protocol::auth;
+use zebu_protocol::effect::ToClient;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::input::Submission;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{OpResult, Outcome, Request, Response};
+use zebu_protocol::wire::op::{CreateMode, OpCode};
+use zebu_protocol::wire::record::Acl;
 
 /// The unanswered writes of a connection. Those that remain when it is dropped may still be committed, so they are
 /// logged too.

@@ -7,12 +7,12 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
-use zebu_core::id::{SessionId, Zxid};
-use zebu_core::tree::path;
-use zebu_core::wire::client::Request;
-use zebu_core::wire::op::{CreateMode, OpCode};
 use zebu_live::applications::{Activity, Busy};
 use zebu_live::znodes::{child, sequence};
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::op::{CreateMode, OpCode};
 
 /// Counting ends so long after the last question.
 const LINGER: Duration = Duration::from_secs(15);

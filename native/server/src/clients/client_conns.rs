@@ -15,8 +15,8 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering:
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::warn;
-use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::id::{ClientConnId, SessionId, Zxid};
+use zebu_protocol::effect::{CloseReason, ToClient};
+use zebu_protocol::id::{ClientConnId, SessionId, Zxid};
 
 /// A connection is woken at once when this many bytes wait for it, so that it sends while a large batch is applied.
 const WAKE_BYTES: usize = 64 << 10;
@@ -380,7 +380,7 @@ impl ClientConns {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::wire::client::{EventKind, WatcherEvent};
+    use zebu_protocol::wire::client::{EventKind, WatcherEvent};
 
     /// Takes the waiting messages, and returns their number.
     fn drain(link: &ConnHandle) -> usize {

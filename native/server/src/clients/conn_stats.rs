@@ -1,7 +1,7 @@
 //! The statistics of one connection, for `cons` and `connections`. The connection's task updates them once per wake-up.
 
 use std::sync::atomic::{AtomicI32, AtomicI64, AtomicU64, Ordering::Relaxed};
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::wire::op::OpCode;
 
 /// Stands for no operation.
 const NO_OP: i32 = i32::MIN;

@@ -3,10 +3,10 @@
 use super::memory::Memory;
 use bytes::{Bytes, BytesMut};
 use std::sync::Arc;
-use zebu_core::id::{ClientConnId, Zxid};
-use zebu_core::server::read_store::Fired;
-use zebu_core::wire::client::{ReplyHeader, WatcherEvent, xid};
-use zebu_core::wire::frame::put_frame;
+use zebu_protocol::id::{ClientConnId, Zxid};
+use zebu_protocol::server::read_store::Fired;
+use zebu_protocol::wire::client::{ReplyHeader, WatcherEvent, xid};
+use zebu_protocol::wire::frame::put_frame;
 
 /// No event is added to a run of this size, so that a burst is sent and released in pieces.
 const RUN_BYTES: usize = 15 << 10;

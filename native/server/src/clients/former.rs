@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
-use zebu_core::id::SessionId;
+use zebu_protocol::id::SessionId;
 
 /// The most connections that are remembered.
 const MOST: usize = 4096;

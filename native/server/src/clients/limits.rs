@@ -1,15 +1,15 @@
 //! Limits for clients, checked before memory is allocated.
 
-use crate::config_file::ClientLimits;
-use crate::config_file::TokenRules;
+use crate::config_file::{ClientLimits, TokenRules};
 use crate::support::entropy;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
-use zebu_core::config::LocalSessions;
-use zebu_core::rng::Rng;
-use zebu_core::wire::client::ConnectRequest;
+use zebu_protocol::config::LocalSessions;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::ConnectRequest;
 
 /// The limits and their current usage.
 #[derive(Debug)]

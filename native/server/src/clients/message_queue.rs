@@ -4,8 +4,8 @@ use super::events::EventRun;
 use super::memory::Usage;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use zebu_core::effect::ToClient;
-use zebu_core::wire::client::Response;
+use zebu_protocol::effect::ToClient;
+use zebu_protocol::wire::client::Response;
 
 /// The most memory that an empty queue keeps.
 const KEPT_BYTES: usize = 6 << 10;
@@ -114,7 +114,7 @@ fn content_size(msg: &ToClient) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::Zxid;
+    use zebu_protocol::id::Zxid;
 
     #[test]
     fn events_and_replies_keep_their_order_and_leave_no_memory() {

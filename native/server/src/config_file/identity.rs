@@ -7,8 +7,8 @@ use super::membership::{self, InitialMembers};
 use std::collections::BTreeMap;
 use std::path::Path;
 use zebu_config_file::members::{server_lines, stands_alone};
-use zebu_core::config::{Ensemble, Member, MemberKind, Reconfig};
-use zebu_core::id::ServerId;
+use zebu_protocol::config::{Ensemble, Member, MemberKind, Reconfig};
+use zebu_protocol::id::ServerId;
 
 /// This server and its ensemble.
 pub struct Identity {

@@ -4,7 +4,7 @@ use super::error::ConfigError;
 use super::keys::{Keys, MILLIS, millis};
 use crate::support::memory_limit::usable_memory;
 use std::time::Duration;
-use zebu_core::wire::jute::MAX_FRAME;
+use zebu_protocol::wire::jute::MAX_FRAME;
 
 /// The limits for clients.
 #[derive(Clone, Debug, PartialEq)]

@@ -7,10 +7,10 @@ use super::text;
 use std::collections::BTreeMap;
 use std::path::Path;
 use zebu_config_file::server_line::port;
-use zebu_core::id::ServerId;
+use zebu_protocol::id::ServerId;
 
 pub use zebu_config_file::server_line::{ServerLine, bracketed};
-pub use zebu_core::config::LARGEST_ID;
+pub use zebu_protocol::config::LARGEST_ID;
 
 /// The entries that the TLS address in this server's own line stands for.
 ///

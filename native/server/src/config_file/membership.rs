@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use tracing::info;
 use zebu_config_file::dynamic::{self, with_sum};
 use zebu_config_file::text::normalize;
-use zebu_core::config::{Ensemble, Membership};
-use zebu_core::id::ServerId;
+use zebu_protocol::config::{Ensemble, Membership};
+use zebu_protocol::id::ServerId;
 
 /// Separates the name of `zoo.cfg` and the version in the name of a dynamic configuration file.
 const DYNAMIC: &str = ".dynamic";

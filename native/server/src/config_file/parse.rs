@@ -15,7 +15,7 @@ use super::{
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use zebu_core::config::MemberKind;
+use zebu_protocol::config::MemberKind;
 
 /// Settings of Apache's server that Zebu supports only partly: the key, the supported values, and the reason. All other
 /// values are refused, since ignoring them would be misleading.

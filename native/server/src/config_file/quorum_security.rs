@@ -6,8 +6,8 @@ use super::tls::{ClientAuth, Scope, TlsCfg, TlsKeys};
 use super::{jaas, security};
 use std::collections::BTreeMap;
 use std::path::Path;
-use zebu_core::client::SaslUser;
-use zebu_core::config::Secret;
+use zebu_client::client::SaslUser;
+use zebu_protocol::config::Secret;
 
 /// How servers protect their connections with each other.
 #[derive(Clone, Debug)]

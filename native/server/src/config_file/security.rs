@@ -7,8 +7,8 @@ use super::properties::Entry;
 use super::tls::unsupported;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use zebu_core::auth::DigestHash;
-use zebu_core::config::{AccessRules, DigestAlgorithm, Secret};
+use zebu_protocol::auth::DigestHash;
+use zebu_protocol::config::{AccessRules, DigestAlgorithm, Secret};
 
 /// The Java package of Apache's authentication providers.
 const PACKAGE: &str = "org.apache.zookeeper.server.auth.";
@@ -154,11 +154,11 @@ fn digest(keys: &mut Keys<'_>, rules: &mut AccessRules) -> Result<(), ConfigErro
         rules.digest = None;
     }
     if let Some(entry) = keys.find("DigestAuthenticationProvider.superDigest") {
-        if !zebu_core::auth::digest::is_valid(&entry.value) {
+        if !zebu_protocol::auth::digest::is_valid(&entry.value) {
             return Err(keys.wrong(entry, "in the form user:hash, as in the ids of digest ACLs"));
         }
         let hash = digest_hash(keys)?.unwrap_or(DigestAlgorithm::Sha1.into());
-        if !zebu_core::auth::digest::has_hash(&entry.value, hash) {
+        if !zebu_protocol::auth::digest::has_hash(&entry.value, hash) {
             let note = "no login can match this: after the user must come the hash of user:password, in Base64. See \
                         \"Access control\" in docs/configuration.md";
             keys.note(entry, note);

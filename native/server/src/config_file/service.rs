@@ -3,10 +3,10 @@
 use super::ZooCfg;
 use super::error::ConfigError;
 use super::keys::{Keys, millis};
-use zebu_core::config::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
-use zebu_core::disk::txn_log::{MARK_SIZE, MAX_ENTRY, MAX_STORED};
-use zebu_core::id::ServerId;
-use zebu_core::wire::jute::MAX_FRAME;
+use zebu_protocol::config::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
+use zebu_protocol::disk::txn_log::{MARK_SIZE, MAX_ENTRY, MAX_STORED};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::wire::jute::MAX_FRAME;
 
 /// Reads the rules for server `id`, with a `jute.maxbuffer` of `max_buffer` bytes.
 pub fn rules(keys: &mut Keys<'_>, id: ServerId, max_buffer: usize) -> Result<ServiceRules, ConfigError> {

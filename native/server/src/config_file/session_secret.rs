@@ -11,8 +11,8 @@ use std::path::Path;
 use std::{fmt, iter};
 use subtle::ConstantTimeEq as _;
 use zebu_config_file::text;
-use zebu_core::id::SessionId;
-use zebu_core::processor;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::processor;
 
 /// Every client can test guesses against its own password, so a secret must be long.
 const SHORTEST_SECRET: usize = 32;

@@ -4,7 +4,7 @@ use super::error::ConfigError;
 use super::keys::{Keys, MILLIS, millis};
 use super::operation;
 use std::time::Duration;
-use zebu_core::disk::names::Compression;
+use zebu_protocol::disk::names::Compression;
 
 /// How a server writes, checks and deletes its files.
 #[derive(Clone, Debug)]

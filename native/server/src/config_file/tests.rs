@@ -4,8 +4,8 @@ use super::parse::ONLY;
 use super::*;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use zebu_core::disk::names::Compression;
-use zebu_core::id::ServerId;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::id::ServerId;
 
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";
 
@@ -329,7 +329,7 @@ fn monitoring_settings_are_read() {
 
 #[test]
 fn groups_weights_and_a_dynamic_file_are_read_and_checked() {
-    use zebu_core::config::Reconfig;
+    use zebu_protocol::config::Reconfig;
     let (_dir, text) = three("group.1=1\ngroup.2=2:3\nweight.3=0\n");
     let cfg = read(&text).expect("valid");
     assert_eq!((cfg.ensemble.quorum_size(), cfg.reconfig), (2, Reconfig::Disabled));

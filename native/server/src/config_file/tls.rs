@@ -4,7 +4,7 @@ use super::error::ConfigError;
 use super::keys::{Keys, MILLIS};
 use super::properties::Entry;
 use std::path::{Path, PathBuf};
-use zebu_core::config::Secret;
+use zebu_protocol::config::Secret;
 
 /// The TLS settings of the client port.
 #[derive(Clone, Debug, PartialEq, Eq)]

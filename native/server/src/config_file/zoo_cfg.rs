@@ -17,9 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use zebu_core::auth::DigestHash;
-use zebu_core::config::{AccessRules, Config, Ensemble, Reconfig, ServiceRules};
-use zebu_core::id::ServerId;
+use zebu_protocol::auth::DigestHash;
+use zebu_protocol::config::{AccessRules, Config, Ensemble, Reconfig, ServiceRules};
+use zebu_protocol::id::ServerId;
 
 /// The settings of a `zoo.cfg`.
 #[derive(Clone, Debug)]

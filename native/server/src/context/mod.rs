@@ -25,10 +25,10 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use trace_mask::TraceMask;
-use zebu_core::config::Membership;
-use zebu_core::effect::{CloseReason, Serving};
-use zebu_core::server::Server;
-use zebu_core::wire::notification::ServerState;
+use zebu_protocol::config::Membership;
+use zebu_protocol::effect::{CloseReason, Serving};
+use zebu_protocol::server::Server;
+use zebu_protocol::wire::notification::ServerState;
 
 /// How long the owner thread may take to respond.
 const OWNER_TIMEOUT: Duration = Duration::from_secs(2);

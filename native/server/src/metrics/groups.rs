@@ -5,7 +5,7 @@ use super::observers::Observers;
 use super::quotas::QuotaRefusals;
 use super::report::Report;
 use super::summary::{Keyed, Summary};
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::wire::op::OpCode;
 
 /// Adds fields to a report under their own names.
 macro_rules! write_fields {

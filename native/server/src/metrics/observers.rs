@@ -3,10 +3,10 @@
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use zebu_core::effect::Effect;
-use zebu_core::id::{ConnId, ServerId};
-use zebu_core::input::Input;
-use zebu_core::wire::peer::PeerMsg;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::id::{ConnId, ServerId};
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::peer::PeerMsg;
 
 /// The statistics of one connection, with the names of Apache's command `observers`.
 #[derive(Clone, Copy, Debug, Serialize)]

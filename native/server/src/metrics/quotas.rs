@@ -4,7 +4,7 @@ use super::namespace::namespace;
 use super::report::Report;
 use super::summary::KEYS_MAX;
 use std::collections::BTreeMap;
-use zebu_core::tree::Tree;
+use zebu_protocol::tree::Tree;
 
 /// Apache's number for a limit that is not set. It is part of the sums there too.
 const NO_LIMIT: i64 = -1;

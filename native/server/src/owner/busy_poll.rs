@@ -9,7 +9,7 @@
 
 use crate::support::mailbox::{Mailbox, Timer, read_sockets};
 use std::time::{Duration, Instant};
-use zebu_core::wire::notification::ServerState;
+use zebu_protocol::wire::notification::ServerState;
 
 /// How long the thread polls before it sleeps. It doesn't poll at all if its waits are longer than this on average.
 const LONGEST_POLL: Duration = Duration::from_micros(300);
@@ -135,7 +135,7 @@ mod tests {
     use crate::support::mailbox::OwnerMessage;
     use crate::support::mailbox::tests::mailbox_with_socket;
     use std::io::Write as _;
-    use zebu_core::input::Input;
+    use zebu_protocol::input::Input;
 
     const SHORT: Duration = Duration::from_micros(100);
     const TIME_SLICE: Duration = Duration::from_millis(4);

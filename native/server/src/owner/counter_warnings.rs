@@ -4,9 +4,9 @@ use crate::store::shared_tree::SharedTree;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tracing::{error, warn};
-use zebu_core::server::{ReadStore as _, Server};
-use zebu_core::time::Instant;
-use zebu_core::tree::{Counter, HighCounter, Tree, path};
+use zebu_protocol::server::{ReadStore as _, Server};
+use zebu_protocol::time::Instant;
+use zebu_protocol::tree::{Counter, HighCounter, Tree, path};
 
 /// The time between two looks at the tree.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -8,8 +8,8 @@ use crate::stream::PeerConns;
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeSet;
 use std::sync::mpsc;
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
 
 /// The cut links towards this server.
 #[derive(Debug)]

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 use tracing::{error, warn};
-use zebu_core::id::ServerId;
-use zebu_core::protocol_event::PhaseName;
-use zebu_core::time::Instant;
-use zebu_core::zab::{NoLeader, Peer};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::protocol_event::PhaseName;
+use zebu_protocol::time::Instant;
+use zebu_protocol::zab::{NoLeader, Peer};
 
 /// How long the next election may take before a server says that it stays out.
 const ERROR_DELAY: Duration = Duration::from_secs(2);

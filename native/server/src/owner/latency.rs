@@ -6,15 +6,15 @@ use crate::metrics::namespace::namespace;
 use bytes::{Buf as _, Bytes};
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
-use zebu_core::effect::{Effect, HaltReason, Record, Serving};
-use zebu_core::id::{ConnId, ServerId, Zxid};
-use zebu_core::input::{Input, Submission};
-use zebu_core::protocol_event::{PhaseName, ProtocolEvent, SyncKind};
-use zebu_core::time::{Instant, Now};
-use zebu_core::wire::notification::ServerState;
-use zebu_core::wire::op::OpCode;
-use zebu_core::wire::peer::PeerMsg;
-use zebu_core::wire::txn::TxnHeader;
+use zebu_protocol::effect::{Effect, HaltReason, Record, Serving};
+use zebu_protocol::id::{ConnId, ServerId, Zxid};
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::protocol_event::{PhaseName, ProtocolEvent, SyncKind};
+use zebu_protocol::time::{Instant, Now};
+use zebu_protocol::wire::notification::ServerState;
+use zebu_protocol::wire::op::OpCode;
+use zebu_protocol::wire::peer::PeerMsg;
+use zebu_protocol::wire::txn::TxnHeader;
 
 /// A transaction that is not committed yet.
 #[derive(Debug)]
@@ -328,16 +328,16 @@ fn field(mut bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::{Epoch, Lsn, SessionId};
-    use zebu_core::wire::record::Acl;
-    use zebu_core::wire::txn::{Txn, TxnBody};
+    use zebu_protocol::id::{Epoch, Lsn, SessionId};
+    use zebu_protocol::wire::record::Acl;
+    use zebu_protocol::wire::txn::{Txn, TxnBody};
 
     fn at(ms: i64) -> Now {
         Now { mono: Instant(ms as u64 * 1000), wall_ms: ms }
     }
 
     fn txn(zxid: Zxid, time_ms: i64, body: TxnBody) -> Bytes {
-        let header = zebu_core::wire::txn::TxnHeader { session: SessionId(1), cxid: 0, zxid, time_ms };
+        let header = zebu_protocol::wire::txn::TxnHeader { session: SessionId(1), cxid: 0, zxid, time_ms };
         Txn { header, body, digest: None }.encode()
     }
 
@@ -358,7 +358,7 @@ mod tests {
     fn a_write_is_measured_on_the_leader() {
         let (mut line, mut group) = (LatencyTracker::new(at(0)), OwnerMetrics::default());
         let z = |n| Zxid::new(Epoch(1), n);
-        let vote = zebu_core::wire::notification::Vote { leader: ServerId(1), zxid: Zxid::ZERO, epoch: Epoch(0) };
+        let vote = zebu_protocol::wire::notification::Vote { leader: ServerId(1), zxid: Zxid::ZERO, epoch: Epoch(0) };
         line.effect(&Effect::Report(ProtocolEvent::ElectionStarted { round: 1, vote }), at(10), &mut group);
         let phase = |phase| ProtocolEvent::Phase { state: ServerState::Leading, phase, epoch: Epoch(1) };
         line.effect(&Effect::Report(phase(PhaseName::Discovery)), at(210), &mut group);

@@ -3,11 +3,11 @@
 use crate::owner::foreign_data::{RESTORE_STEPS, stays_out};
 use std::time::Duration;
 use tracing::warn;
-use zebu_core::config::Ensemble;
-use zebu_core::id::ServerId;
-use zebu_core::protocol_event::PhaseName;
-use zebu_core::time::Instant;
-use zebu_core::zab::{NoLeader, Peer, Role};
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::protocol_event::PhaseName;
+use zebu_protocol::time::Instant;
+use zebu_protocol::zab::{NoLeader, Peer, Role};
 
 /// Elections usually take less than a second.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -145,7 +145,7 @@ fn named(servers: &[ServerId]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::config::{Member, MemberKind};
+    use zebu_protocol::config::{Member, MemberKind};
 
     #[test]
     fn the_warning_names_the_voters_that_are_missing_and_the_step_that_helps() {

@@ -11,13 +11,13 @@ use crate::store::shared_tree::SharedTree;
 use crate::store::thread::Storage;
 use crate::support::entropy;
 use crate::support::mailbox::OwnerMessage;
-use zebu_core::config::Config;
-use zebu_core::disk_integrity::DiskIntegrity;
-use zebu_core::effect::{DropReason, Effect, Effects};
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::server::{ReadStore as _, Recovered, Server};
-use zebu_core::zab::Role;
+use zebu_protocol::config::Config;
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::effect::{DropReason, Effect, Effects};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{ReadStore as _, Recovered, Server};
+use zebu_protocol::zab::Role;
 
 /// What the owner thread lends to a request. All earlier effects must have been carried out.
 pub struct Maintenance<'a> {

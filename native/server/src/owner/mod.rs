@@ -32,13 +32,13 @@ use maintenance::Maintenance;
 use snapshot_schedule::SnapshotSchedule;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
-use zebu_core::effect::{Effects, HaltReason};
-use zebu_core::input::{Input, Submission};
-use zebu_core::server::{ReadStore as _, Server};
-use zebu_core::time::{self, Now};
-use zebu_core::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
-use zebu_core::wire::notification::ServerState;
-use zebu_core::wire::peer::{Forwarded, PeerMsg};
+use zebu_protocol::effect::{Effects, HaltReason};
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::{ReadStore as _, Server};
+use zebu_protocol::time::{self, Now};
+use zebu_protocol::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
+use zebu_protocol::wire::notification::ServerState;
+use zebu_protocol::wire::peer::{Forwarded, PeerMsg};
 
 /// How many inputs are processed before their effects are executed.
 const BATCH: usize = 1024;

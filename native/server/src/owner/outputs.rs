@@ -14,15 +14,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use tracing::{debug, info, trace, warn};
-use zebu_core::config::Membership;
-use zebu_core::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::wire::notification::ServerState;
-use zebu_core::wire::peer::PeerMsg;
-use zebu_core::zab::Peer;
-use zebu_core::zab::sync::HistoryFault;
+use zebu_protocol::config::Membership;
+use zebu_protocol::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::protocol_event::ProtocolEvent;
+use zebu_protocol::wire::notification::ServerState;
+use zebu_protocol::wire::peer::PeerMsg;
+use zebu_protocol::zab::Peer;
+use zebu_protocol::zab::sync::HistoryFault;
 
 /// Where the core's effects go.
 pub struct Outputs {

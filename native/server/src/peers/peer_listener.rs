@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
-use zebu_core::config::Membership;
+use zebu_protocol::config::Membership;
 
 /// The pause between two attempts to open a new address.
 const RETRY: Duration = Duration::from_millis(100);

@@ -8,9 +8,9 @@ use base64ct::{Base64, Encoding as _};
 use bytes::{Buf as _, BufMut as _, Bytes};
 use std::collections::BTreeMap;
 use std::io;
-use zebu_core::auth::digest_md5::{Client, Failure, NONCE_SIZE, Server, Service};
-use zebu_core::client::SaslUser;
-use zebu_core::config::Secret;
+use zebu_client::client::SaslUser;
+use zebu_protocol::auth::digest_md5::{Client, Failure, NONCE_SIZE, Server, Service};
+use zebu_protocol::config::Secret;
 
 /// The first bytes of every packet.
 pub const MAGIC: [u8; 8] = 0xa0db_cafe_cafe_1234_u64.wrapping_neg().to_be_bytes();

@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 use tracing::debug;
-use zebu_core::id::ClientConnId;
-use zebu_core::input::{Input, Submission};
-use zebu_core::server::ReadStore as _;
+use zebu_protocol::id::ClientConnId;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::ReadStore as _;
 
 /// The watches on this many paths are left to the owner thread.
 const FEW: usize = 64;
@@ -59,7 +59,7 @@ mod tests {
     use crate::clients::client_conns::ClientConns;
     use crate::metrics::Metrics;
     use std::task::{Context, Waker};
-    use zebu_core::processor::Watch;
+    use zebu_protocol::processor::Watch;
 
     #[tokio::test]
     async fn the_tree_is_free_between_the_steps() {

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use zebu_core::effect::Effect;
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::state_hash::StateHash;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::state_hash::StateHash;
 
 /// A hash of all recorded effects of a process, and of its state after each batch of inputs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

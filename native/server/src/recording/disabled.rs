@@ -1,10 +1,10 @@
 //! Replaces the recorder in builds without the feature `recording`. Such builds refuse `recording.dir`.
 
 use crate::config_file::ZooCfg;
-use zebu_core::effect::Effect;
-use zebu_core::input::Input;
-use zebu_core::server::Server;
-use zebu_core::time::Now;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::Server;
+use zebu_protocol::time::Now;
 
 /// A recorder that can't exist.
 pub enum Recorder {}

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::warn;
-use zebu_core::server::{Server, Unshared};
+use zebu_protocol::server::{Server, Unshared};
 
 /// A file that is being written.
 pub struct RecordingFile(FrameEncoder<Bounded>);

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-use zebu_core::effect::Effect;
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::time::{Instant, Now};
+use zebu_protocol::effect::Effect;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::time::{Instant, Now};
 
 /// The start of every file.
 pub const MAGIC: &str = "zebu-recording ";

@@ -13,11 +13,11 @@ use std::fs::File;
 use std::io::Seek as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use zebu_core::effect::{Effect, Effects};
-use zebu_core::id::Zxid;
-use zebu_core::input::Input;
-use zebu_core::server::{Server, Unshared};
-use zebu_core::time::Now;
+use zebu_protocol::effect::{Effect, Effects};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::time::Now;
 
 /// Where a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

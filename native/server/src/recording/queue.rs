@@ -4,7 +4,7 @@ use super::format::Position;
 use parking_lot::{Condvar, Mutex};
 use std::mem;
 use std::time::Duration;
-use zebu_core::server::{Server, Unshared};
+use zebu_protocol::server::{Server, Unshared};
 
 /// The most bytes that wait to be written.
 pub const CAPACITY: usize = 32 << 20;

@@ -5,7 +5,7 @@ use super::format::{Entry, Head, MAGIC, VERSION};
 use serde::de::IgnoredAny;
 use snap::read::FrameDecoder;
 use std::io::{BufRead as _, BufReader, Read};
-use zebu_core::server::{Server, Unshared};
+use zebu_protocol::server::{Server, Unshared};
 
 /// The longest first line, in bytes.
 const LINE_MAX: u64 = 200;

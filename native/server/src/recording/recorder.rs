@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 use tracing::{info, warn};
-use zebu_core::effect::Effect;
-use zebu_core::input::Input;
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::time::Now;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::time::Now;
 
 /// How long a server that has stopped waits for the end of its recording.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

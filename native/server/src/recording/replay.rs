@@ -4,10 +4,10 @@ pub use super::error::ReplayError;
 use super::player::{Event, Until, play_until_done};
 use std::cell::Cell;
 use std::path::Path;
-use zebu_core::effect::Effect;
-use zebu_core::input::Input;
-use zebu_core::server::{Server, Unshared};
-use zebu_core::time::Now;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::time::Now;
 
 /// Sees everything that a replayed server does.
 pub trait Watcher {

@@ -14,8 +14,8 @@ use std::fs::File;
 use std::io::Read;
 use std::sync::Arc;
 use std::thread::{Builder, Scope, ScopedJoinHandle};
-use zebu_core::effect::Effects;
-use zebu_core::server::{Server, Unshared};
+use zebu_protocol::effect::Effects;
+use zebu_protocol::server::{Server, Unshared};
 
 /// A rotation in progress.
 pub struct Rotation<'scope> {

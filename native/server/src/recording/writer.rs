@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
-use zebu_core::effect::Effect;
+use zebu_protocol::effect::Effect;
 
 /// The time between two writes. Meanwhile the owner thread has nobody to wake up, and larger pieces compress better.
 const WRITE_INTERVAL: Duration = Duration::from_millis(2);

@@ -7,7 +7,7 @@ use crate::store::dir::DirError;
 use crate::store::recovery::RecoveryError;
 use crate::support::files::FileError;
 use crate::tls::TlsError;
-use zebu_core::effect::HaltReason;
+use zebu_protocol::effect::HaltReason;
 
 /// Why a server could not start or had to stop.
 #[derive(Debug, thiserror::Error)]

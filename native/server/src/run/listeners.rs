@@ -16,8 +16,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use tracing::{error, info, warn};
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
 
 /// Opens the quorum port and the election port; `None` on a standalone server.
 pub async fn open_peer_ports(

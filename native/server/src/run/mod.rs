@@ -39,11 +39,11 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tracing::{info, warn};
-use zebu_core::effect::{Effects, HaltReason};
-use zebu_core::input::Input;
-use zebu_core::lineage::Lineage;
-use zebu_core::server::{Recovered, Server};
-use zebu_core::zab::Peer;
+use zebu_protocol::effect::{Effects, HaltReason};
+use zebu_protocol::input::Input;
+use zebu_protocol::lineage::Lineage;
+use zebu_protocol::server::{Recovered, Server};
+use zebu_protocol::zab::Peer;
 
 /// A server that has read its data and opened its ports, but serves nobody yet.
 pub struct Prepared {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 use tracing::warn;
-use zebu_core::input::Input;
+use zebu_protocol::input::Input;
 
 /// The time between two looks at the free space.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);

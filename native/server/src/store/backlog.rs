@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::{info, warn};
-use zebu_core::effect::Record;
+use zebu_protocol::effect::Record;
 
 /// With more bytes the backlog is full.
 const FULL_BYTES: usize = 64 << 20;

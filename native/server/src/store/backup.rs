@@ -10,10 +10,10 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, BufReader, Read as _};
 use std::path::Path;
-use zebu_core::disk::names::Compression;
-use zebu_core::disk::snapshot::SnapshotPart;
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::tree::{SnapshotError, Tree, acl, digest, path};
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::disk::snapshot::SnapshotPart;
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::tree::{SnapshotError, Tree, acl, digest, path};
 
 /// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
 /// again: applications use them as fencing tokens, and servers take equal zxids for equal data.
@@ -163,8 +163,8 @@ impl fmt::Display for Backup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::disk::body::{NodeSink as _, StatPersisted};
-    use zebu_core::disk::snapshot::{SnapshotDigest, SnapshotWriter};
+    use zebu_protocol::disk::body::{NodeSink as _, StatPersisted};
+    use zebu_protocol::disk::snapshot::{SnapshotDigest, SnapshotWriter};
 
     fn open(bytes: &[u8]) -> Result<Backup, Unusable> {
         let file = tempfile::NamedTempFile::new().expect("a file");

@@ -6,7 +6,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use snap::raw;
 use std::io::{self, Read, Write};
-use zebu_core::disk::names::Compression;
+use zebu_protocol::disk::names::Compression;
 
 /// The start of a snappy stream.
 pub const SNAPPY_MAGIC: &[u8] = b"\x82SNAPPY\0";

@@ -11,12 +11,12 @@ use super::snapshots::{SnapshotFile, Unusable};
 use crate::store::request::restored_zxid;
 use crate::support::files::{self, ReadAhead};
 use std::path::Path;
-use zebu_core::disk::names::Compression;
-use zebu_core::disk::snapshot::SnapshotPart;
-use zebu_core::disk::txn_log::LogEnd;
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::tree::{digest, path};
-use zebu_core::wire::txn::TxnHeader;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::disk::snapshot::SnapshotPart;
+use zebu_protocol::disk::txn_log::LogEnd;
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::tree::{digest, path};
+use zebu_protocol::wire::txn::TxnHeader;
 
 /// The zxid and the time of a write.
 type Write = (Zxid, i64);

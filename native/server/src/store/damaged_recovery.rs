@@ -1,22 +1,21 @@
 //! Starts a member of an ensemble although its data is damaged or missing. A standalone server has to refuse. A member
 //! reports the damage and starts with limited rights until it has copied the leader's state (see
-//! [`zebu_core::zab::disk_integrity`]).
+//! [`zebu_protocol::zab::disk_integrity`]).
 
 use super::damage_marker::{self, is_marked};
 use super::dir::Dirs;
-use super::epochs;
-use super::install;
 use super::log::source::FileSource;
 use super::log_index::LogIndex;
 use super::recovery::{RecoveryError, ServerMode, recover};
+use super::{epochs, install};
 use crate::metrics::Metrics;
 use crate::support::files::{self, ReadAhead};
 use std::path::{Path, PathBuf};
 use tracing::{error, info, warn};
-use zebu_core::disk::survey::{Survey, survey_sources};
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::server::Recovered;
-use zebu_core::zab::disk_integrity::DiskIntegrity;
+use zebu_protocol::disk::survey::{Survey, survey_sources};
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::server::Recovered;
+use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
 /// Like [`recover`], for a server that can copy lost data from others. `initialize` are the files that mark an empty data
 /// directory as intentionally empty. With `autocreate` they are not needed.

@@ -7,7 +7,7 @@ use crate::support::files::{self, FileError};
 use std::fs::{self, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use zebu_core::id::ServerId;
+use zebu_protocol::id::ServerId;
 
 /// Why the data directories can't be used.
 #[derive(Debug, thiserror::Error)]

@@ -8,10 +8,9 @@
 use super::epochs;
 use crate::support::entropy;
 use crate::support::files::{self, FileError, WholeFile};
-use std::fmt;
-use std::fs;
 use std::path::{Path, PathBuf};
-use zebu_core::id::{Epoch, ServerId, Zxid};
+use std::{fmt, fs};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
 /// The file's name.
 pub const NAME: &str = "zebu.server";

@@ -13,9 +13,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 use tracing::warn;
-use zebu_core::disk::epoch_file;
-pub use zebu_core::disk::epoch_file::{ACCEPTED, CURRENT};
-use zebu_core::id::Epoch;
+use zebu_protocol::disk::epoch_file;
+pub use zebu_protocol::disk::epoch_file::{ACCEPTED, CURRENT};
+use zebu_protocol::id::Epoch;
 
 /// The file with the second copy. Apache's server does not read it.
 pub const RECORD: &str = "zebu.epochs";

@@ -3,22 +3,21 @@
 //! A start also repairs what a crash left incomplete. This uses the same code, but only reports.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
-use super::install;
 use super::log::source::FileSource;
 use super::recovery::{RecoveryError, Repair, open_newest, require_no_history};
 use super::snapshots::SnapshotFile;
-use super::{dir_marker, epochs};
+use super::{dir_marker, epochs, install};
 use crate::platform::dir_lock::DirLock;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use zebu_core::disk::names::{self, Compression, DataFile};
-use zebu_core::disk::txn_log::{HEADER_SIZE, LogEnd, LogRecord, LogScanner, LogSource as _};
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::tree::Tree;
-use zebu_core::wire::jute::DecodeError;
-use zebu_core::wire::txn::Txn;
+use zebu_protocol::disk::names::{self, Compression, DataFile};
+use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogRecord, LogScanner, LogSource as _};
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::jute::DecodeError;
+use zebu_protocol::wire::txn::Txn;
 
 /// The folders of a server.
 #[derive(Debug)]

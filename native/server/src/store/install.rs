@@ -10,8 +10,8 @@ use super::{containment, damage_marker, received, replaced_files};
 use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
 use tracing::warn;
-use zebu_core::disk::names::{self, Compression};
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::names::{self, Compression};
+use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "install.";
 

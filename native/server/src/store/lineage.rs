@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::sync::watch;
 use tracing::warn;
-use zebu_core::id::Zxid;
-use zebu_core::lineage::Lineage;
-use zebu_core::time::Instant;
-use zebu_core::zab::Peer;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::lineage::Lineage;
+use zebu_protocol::time::Instant;
+use zebu_protocol::zab::Peer;
 
 /// The name of the file, in the folder of snapshots.
 pub const NAME: &str = "zebu.lineage";

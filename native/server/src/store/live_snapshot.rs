@@ -6,10 +6,10 @@ use crate::support::memory_limit::usable_memory;
 use bytes::Bytes;
 use std::io;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use zebu_core::disk::snapshot::SnapshotFrame;
-use zebu_core::id::Zxid;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::{SnapshotStream, SnapshotStreamError};
+use zebu_protocol::disk::snapshot::SnapshotFrame;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::{SnapshotStream, SnapshotStreamError};
 
 /// How many bytes are encoded at a time. Writes wait meanwhile.
 const PIECE: usize = 64 << 10;
@@ -38,7 +38,7 @@ impl LiveSnapshot {
     }
 
     #[cfg(test)]
-    pub fn of(tree: zebu_core::tree::Tree) -> LiveSnapshot {
+    pub fn of(tree: zebu_protocol::tree::Tree) -> LiveSnapshot {
         let conns = crate::clients::client_conns::ClientConns::new(1 << 20);
         let shared = SharedTree::new(conns.into(), crate::metrics::Metrics::new().into());
         shared.change(|own| *own = tree);

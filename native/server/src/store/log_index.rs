@@ -16,7 +16,7 @@ use std::ops::Bound;
 use std::path::Path;
 use std::{fs, io};
 use tracing::warn;
-use zebu_core::id::{Epoch, Zxid};
+use zebu_protocol::id::{Epoch, Zxid};
 
 /// The file's name, in the folder of the log.
 pub const NAME: &str = "zebu.logs";

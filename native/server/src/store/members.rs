@@ -8,10 +8,10 @@ use crate::config_file::{MembershipFiles, ZooCfg};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use tracing::{error, warn};
-use zebu_core::config::{Ensemble, Membership};
-use zebu_core::id::Zxid;
-use zebu_core::server::Recovered;
-use zebu_core::tree::path::CONFIG;
+use zebu_protocol::config::{Ensemble, Membership};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::server::Recovered;
+use zebu_protocol::tree::path::CONFIG;
 
 /// The name of the file, in the folder of snapshots. It has the list in the configuration files, the committed members
 /// and the proposed ones, with an empty line between them.
@@ -108,7 +108,7 @@ fn parse(text: &str) -> Option<(Ensemble, Membership)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::ServerId;
+    use zebu_protocol::id::ServerId;
 
     fn list(host: &str, version: i64) -> Ensemble {
         Ensemble::parse(&format!("server.1={host}:1:2")).unwrap().with_version(version)

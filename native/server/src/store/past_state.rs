@@ -8,10 +8,10 @@ use super::recovery::{LogReader, RecoveryError, Repair};
 use super::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
-use zebu_core::id::Zxid;
-use zebu_core::tree::{DigestCheck, Tree, digest};
-use zebu_core::wire::snapshot_body::StatPersisted;
-use zebu_core::wire::txn::{Txn, TxnHeader};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::tree::{DigestCheck, Tree, digest};
+use zebu_protocol::wire::snapshot_body::StatPersisted;
+use zebu_protocol::wire::txn::{Txn, TxnHeader};
 
 /// A point of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

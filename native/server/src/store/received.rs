@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 use tokio::sync::mpsc::{Sender, channel};
 use tokio::task::JoinHandle;
 use tracing::warn;
-use zebu_core::disk::names::Compression;
-use zebu_core::disk::snapshot::SnapshotFrame;
-use zebu_core::id::ConnId;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::disk::snapshot::SnapshotFrame;
+use zebu_protocol::id::ConnId;
 
 /// A reference begins with this. No peer can send it, since it would be a negative number of sessions.
 const MARK: &[u8] = b"\xff\xff\xff\xff";

@@ -6,9 +6,8 @@ use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
 use super::log::source::FileSource;
 use super::log_index::{self, LogIndex};
-use super::pipeline;
 use super::snapshots::{self, SnapshotsError};
-use super::{install, log, replaced_files};
+use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;
 use crate::platform::file::open_to_sync;
 use crate::platform::page_cache;
@@ -17,14 +16,14 @@ use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 use tracing::{info, warn};
-use zebu_core::disk::names::{Compression, DataFile};
-use zebu_core::disk::txn_log::{HEADER_SIZE, LogEnd, LogScanner};
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::server::Recovered;
-use zebu_core::tree::replay::{Replay, Replayed};
-use zebu_core::tree::{DigestCheck, DigestMismatch, Tree};
-use zebu_core::wire::txn::Txn;
-use zebu_core::zab::disk_integrity::DiskIntegrity;
+use zebu_protocol::disk::names::{Compression, DataFile};
+use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogScanner};
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::server::Recovered;
+use zebu_protocol::tree::replay::{Replay, Replayed};
+use zebu_protocol::tree::{DigestCheck, DigestMismatch, Tree};
+use zebu_protocol::wire::txn::Txn;
+use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
 /// What to do when a server's data can't be trusted any more.
 const ADVICE: &str = "Don't delete any files, and put back those that were moved. A member of an ensemble copies all \

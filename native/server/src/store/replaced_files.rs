@@ -12,7 +12,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use tracing::warn;
-use zebu_core::id::Zxid;
+use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "replaced-by.";
 

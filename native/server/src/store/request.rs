@@ -5,9 +5,9 @@ use crate::support::files::FileError;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::oneshot;
-use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::lineage::RESTORED_COUNTER;
-use zebu_core::tree::Tree;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::lineage::RESTORED_COUNTER;
+use zebu_protocol::tree::Tree;
 
 /// A request that the owner thread passes to the storage thread, in order with the core's effects.
 pub enum StoreRequest {

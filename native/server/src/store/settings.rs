@@ -6,8 +6,8 @@ use crate::store::members::MemberStore;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use zebu_core::disk::names::Compression;
-use zebu_core::input::Input;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::input::Input;
 
 /// The settings of the storage thread.
 #[derive(Clone, Debug)]

@@ -14,16 +14,16 @@ use parking_lot::{RwLock, RwLockReadGuard};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
-use zebu_core::disk::names::Compression;
-use zebu_core::id::{ClientConnId, Zxid};
-use zebu_core::processor::ReadState;
-use zebu_core::processor::read::{Found, Requester, changes_watches};
-use zebu_core::server::ReadStore;
-use zebu_core::server::read_store::Fired;
-use zebu_core::tree::{Applied, Tree};
-use zebu_core::wire::client::{EventKind, Request, WatcherEvent};
-use zebu_core::wire::record::Id;
-use zebu_core::wire::txn::Txn;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::id::{ClientConnId, Zxid};
+use zebu_protocol::processor::ReadState;
+use zebu_protocol::processor::read::{Found, Requester, changes_watches};
+use zebu_protocol::server::ReadStore;
+use zebu_protocol::server::read_store::Fired;
+use zebu_protocol::tree::{Applied, Tree};
+use zebu_protocol::wire::client::{EventKind, Request, WatcherEvent};
+use zebu_protocol::wire::record::Id;
+use zebu_protocol::wire::txn::Txn;
 
 /// The shared tree. Clones refer to the same tree.
 #[derive(Clone, Debug)]

@@ -12,9 +12,9 @@ use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 use std::time::Instant;
 use tracing::{info, warn};
-use zebu_core::disk::names::{self, Compression};
-use zebu_core::id::Zxid;
-use zebu_core::input::Input;
+use zebu_protocol::disk::names::{self, Compression};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::input::Input;
 
 /// A new snapshot file.
 #[derive(Clone, Copy, Debug)]

@@ -14,12 +14,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::UNIX_EPOCH;
 use tracing::warn;
-use zebu_core::disk::names::{self, Compression};
-use zebu_core::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, SnapshotWriter, looks_whole};
-use zebu_core::id::Zxid;
-use zebu_core::tree::preload::PRELOAD_COUNT;
-use zebu_core::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
-use zebu_core::wire::snapshot_body::SnapshotNode;
+use zebu_protocol::disk::names::{self, Compression};
+use zebu_protocol::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, SnapshotWriter, looks_whole};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::tree::preload::PRELOAD_COUNT;
+use zebu_protocol::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
+use zebu_protocol::wire::snapshot_body::SnapshotNode;
 
 /// How many bytes are written at a time. Larger writes would delay the log's syncs.
 const WRITE_SIZE: usize = 1 << 20;

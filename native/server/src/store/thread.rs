@@ -16,10 +16,10 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tracing::info;
-use zebu_core::effect::Record;
-use zebu_core::id::{Epoch, Lsn, Zxid};
-use zebu_core::input::Input;
-use zebu_core::tree::preload::prefetch;
+use zebu_protocol::effect::Record;
+use zebu_protocol::id::{Epoch, Lsn, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::tree::preload::prefetch;
 
 /// After this long without a write, the log file is sealed.
 const IDLE_BEFORE_SEAL: Duration = Duration::from_secs(1);

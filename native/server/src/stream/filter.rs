@@ -2,12 +2,12 @@
 
 use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeSet, HashMap, VecDeque};
-use zebu_core::id::Zxid;
-use zebu_core::tree::{Tree, path};
-use zebu_core::wire::record::{Acl, SessionEntry};
-use zebu_core::wire::snapshot_body::{BodyWriter, NodeSink as _, StatPersisted};
-use zebu_core::wire::txn::{Txn, TxnBody};
 use zebu_live::znodes::{child, is_within};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::tree::{Tree, path};
+use zebu_protocol::wire::record::{Acl, SessionEntry};
+use zebu_protocol::wire::snapshot_body::{BodyWriter, NodeSink as _, StatPersisted};
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 
 /// The limits keep a reader from delaying the owner thread for long.
 const MAX_ZNODES: u32 = 20_000;
@@ -253,9 +253,9 @@ fn shortened(data: &Bytes, most: usize) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::{SessionId, Zxid};
+    use zebu_protocol::id::{SessionId, Zxid};
 
-    use zebu_core::wire::txn::TxnHeader;
+    use zebu_protocol::wire::txn::TxnHeader;
 
     fn creates() -> impl Iterator<Item = Txn> {
         (1..).zip(["/a", "/a/b", "/a/b/c", "/a/bc", "/d"]).map(|(zxid, path)| Txn {

@@ -6,12 +6,12 @@
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use zebu_core::effect::{Effect, Record};
-use zebu_core::id::{Epoch, Zxid};
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::tree::AclLists;
-use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_protocol::effect::{Effect, Record};
+use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::tree::AclLists;
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 
 /// The most ACLs that the owner thread checks between two batches.
 const STEP: usize = 4096;
@@ -126,13 +126,13 @@ impl Guard {
 mod tests {
     use super::*;
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-    use zebu_core::effect::Effects;
-    use zebu_core::id::{ServerId, SessionId};
-    use zebu_core::server::{Recovered, Unshared};
-    use zebu_core::sim::WorldSpec;
-    use zebu_core::time::{Instant, Now};
-    use zebu_core::wire::record::Id;
-    use zebu_core::wire::txn::TxnHeader;
+    use zebu_protocol::config::{Config, Ensemble};
+    use zebu_protocol::effect::Effects;
+    use zebu_protocol::id::{ServerId, SessionId};
+    use zebu_protocol::server::{Recovered, Unshared};
+    use zebu_protocol::time::{Instant, Now};
+    use zebu_protocol::wire::record::Id;
+    use zebu_protocol::wire::txn::TxnHeader;
 
     /// A server whose znodes have the ACLs of the users from 0 to `count - 1`.
     fn server_with(count: usize) -> Server<Unshared> {
@@ -144,7 +144,8 @@ mod tests {
             let header = TxnHeader { session: SessionId(1), cxid: 0, zxid: Zxid::ZERO, time_ms: 0 };
             recovered.tree.apply(&Txn { header, body, digest: None });
         }
-        let (config, now) = (WorldSpec::default().config(ServerId(1)), Now { mono: Instant::ZERO, wall_ms: 0 });
+        let members = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2").unwrap();
+        let (config, now) = (Config::new(ServerId(1), members), Now { mono: Instant::ZERO, wall_ms: 0 });
         Server::start(config, 1, recovered, Unshared::default(), now, &mut Effects::new())
     }
 

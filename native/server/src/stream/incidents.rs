@@ -2,14 +2,14 @@
 //! recording.
 
 use std::time::Duration;
-use zebu_core::effect::{Effect, Record, Serving};
-use zebu_core::id::{Lsn, ServerId, Zxid};
-use zebu_core::protocol_event::{ProtocolEvent, StandDown};
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::time::{Instant, Now};
-use zebu_core::wire::notification::ServerState;
-use zebu_core::zab::Role;
 use zebu_live::incidents::{Event, Journal};
+use zebu_protocol::effect::{Effect, Record, Serving};
+use zebu_protocol::id::{Lsn, ServerId, Zxid};
+use zebu_protocol::protocol_event::{ProtocolEvent, StandDown};
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::time::{Instant, Now};
+use zebu_protocol::wire::notification::ServerState;
+use zebu_protocol::zab::Role;
 
 /// Follows one server.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! The server's end of the event stream ([`zebu_core::stream`]), and its journal of incidents.
+//! The server's end of the event stream ([`zebu_stream`]), and its journal of incidents.
 
 mod filter;
 mod guard;

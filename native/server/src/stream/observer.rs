@@ -10,17 +10,16 @@ use super::state_schedule::StateSchedule;
 use super::traffic::{Meter, Sampler};
 use bytes::Bytes;
 use std::time::Duration;
-use zebu_core::effect::{Effect, Record};
-use zebu_core::id::{Lsn, ServerId, Zxid};
-use zebu_core::input::Input;
-use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::sim::origin::Settings;
-use zebu_core::status::{Status, Timer};
-use zebu_core::stream::{Annex, Item, LOG_ENTRIES, Message, ServerState, Step, Summary};
-use zebu_core::time::Instant;
-use zebu_core::wire::peer::{Forwarded, PeerMsg};
-use zebu_core::zab::Role;
+use zebu_protocol::effect::{Effect, Record};
+use zebu_protocol::id::{Lsn, ServerId, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::protocol_event::ProtocolEvent;
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::status::{Status, Timer};
+use zebu_protocol::time::Instant;
+use zebu_protocol::wire::peer::{Forwarded, PeerMsg};
+use zebu_protocol::zab::Role;
+use zebu_stream::{Annex, Item, LOG_ENTRIES, Message, ServerState, Settings, Step, Summary};
 
 /// The time between two reports of the traffic. They also show the reader that the server is alive.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);

@@ -1,10 +1,10 @@
 //! Finds out which server is at the other end of each quorum connection. Inputs and effects only name the connection.
 
 use std::collections::BTreeMap;
-use zebu_core::id::{ConnId, ServerId};
-use zebu_core::input::Input;
-use zebu_core::wire::peer::PeerMsg;
-use zebu_core::zab::{Peer, Role};
+use zebu_protocol::id::{ConnId, ServerId};
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::peer::PeerMsg;
+use zebu_protocol::zab::{Peer, Role};
 
 /// The end of a connection is not always reported, so the oldest ones are forgotten.
 const MOST: usize = 4096;

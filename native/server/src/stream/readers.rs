@@ -14,14 +14,14 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
-use zebu_core::effect::Effect;
-use zebu_core::input::Input;
-use zebu_core::server::{ReadStore, Server};
-use zebu_core::stream::{self, Item, Step};
-use zebu_core::time::Instant;
-use zebu_core::tree::path;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::time::Instant;
+use zebu_protocol::tree::path;
+use zebu_stream::{Item, Step};
 
-use zebu_core::wire::record::Acl;
+use zebu_protocol::wire::record::Acl;
 
 /// The most readers at a time.
 const MAX_READERS: usize = 4;
@@ -96,7 +96,7 @@ impl Subscriptions {
             root_acl: None,
             guard: every_acl.map(Guard::new),
             observer: None,
-            unsent: stream::begin(),
+            unsent: zebu_stream::begin(),
             queue: sender,
             queued: queued.clone(),
         };
@@ -264,15 +264,16 @@ impl Reader {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::effect::Effects;
-    use zebu_core::id::ServerId;
-    use zebu_core::server::{Recovered, Unshared};
-    use zebu_core::sim::WorldSpec;
-    use zebu_core::stream::{Decoder, Record};
-    use zebu_core::time::Now;
+    use zebu_protocol::config::{Config, Ensemble};
+    use zebu_protocol::effect::Effects;
+    use zebu_protocol::id::ServerId;
+    use zebu_protocol::server::{Recovered, Unshared};
+    use zebu_protocol::time::Now;
+    use zebu_stream::{Decoder, Record};
 
     fn server() -> Server<Unshared> {
-        let (config, now) = (WorldSpec::default().config(ServerId(1)), Now { mono: Instant::ZERO, wall_ms: 0 });
+        let members = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2").unwrap();
+        let (config, now) = (Config::new(ServerId(1), members), Now { mono: Instant::ZERO, wall_ms: 0 });
         Server::start(config, 1, Recovered::empty(), Unshared::default(), now, &mut Effects::new())
     }
 
@@ -292,7 +293,7 @@ mod tests {
     async fn a_slow_reader_gets_a_gap_and_then_the_state() {
         let (server, (mut readers, subscriptions)) = (server(), Readers::new());
         let added = subscriptions.add(Filter::default(), None, Box::new(|| true));
-        let large = [Effect::Halt(zebu_core::effect::HaltReason::Storage("x".repeat(1 << 20)))];
+        let large = [Effect::Halt(zebu_protocol::effect::HaltReason::Storage("x".repeat(1 << 20)))];
         for _ in 0..50 {
             readers.stepped(&server, Instant::ZERO, &large);
             readers.flush(&server, Instant::ZERO);

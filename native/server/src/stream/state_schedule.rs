@@ -4,8 +4,8 @@
 //! can compare their logs.
 
 use bytes::Bytes;
-use zebu_core::id::Zxid;
-use zebu_core::wire::txn::TxnHeader;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::txn::TxnHeader;
 
 /// The first transaction of each period is chosen.
 const PERIOD_MS: i64 = 3000;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-use zebu_core::id::{Lsn, ServerId, Zxid};
-use zebu_core::stream::Traffic;
-use zebu_core::time::Instant;
+use zebu_protocol::id::{Lsn, ServerId, Zxid};
+use zebu_protocol::time::Instant;
+use zebu_stream::Traffic;
 
 /// Measures one operation at a time. Operations end in the order of their numbers.
 #[derive(Debug, Default)]

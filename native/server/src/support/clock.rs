@@ -1,7 +1,7 @@
 //! The only place that reads the clocks.
 
 use std::time::{Duration, Instant as Std, SystemTime, UNIX_EPOCH};
-use zebu_core::time::{Instant, Now};
+use zebu_protocol::time::{Instant, Now};
 
 /// The clocks of the process. The monotonic clock starts at the wall clock's time and is never adjusted.
 #[derive(Clone, Copy, Debug)]

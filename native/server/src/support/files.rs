@@ -4,8 +4,8 @@ use crate::platform::{self, page_cache};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use zebu_core::disk::names::{Compression, DataFile, parse};
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::names::{Compression, DataFile, parse};
+use zebu_protocol::id::Zxid;
 
 /// A failed file operation. It always ends the server: after a failed write or sync the state of the disk is unknown,
 /// and a later sync may succeed although data is lost.

@@ -7,10 +7,10 @@ use std::time::Instant;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Sleep, sleep_until};
-use zebu_core::id::ServerId;
-use zebu_core::input::{Input, Submission};
-use zebu_core::wire::notification::Notification;
-use zebu_core::wire::peer::PeerMsg;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::wire::notification::Notification;
+use zebu_protocol::wire::peer::PeerMsg;
 
 /// When the queue reaches this length, producers that can wait should wait with [`Mailbox::room`].
 const FULL: usize = 16 * 1024;
@@ -357,8 +357,8 @@ pub mod tests {
         let mailbox: Mailbox<()> = Mailbox::new();
         let large = || {
             let body = bytes::Bytes::from(vec![0; FULL_BYTES / 4]);
-            let msg = PeerMsg::Snap { zxid: zebu_core::id::Zxid::ZERO, body };
-            Input::Packet { conn: zebu_core::id::ConnId(1), msg }
+            let msg = PeerMsg::Snap { zxid: zebu_protocol::id::Zxid::ZERO, body };
+            Input::Packet { conn: zebu_protocol::id::ConnId(1), msg }
         };
         mailbox.push_all([large(), large(), large()]);
         mailbox.room().await;
@@ -374,8 +374,8 @@ pub mod tests {
 
     #[test]
     fn a_notification_replaces_the_waiting_one_of_the_same_server() {
-        use zebu_core::id::{Epoch, Zxid};
-        use zebu_core::wire::notification::{ServerState, Vote};
+        use zebu_protocol::id::{Epoch, Zxid};
+        use zebu_protocol::wire::notification::{ServerState, Vote};
         let note = |round: i64, size: usize| {
             let vote = Vote { epoch: Epoch(0), zxid: Zxid::ZERO, leader: ServerId(1) };
             Notification { state: ServerState::Looking, vote, round, version: 2, config: "x".repeat(size) }

@@ -2,9 +2,9 @@
 
 use super::error::Error;
 use super::values::{self, Distance, Placement};
-use zebu_config_file::{CLIENTS_PER_SERVER, Import, Remark};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, DeploymentError, Location, RoundTrip, Site};
+use zebu_scenario_file::import::{CLIENTS_PER_SERVER, Import, Remark};
 
 #[derive(Debug, clap::Args)]
 pub struct Changes {

@@ -1,10 +1,10 @@
 //! Why there is no report.
 
 use std::path::{Path, PathBuf};
-use zebu_config_file::ImportError;
 use zebu_core::explore::ExploreError;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{DeploymentError, Preset};
+use zebu_scenario_file::import::ImportError;
 use zebu_server::support::files::FileError;
 
 #[derive(Debug, thiserror::Error)]

@@ -19,8 +19,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use values::Faults;
 use verdict::Verdict;
-use zebu_config_file::{Import, Remark};
 use zebu_core::explore::{Exploration, Options};
+use zebu_scenario_file::import::{Import, Remark};
 use zebu_server::support::printable::printable;
 
 /// The exit code if there is no report. It is also clap's code for wrong options.

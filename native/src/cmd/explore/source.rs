@@ -7,9 +7,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_config_file::keys::Keys;
-use zebu_config_file::{Import, ImportError, properties};
+use zebu_config_file::properties;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_scenario_file::import::{Import, ImportError};
 use zebu_scenario_file::{LARGEST, setup};
 use zebu_server::support::files::FileError;
 
@@ -62,10 +63,13 @@ fn of_json(text: &str) -> Result<Deployment, Error> {
 
 fn of_zoo_cfg(file: &Path, bytes: &[u8]) -> Result<Import, Error> {
     let name = file.to_string_lossy();
-    match zebu_config_file::deployment(&[(&name, bytes)]) {
+    match zebu_scenario_file::import::deployment(&[(&name, bytes)]) {
         Err(ImportError::NeedsDynamicFile) => {
             let dynamic = dynamic_file(file, bytes)?;
-            Ok(zebu_config_file::deployment(&[(&name, bytes), (&dynamic.to_string_lossy(), &contents(&dynamic)?)])?)
+            Ok(zebu_scenario_file::import::deployment(&[
+                (&name, bytes),
+                (&dynamic.to_string_lossy(), &contents(&dynamic)?),
+            ])?)
         }
         result => Ok(result?),
     }

@@ -1,7 +1,7 @@
 //! All that is printed about one deployment.
 
-use zebu_config_file::Remark;
 use zebu_core::explore::{Experiment, Report};
+use zebu_scenario_file::import::Remark;
 
 pub struct Verdict {
     pub report: Report,

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::action::view_options::ViewAction;
+use crate::action::{Action, TimeAction};
 use crate::state::lesson::EMBEDDED;
+use zebu_core::sim::command::Command;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {

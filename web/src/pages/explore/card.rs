@@ -7,7 +7,6 @@ use crate::browser::files;
 use crate::widgets::dialog::Frame;
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
-use zebu_config_file::LARGEST;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
 use zebu_lab_model::explore::designer::edit::Edit;
 use zebu_lab_model::explore::designer::field::{
@@ -15,6 +14,7 @@ use zebu_lab_model::explore::designer::field::{
 };
 use zebu_lab_model::explore::designer::import;
 use zebu_lab_model::texts::{Key, Texts};
+use zebu_scenario_file::import::LARGEST;
 
 pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     let Controls { texts, deployment, state, .. } = controls;

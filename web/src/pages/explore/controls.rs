@@ -6,11 +6,11 @@ use crate::browser::files;
 use crate::widgets::{icons, options};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_config_file::{LARGEST, Remark};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::designer::edit::Edit;
 use zebu_lab_model::explore::designer::field::Field;
 use zebu_lab_model::texts::{Texts, deployments};
+use zebu_scenario_file::import::{LARGEST, Remark};
 
 /// What the page knows about a deployment beside its address.
 #[derive(Default)]

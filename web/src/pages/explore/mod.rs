@@ -23,7 +23,6 @@ use crate::widgets::question_list::question_list;
 use crate::widgets::{Button, icons};
 use std::rc::Rc;
 use yew::prelude::*;
-use zebu_config_file::ImportError;
 use zebu_core::explore::Experiment;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_lab_model::action::{Action, Dialog};
@@ -34,6 +33,7 @@ use zebu_lab_model::explore::questions::QUESTIONS;
 use zebu_lab_model::route::deployments::MOST_DEPLOYMENTS;
 use zebu_lab_model::route::{Route, RouteError};
 use zebu_lab_model::texts::{self, Key, Lang, Texts};
+use zebu_scenario_file::import::ImportError;
 
 /// The browser keeps the latest address under this key, for a visit without a deployment.
 const LATEST: &str = "zebu-deployments";

@@ -5,10 +5,11 @@ mod error;
 pub(super) mod fault;
 mod operation;
 
-pub use crate::sim::client_id::ClientId;
 pub use crate::sim::stepwise::Port;
 pub use error::CommandError;
 pub use operation::{MemberList, Operation};
+#[doc(inline)]
+pub use zebu_stream::ClientId;
 
 use alloc::string::String;
 use alloc::vec::Vec;

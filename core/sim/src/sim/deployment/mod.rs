@@ -10,7 +10,9 @@ mod tests;
 mod validation;
 mod world;
 
-pub use description::{DeployedServer, Deployment, Load, Location, RoundTrip, Site, Timeouts};
+pub use description::{DeployedServer, Deployment, Load, Location, RoundTrip, Site};
 pub use presets::Preset;
 pub use validation::{DeploymentError, MOST_CLIENTS, MOST_SERVERS, MOST_SITES};
 pub(super) use world::Deployed;
+#[doc(inline)]
+pub use zebu_stream::Timeouts;

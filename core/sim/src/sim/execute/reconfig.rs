@@ -13,9 +13,7 @@ use zebu_protocol::config::{Config, Ensemble, Member, MemberKind, Membership, Re
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::wire::client::Request;
-
-/// The largest number of servers in a world.
-pub(crate) const SERVERS_MAX: usize = 11;
+use zebu_stream::origin::SERVERS_MAX;
 
 impl World {
     pub(in crate::sim) fn check_new_server(&self) -> Result<(), CommandError> {

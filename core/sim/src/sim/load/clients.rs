@@ -6,7 +6,6 @@
 use super::measurements::Measurements;
 use crate::sim::World;
 use crate::sim::actor::Actor;
-use crate::sim::client_id::ClientId;
 use crate::sim::deployment::{Deployment, Load};
 use crate::sim::queue::Due;
 use crate::sim::view::Place;
@@ -21,6 +20,7 @@ use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::Request;
 use zebu_protocol::wire::op::OpCode;
 use zebu_protocol::wire::txn::TxnHeader;
+use zebu_stream::ClientId;
 
 /// The znode that the load writes and reads.
 pub const LOAD_ZNODE: &str = "/zebu-load";

@@ -4,7 +4,6 @@
 //! the logs, so a server that lacks a few of them gets a DIFF. Applying them again gives the same tree, as it does with
 //! the snapshots that Apache's server writes while its tree changes.
 
-use super::state::{OriginError, OriginServer, decode};
 use crate::sim::disk::Media;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -13,6 +12,7 @@ use zebu_protocol::config::MemberKind;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::TxnBody;
+use zebu_stream::origin::{OriginError, OriginServer, decode};
 
 type Entry = (Zxid, Bytes);
 

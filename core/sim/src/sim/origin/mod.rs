@@ -4,19 +4,18 @@
 //! and the links, so the servers continue where the real ones were. The sessions of the real ensemble stay alive, as
 //! if their clients were connected and idle.
 
-mod contents;
 mod disks;
 mod moment;
 mod resume;
-mod settings;
-mod state;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use moment::Role;
 pub use moment::{Assumption, Moment, MomentError};
-pub use settings::Settings;
-pub use state::{Origin, OriginError, OriginServer};
+#[doc(inline)]
+pub use zebu_stream::Settings;
+#[doc(inline)]
+pub use zebu_stream::origin::{Origin, OriginError, OriginServer};
 
 use crate::sim::World;
 use crate::sim::disk::Media;

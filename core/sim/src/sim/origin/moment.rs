@@ -1,8 +1,6 @@
 //! One moment of a real ensemble, with what has to be assumed to simulate it.
 
-use super::settings::Settings;
-use super::state::{Origin, OriginError, OriginServer};
-use crate::sim::deployment::{DeployedServer, Deployment, DeploymentError, Site, Timeouts};
+use crate::sim::deployment::{DeployedServer, Deployment, DeploymentError, Site};
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt;
@@ -10,6 +8,8 @@ use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::{Epoch, ServerId};
+use zebu_stream::Settings;
+use zebu_stream::origin::{Origin, OriginError, OriginServer};
 
 /// Servers don't know their sites.
 const SITE: &str = "A";
@@ -114,12 +114,16 @@ impl Moment {
         let configured = configured_servers(&origin, settings);
         let assumptions = configured.is_none().then_some(Assumption::Majority).into_iter().collect();
 
-        let Origin { tick_ms, init_limit, sync_limit, .. } = origin;
+        let mut timeouts = settings.timeouts.unwrap_or_default();
+        timeouts.tick_ms = origin.tick_ms;
+        timeouts.init_limit = origin.init_limit;
+        timeouts.sync_limit = origin.sync_limit;
+
         let clients = origin.servers.iter().map(|_| CLIENTS_PER_SERVER).sum();
         let deployment = Deployment {
             servers: configured.unwrap_or_else(|| origin.servers.iter().map(unnamed_server).collect()),
             sites: Vec::from([Site { name: SITE.into(), clients }]),
-            timeouts: Timeouts { tick_ms, init_limit, sync_limit, ..settings.timeouts.unwrap_or_default() },
+            timeouts,
             ..Deployment::default()
         };
 

@@ -1,10 +1,10 @@
 //! Timed faults as data.
 
-use crate::sim::client_id::ClientId;
 use crate::sim::deployment::Location;
 use core::fmt;
 use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
+use zebu_stream::ClientId;
 
 /// A failure with its beginning and its duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

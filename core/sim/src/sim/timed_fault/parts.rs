@@ -1,10 +1,10 @@
 //! A failure as a name, locations and numbers, for links and forms.
 
 use super::description::Failure;
-use crate::sim::client_id::ClientId;
 use crate::sim::deployment::Location;
 use alloc::vec;
 use alloc::vec::Vec;
+use zebu_stream::ClientId;
 
 impl Failure {
     /// The name of its kind, as in JSON, and its numbers in the order of its fields.

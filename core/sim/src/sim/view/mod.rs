@@ -6,7 +6,6 @@ pub mod protocol;
 mod renamed;
 mod selection;
 
-use crate::sim::client_id::ClientId;
 use crate::sim::spec::ElectionTimeout;
 use crate::sim::view::protocol::{Fact, Role, Stage};
 use alloc::string::String;
@@ -14,7 +13,6 @@ use alloc::vec::Vec;
 #[doc(hidden)]
 pub use renamed::*;
 use serde::{Deserialize, Serialize};
-use zebu_client::recipe::RecipeView;
 use zebu_protocol::config::MemberKind;
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_protocol::protocol_event::PhaseName;
@@ -22,6 +20,9 @@ use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::status::{Deadline, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::Vote;
+use zebu_stream::ClientId;
+#[doc(inline)]
+pub use zebu_stream::{ClientView, TranscriptEntry};
 
 /// The view of a whole world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -313,45 +314,6 @@ pub struct Flight {
     pub due: Instant,
     /// Whether the link is cut.
     pub lost: bool,
-}
-
-/// One client.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClientView {
-    /// Its name.
-    pub id: ClientId,
-    /// The server that it is connected to, or tries to reach.
-    pub server: Option<ServerId>,
-    /// Whether it is connected and has a session.
-    pub connected: bool,
-    /// Its session, once it has one.
-    pub session: Option<SessionId>,
-    /// Whether its session has expired or was closed.
-    pub ended: bool,
-    /// Frozen by command.
-    pub paused: bool,
-    /// Cut off from all servers by command.
-    pub cut: bool,
-    /// Its current or last recipe.
-    pub recipe: Option<RecipeView>,
-    /// The oldest pending request, as typed.
-    pub waiting: Option<String>,
-    /// Its last requests and events, newest last.
-    #[serde(rename = "talk")]
-    pub transcript: Vec<TranscriptEntry>,
-}
-
-/// A request with its response, or a watch event.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TranscriptEntry {
-    /// The request as typed, or the event.
-    pub line: String,
-    /// The response in words; `None` while it is pending.
-    pub answer: Option<String>,
-    /// Whether the response is an error.
-    pub failed: bool,
-    /// Whether it is a watch event.
-    pub event: bool,
 }
 
 /// One znode.

@@ -19,7 +19,7 @@ use percent_encoding::percent_decode_str;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use syntax::Module;
-use zebu_core::config::Secret;
+use zebu_protocol::config::Secret;
 
 /// The file that a value of `java.security.auth.login.config` names: a path or a `file:` URL.
 pub fn path(location: &str) -> PathBuf {

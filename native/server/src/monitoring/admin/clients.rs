@@ -10,7 +10,7 @@ use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use zebu_core::effect::{CloseReason, ToClient};
+use zebu_protocol::effect::{CloseReason, ToClient};
 
 /// The short form of a connection.
 #[derive(Serialize)]

@@ -10,7 +10,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use std::collections::HashMap;
 use std::sync::Arc;
-use zebu_core::input::Input;
+use zebu_protocol::input::Input;
 
 /// The name of the command.
 pub const NAME: &str = "events";

@@ -14,11 +14,11 @@ use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Instant;
-use zebu_core::id::SessionId;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::path;
 use zebu_live::applications::{Activity, Clients};
 use zebu_live::incidents::Journal;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::path;
 
 /// The most children in one answer, and the most bytes of their data.
 const MOST_CHILDREN: usize = 200;

@@ -6,9 +6,9 @@ use axum::extract::{ConnectInfo, Request};
 use axum::http::header;
 use std::net::{IpAddr, SocketAddr};
 use subtle::ConstantTimeEq as _;
-use zebu_core::auth::{self, sasl, x509};
-use zebu_core::config::AccessRules;
-use zebu_core::wire::record::Id;
+use zebu_protocol::auth::{self, sasl, x509};
+use zebu_protocol::config::AccessRules;
+use zebu_protocol::wire::record::Id;
 
 /// What the header `Authorization` proved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

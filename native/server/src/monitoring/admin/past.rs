@@ -4,10 +4,10 @@
 
 use super::policy::{Attempt, TreeAcls};
 use crate::monitoring::introspection::changes::Shown;
-use zebu_core::id::Zxid;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::{Tree, path};
-use zebu_core::wire::record::perms;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::{Tree, path};
+use zebu_protocol::wire::record::perms;
 
 /// Later than every transaction.
 const NEVER: Zxid = Zxid(i64::MAX);

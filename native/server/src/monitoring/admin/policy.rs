@@ -10,10 +10,10 @@ use crate::stream::AclCheck;
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use std::sync::Arc;
-use zebu_core::auth;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::{AclLists, path};
-use zebu_core::wire::record::{Acl, perms};
+use zebu_protocol::auth;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::{AclLists, path};
+use zebu_protocol::wire::record::{Acl, perms};
 
 /// The login that works with every configuration, also with Kerberos.
 const AS_SUPERUSER: &str = "set DigestAuthenticationProvider.superDigest and log in as that user";

@@ -9,8 +9,7 @@ use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::platform::file::free_space;
 use crate::store::backup::{Backup, unpacks_beyond};
-use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest};
-use crate::store::request::{is_empty, restored_zxid};
+use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest, is_empty, restored_zxid};
 use crate::store::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError};
 use axum::body::Body;
@@ -29,9 +28,9 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tracing::{info, warn};
-use zebu_core::disk::names::{self, Compression};
-use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::server::ReadStore as _;
+use zebu_protocol::disk::names::{self, Compression};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::server::ReadStore as _;
 
 // The names of temporary files. If a crash leaves files with such names, the next start removes them.
 const UPLOAD: &str = "snapshot.upload.tmp";

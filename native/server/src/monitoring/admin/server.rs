@@ -8,9 +8,9 @@ use crate::monitoring::introspection::statistics::Statistics;
 use crate::monitoring::introspection::version::version;
 use serde::Serialize;
 use std::sync::Arc;
-use zebu_core::effect::Serving;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::digest;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::digest;
 
 /// `configuration`.
 pub fn configuration(context: &ServerContext) -> impl Serialize + use<> {

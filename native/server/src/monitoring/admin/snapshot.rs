@@ -23,8 +23,8 @@ use std::time::Instant;
 use tokio::sync::mpsc::{Receiver, channel};
 use tokio::sync::oneshot;
 use tracing::warn;
-use zebu_core::disk::snapshot::LAST_ZXID_SIZE;
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::snapshot::LAST_ZXID_SIZE;
+use zebu_protocol::id::Zxid;
 
 /// How many pieces of about 64 KiB are buffered for a slow reader.
 const PIECES: usize = 16;

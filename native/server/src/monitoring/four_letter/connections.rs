@@ -3,7 +3,7 @@
 use super::push::push;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::connections::Connection;
-use zebu_core::id::ClientConnId;
+use zebu_protocol::id::ClientConnId;
 
 /// All connections with full details.
 pub fn cons(context: &ServerContext, asking: ClientConnId) -> String {
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
     use crate::clients::conn_stats::ConnStatsSnapshot;
     use std::net::SocketAddr;
-    use zebu_core::id::SessionId;
+    use zebu_protocol::id::SessionId;
 
     #[test]
     fn the_format_is_apaches() {

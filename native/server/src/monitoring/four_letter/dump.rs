@@ -7,7 +7,7 @@ use crate::monitoring::introspection::sessions::{Expiries, Global, Sessions};
 use crate::support::printable::printable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use zebu_core::id::{ClientConnId, SessionId};
+use zebu_protocol::id::{ClientConnId, SessionId};
 
 /// The response to `dump`.
 pub fn text(context: &ServerContext, sessions: &Sessions, asking: ClientConnId) -> String {

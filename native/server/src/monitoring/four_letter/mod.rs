@@ -16,8 +16,8 @@ use crate::monitoring::introspection::NOT_SERVING;
 use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use zebu_core::effect::Serving;
-use zebu_core::id::ClientConnId;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::id::ClientConnId;
 
 /// What telnet sends when it is interrupted.
 const TELNET_CLOSE: &[u8; 4] = b"\xff\xf4\xff\xfd";

@@ -5,8 +5,8 @@ use crate::context::ServerContext;
 use crate::monitoring::introspection::version::version;
 use crate::support::printable::printable;
 use std::sync::Arc;
-use zebu_core::effect::Serving;
-use zebu_core::server::ReadStore as _;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::server::ReadStore as _;
 
 /// All metrics.
 pub async fn mntr(context: &Arc<ServerContext>, serving: &Serving) -> String {

@@ -5,8 +5,8 @@ use super::push::push;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::statistics::Statistics;
 use crate::monitoring::introspection::version::version;
-use zebu_core::effect::Serving;
-use zebu_core::id::ClientConnId;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::id::ClientConnId;
 
 /// The server's statistics.
 pub fn srvr(context: &ServerContext, serving: &Serving) -> String {
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
     use crate::metrics::Latency;
     use crate::metrics::report::Number;
-    use zebu_core::id::Zxid;
+    use zebu_protocol::id::Zxid;
 
     #[test]
     fn the_format_is_apaches() {

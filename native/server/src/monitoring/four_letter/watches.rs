@@ -5,7 +5,7 @@ use crate::monitoring::introspection::watches::WatchSummary;
 use crate::support::printable::printable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use zebu_core::id::SessionId;
+use zebu_protocol::id::SessionId;
 
 /// The number of watches.
 pub fn summary(watches: WatchSummary) -> String {

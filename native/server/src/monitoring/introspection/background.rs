@@ -3,8 +3,8 @@
 use crate::context::ServerContext;
 use std::sync::Arc;
 use tokio::sync::Mutex;
-use zebu_core::processor::ReadState;
-use zebu_core::server::ReadStore;
+use zebu_protocol::processor::ReadState;
+use zebu_protocol::server::ReadStore;
 
 /// The most items that are read while the tree is locked.
 pub(super) const STEP: usize = 1024;

@@ -5,11 +5,11 @@ use crate::store::log::source;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::collections::VecDeque;
 use std::path::Path;
-use zebu_core::id::{SessionId, Zxid};
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::path;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
 use zebu_live::znodes::{Change, ChangeKind, History};
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 /// The most changes of the znode itself, and the most of its children.
 const MOST_CHANGES: usize = 8;

@@ -4,7 +4,7 @@ use crate::config_file::ServerLine;
 use crate::context::ServerContext;
 use crate::store::replaced_files;
 use std::path::{Path, PathBuf};
-use zebu_core::config::MemberKind;
+use zebu_protocol::config::MemberKind;
 
 /// The settings for `conf` and `configuration`.
 #[derive(Clone, Debug)]

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
-use zebu_core::id::{ClientConnId, SessionId};
 use zebu_live::applications::{self, Client};
+use zebu_protocol::id::{ClientConnId, SessionId};
 
 /// The details of one connection.
 #[derive(Clone, Copy, Debug)]

@@ -9,11 +9,11 @@ use crate::metrics::{process, quotas};
 use crate::tls::PortTls;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use zebu_core::effect::Serving;
-use zebu_core::server::ReadStore as _;
-use zebu_core::status::Status;
-use zebu_core::tree::{Counter, Tree};
-use zebu_core::wire::notification::ServerState;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::status::Status;
+use zebu_protocol::tree::{Counter, Tree};
+use zebu_protocol::wire::notification::ServerState;
 
 /// The leader's values that only the owner thread knows.
 #[derive(Clone, Debug)]

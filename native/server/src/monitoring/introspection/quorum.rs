@@ -3,9 +3,9 @@
 use crate::config_file::{ServerLine, bracketed, lines};
 use crate::context::ServerContext;
 use std::collections::BTreeMap;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_core::server::ReadStore as _;
-use zebu_core::status::Status;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::status::Status;
 
 /// The leader.
 #[derive(Clone, Debug)]

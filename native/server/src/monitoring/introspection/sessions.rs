@@ -5,11 +5,11 @@ use crate::context::ServerContext;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
-use zebu_core::config::LocalSessions;
-use zebu_core::id::SessionId;
-use zebu_core::processor::SessionTracker;
-use zebu_core::server::ReadStore as _;
-use zebu_core::time::Now;
+use zebu_protocol::config::LocalSessions;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::processor::SessionTracker;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::time::Now;
 
 /// Sessions by expiry time in milliseconds since 1970.
 pub type Expiries = BTreeMap<i64, Vec<SessionId>>;

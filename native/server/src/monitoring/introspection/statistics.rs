@@ -2,9 +2,9 @@
 
 use crate::context::ServerContext;
 use crate::metrics::Latency;
-use zebu_core::effect::Serving;
-use zebu_core::id::Zxid;
-use zebu_core::server::ReadStore as _;
+use zebu_protocol::effect::Serving;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::server::ReadStore as _;
 
 /// The statistics for `srvr` and `stats`.
 #[derive(Clone, Copy, Debug)]

@@ -4,11 +4,11 @@ use super::background::{STEP, in_steps};
 use crate::context::ServerContext;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use zebu_core::id::SessionId;
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::path;
-use zebu_core::wire::client::WatchType;
 use zebu_live::znodes::{WatchKind, Watcher, Watchers};
+use zebu_protocol::id::SessionId;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::WatchType;
 
 /// The most watchers of a path that are listed.
 const MOST_WATCHERS: usize = 50;

@@ -3,10 +3,10 @@
 use crate::context::ServerContext;
 use crate::stream::Filter;
 use std::time::{Duration, Instant};
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::{Node, NodeKind, Tree};
-use zebu_core::wire::record::{Id, perms};
 use zebu_live::znodes::{Data, Found, Listing, Znode, child, page};
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::{Node, NodeKind, Tree};
+use zebu_protocol::wire::record::{Id, perms};
 
 /// The longest time of a search.
 const SEARCH_TIME: Duration = Duration::from_secs(3);

@@ -26,10 +26,10 @@ use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
-use zebu_core::config::{LARGEST_ID, Membership};
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::wire::notification::{InitialMessage, Notification};
+use zebu_protocol::config::{LARGEST_ID, Membership};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::notification::{InitialMessage, Notification};
 
 /// The most connections that have not identified themselves yet.
 const MAX_HANDSHAKES: usize = 64;
@@ -269,10 +269,9 @@ mod tests {
     use tokio::net::TcpListener;
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
     use tokio::time::sleep;
-    use zebu_core::id::{Epoch, Zxid};
-    use zebu_core::wire::frame::split_frame;
-    use zebu_core::wire::notification::MAX_MESSAGE;
-    use zebu_core::wire::notification::{ServerState, Vote};
+    use zebu_protocol::id::{Epoch, Zxid};
+    use zebu_protocol::wire::frame::split_frame;
+    use zebu_protocol::wire::notification::{MAX_MESSAGE, ServerState, Vote};
 
     const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -16,10 +16,10 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::wire::frame::split_frame;
-use zebu_core::wire::notification::{MAX_MESSAGE, Notification, ServerState};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::frame::split_frame;
+use zebu_protocol::wire::notification::{MAX_MESSAGE, Notification, ServerState};
 
 /// When a connection that lasted at least this long ends, the peer is contacted to check whether it is still running.
 pub const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(1);

@@ -2,7 +2,7 @@
 
 use parking_lot::Mutex;
 use tracing::{info, warn};
-use zebu_core::id::ServerId;
+use zebu_protocol::id::ServerId;
 
 /// The last logged state of the connection to a server.
 #[derive(Debug)]

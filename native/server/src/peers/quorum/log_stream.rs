@@ -7,8 +7,8 @@ use crate::support::files::{self, FileError, ReadAhead};
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use zebu_core::disk::txn_log::{LogEnd, LogScanner};
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::txn_log::{LogEnd, LogScanner};
+use zebu_protocol::id::Zxid;
 
 /// Why the log can't be read further.
 #[derive(Debug, thiserror::Error)]

@@ -35,10 +35,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{
-    AtomicBool, AtomicU64, AtomicUsize,
-    Ordering::{Acquire, Relaxed, Release},
-};
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::time::{Duration, Instant};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::runtime::Handle;
@@ -46,14 +44,14 @@ use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, channel, u
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
-use zebu_core::config::Membership;
-use zebu_core::disk::names::Compression;
-use zebu_core::disk::txn_log::MAX_ENTRY;
-use zebu_core::effect::DropReason;
-use zebu_core::id::{ConnId, ServerId};
-use zebu_core::input::Input;
-use zebu_core::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
-use zebu_core::zab::sync::{HistoryFault, HistoryRequest};
+use zebu_protocol::config::Membership;
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::disk::txn_log::MAX_ENTRY;
+use zebu_protocol::effect::DropReason;
+use zebu_protocol::id::{ConnId, ServerId};
+use zebu_protocol::input::Input;
+use zebu_protocol::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
+use zebu_protocol::zab::sync::{HistoryFault, HistoryRequest};
 
 /// The most bytes that may wait for a peer. Above this limit the peer does not read, and its connection is closed. The
 /// transactions of a sync are not included. Neither are writes that clients are waiting for: the limits for clients apply

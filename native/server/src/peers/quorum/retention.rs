@@ -5,9 +5,9 @@
 //! others are copied.
 
 use bytes::{Bytes, BytesMut};
-use zebu_core::input::Input;
-use zebu_core::tree::node::COPY_BELOW;
-use zebu_core::wire::peer::PeerMsg;
+use zebu_protocol::input::Input;
+use zebu_protocol::tree::node::COPY_BELOW;
+use zebu_protocol::wire::peer::PeerMsg;
 
 /// The transactions of one read stay in the buffer if they have at least this many bytes.
 const SHARED_FROM: usize = 16 << 10;
@@ -50,7 +50,7 @@ fn transactions(packets: &mut [Input]) -> impl Iterator<Item = &mut Bytes> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::{ConnId, Zxid};
+    use zebu_protocol::id::{ConnId, Zxid};
 
     /// Receives proposals of these sizes and the start of another packet. Returns whether they stay in the buffer, and
     /// whether the buffer was replaced.

@@ -1,7 +1,7 @@
 use super::*;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-use zebu_core::id::{Epoch, Zxid};
+use zebu_protocol::id::{Epoch, Zxid};
 
 #[test]
 fn a_syncing_learner_has_no_limit() {

@@ -7,9 +7,9 @@ use crate::metrics::namespace::namespace;
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
-use zebu_core::error::ZkError;
-use zebu_core::wire::client::{Outcome, Request, Response, xid};
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::wire::client::{Outcome, Request, Response, xid};
+use zebu_protocol::wire::op::OpCode;
 
 /// A received request.
 #[derive(Clone, Copy, Debug)]
@@ -362,8 +362,8 @@ mod tests {
     use super::*;
     use crate::clients::client_conns::{ClientConns, Transport};
     use std::net::SocketAddr;
-    use zebu_core::id::Zxid;
-    use zebu_core::wire::client::{EventKind, Response, WatcherEvent, event_frame, reply_frame, request_frame};
+    use zebu_protocol::id::Zxid;
+    use zebu_protocol::wire::client::{EventKind, Response, WatcherEvent, event_frame, reply_frame, request_frame};
 
     fn header(xid: i32, request: &Request) -> bytes::Bytes {
         request_frame(xid, request).split_off(4)

@@ -24,9 +24,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::{debug, warn};
-use zebu_core::auth::x509;
-use zebu_core::client_conn::ClientConn;
-use zebu_core::id::ClientConnId;
+use zebu_protocol::auth::x509;
+use zebu_protocol::client_conn::ClientConn;
+use zebu_protocol::id::ClientConnId;
 
 /// Accepts clients, on one or several listeners.
 pub struct ClientPort {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use zebu_core::id::ClientConnId;
+use zebu_protocol::id::ClientConnId;
 
 /// The words of probes and scrapers. They change nothing, and are cheap to answer.
 const WORDS: [&[u8; 4]; 6] = [b"conf", b"isro", b"mntr", b"ruok", b"srvr", b"stat"];

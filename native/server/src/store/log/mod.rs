@@ -16,9 +16,9 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tracing::{error, info, warn};
-use zebu_core::disk::names;
-use zebu_core::disk::txn_log::{HEADER_SIZE, LogEncoder, LogEnd, MAX_STORED, padded_size, seal};
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::names;
+use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEncoder, LogEnd, MAX_STORED, padded_size, seal};
+use zebu_protocol::id::Zxid;
 
 /// Buffered records are written to the file when they reach this size.
 const WRITE_SIZE: usize = 1 << 20;

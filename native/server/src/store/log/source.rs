@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use zebu_core::disk::txn_log::{LogScanner, LogSource};
+use zebu_protocol::disk::txn_log::{LogScanner, LogSource};
 
 /// An open log file.
 #[derive(Debug)]
@@ -68,7 +68,7 @@ pub fn scan(path: &Path, read_ahead: ReadAhead) -> Result<LogScanner<FileSource>
 mod tests {
     use super::*;
     use std::io::Write as _;
-    use zebu_core::disk::txn_log::LogEnd;
+    use zebu_protocol::disk::txn_log::LogEnd;
 
     fn log_of_apache() -> Vec<u8> {
         let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../core/tests/vectors");

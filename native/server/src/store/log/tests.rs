@@ -1,7 +1,7 @@
 use super::*;
 use crate::platform::file::{open_to_sync, used_space};
-use zebu_core::id::{Epoch, SessionId};
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_protocol::id::{Epoch, SessionId};
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 const STEP: u64 = 64 << 20;
 

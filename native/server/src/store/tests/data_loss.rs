@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::store::damaged_recovery::recover_in_ensemble;
-use zebu_core::zab::disk_integrity::DiskIntegrity;
+use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
 /// The results of the storage thread for `record`.
 fn after(disk: &Disk, record: Record) -> Vec<Input> {
@@ -112,12 +112,12 @@ fn a_server_continues_if_it_cant_write_the_list_of_members() {
     let (disk, ..) = three();
     let (deliver, said) = channel();
     let nowhere = crate::config_file::MembershipFiles::new(Path::new("/proc/zoo.cfg"), ServerId(1));
-    let committed = zebu_core::config::Ensemble::parse("server.1=s1:1:2").expect("a configuration");
+    let committed = zebu_protocol::config::Ensemble::parse("server.1=s1:1:2").expect("a configuration");
     let store = crate::store::members::MemberStore::with(nowhere, committed.clone(), &disk.settings().snapshot_dir);
     let settings = Settings { membership: Some(store), ..disk.settings() };
     let deliver = Arc::new(move |input| deliver.send(input).expect("the test listens"));
     let storage = Storage::start(settings, deliver).expect("a thread");
-    let members = Box::new(zebu_core::config::Membership { committed, proposed: None });
+    let members = Box::new(zebu_protocol::config::Membership { committed, proposed: None });
     storage.store(vec![(Lsn(1), Record::Membership(members)), (Lsn(2), records([4]).remove(0))]);
     storage.stop();
     assert_eq!(said.try_iter().collect::<Vec<_>>(), [Input::Synced { upto: Lsn(2) }]);

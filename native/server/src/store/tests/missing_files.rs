@@ -4,7 +4,7 @@ use super::*;
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::inspect;
 use crate::store::log::LogWriter;
-use zebu_core::disk_integrity::DiskIntegrity;
+use zebu_protocol::disk_integrity::DiskIntegrity;
 
 fn as_member(disk: &Disk) -> Recovered {
     recover_in_ensemble(&disk.open(), &Metrics::new(), &[], true, true).expect("takes part")

@@ -25,15 +25,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
-use zebu_core::disk::names::Compression;
-use zebu_core::effect::Record;
-use zebu_core::id::{Epoch, Lsn, ServerId, SessionId, Zxid};
-use zebu_core::input::Input;
-use zebu_core::server::Recovered;
-use zebu_core::tree::Tree;
-use zebu_core::tree::replay::Volume;
-use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnDigest, TxnHeader};
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::effect::Record;
+use zebu_protocol::id::{Epoch, Lsn, ServerId, SessionId, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::server::Recovered;
+use zebu_protocol::tree::Tree;
+use zebu_protocol::tree::replay::Volume;
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnDigest, TxnHeader};
 
 /// A data directory for several runs.
 struct Disk {

@@ -9,9 +9,9 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
-use zebu_core::effect::Record;
-use zebu_core::id::{Lsn, Zxid};
-use zebu_core::input::Input;
+use zebu_protocol::effect::Record;
+use zebu_protocol::id::{Lsn, Zxid};
+use zebu_protocol::input::Input;
 
 fn lsn(counter: u32) -> Lsn {
     Lsn(counter.into())

@@ -14,7 +14,7 @@ pub use contents::KeyEntry;
 use contents::StoreError;
 use std::path::Path;
 use tokio_rustls::rustls::pki_types::CertificateDer;
-use zebu_core::config::Secret;
+use zebu_protocol::config::Secret;
 
 enum Format {
     Jks,

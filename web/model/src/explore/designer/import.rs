@@ -3,8 +3,8 @@
 use super::refusal::Refusal;
 use crate::texts::{Key, Texts};
 use serde_json::Value;
-use zebu_config_file::{ImportError, LARGEST, Remark};
 use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_scenario_file::import::{ImportError, LARGEST, Remark};
 
 /// Reads files, and remembers a `zoo.cfg` whose dynamic file is still to come.
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Importer {
 
 fn from_configuration(earlier: &[File], new: &[File]) -> Result<(Deployment, Vec<Remark>), ImportError> {
     let files: Vec<_> = earlier.iter().chain(new).map(|file| (file.name.as_str(), &file.bytes[..])).collect();
-    zebu_config_file::deployment(&files).map(|import| (import.deployment, import.remarks))
+    zebu_scenario_file::import::deployment(&files).map(|import| (import.deployment, import.remarks))
 }
 
 fn from_json(text: &str) -> Result<Deployment, Refusal> {

@@ -2,8 +2,8 @@
 
 use crate::route::deployments::LinkError;
 use crate::texts::{Key, Texts, deployments};
-use zebu_config_file::ImportError;
 use zebu_core::sim::deployment::DeploymentError;
+use zebu_scenario_file::import::ImportError;
 
 #[derive(Debug, PartialEq)]
 pub enum Refusal {

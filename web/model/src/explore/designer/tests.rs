@@ -4,9 +4,9 @@ use super::import::Importer;
 use super::refusal::Refusal;
 use crate::explore::designer::import::File;
 use crate::texts::{Lang, Texts};
-use zebu_config_file::ImportError;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location, Preset, RoundTrip};
+use zebu_scenario_file::import::ImportError;
 
 fn set(field: Field, text: &str) -> Edit {
     Edit::Set(field, text.into())

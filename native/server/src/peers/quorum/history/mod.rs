@@ -10,11 +10,11 @@ use bytes::{Bytes, BytesMut};
 use std::path::PathBuf;
 use tokio::sync::mpsc::Sender;
 use tracing::{info, warn};
-use zebu_core::id::{ConnId, Zxid};
-use zebu_core::input::Input;
-use zebu_core::protocol_event::SyncKind;
-use zebu_core::wire::peer::{PeerMsg, SnapFrame};
-use zebu_core::zab::sync::{HistoryFault, HistoryRequest, joins_log};
+use zebu_protocol::id::{ConnId, Zxid};
+use zebu_protocol::input::Input;
+use zebu_protocol::protocol_event::SyncKind;
+use zebu_protocol::wire::peer::{PeerMsg, SnapFrame};
+use zebu_protocol::zab::sync::{HistoryFault, HistoryRequest, joins_log};
 
 /// The size of a piece in bytes.
 const PIECE: usize = 256 << 10;

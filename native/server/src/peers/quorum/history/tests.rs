@@ -7,12 +7,12 @@ use crate::store::{purge, snapshots};
 use std::fs;
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
-use zebu_core::disk::names::Compression;
-use zebu_core::id::{Epoch, SessionId};
-use zebu_core::tree::Tree;
-use zebu_core::wire::peer::{Limits, PacketDecoder, Sender};
-use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::id::{Epoch, SessionId};
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::peer::{Limits, PacketDecoder, Sender};
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 fn z(epoch: i64, counter: u32) -> Zxid {
     Zxid::new(Epoch(epoch), counter)

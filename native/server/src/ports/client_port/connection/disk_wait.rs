@@ -4,7 +4,7 @@
 use super::Connection;
 use crate::store::backlog::Source;
 use std::ops::Range;
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::wire::op::OpCode;
 
 /// The place of the session in the first frame: after the length, the protocol, the last zxid and the timeout.
 const SESSION_IN_HANDSHAKE: Range<usize> = 20..28;

@@ -7,8 +7,8 @@ use crate::clients::client_conns::Transport;
 use std::time::Instant;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
-use zebu_core::effect::CloseReason;
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::effect::CloseReason;
+use zebu_protocol::wire::op::OpCode;
 
 /// No ping is expected before the session's timeout divided by this has passed. Clients send the first one after about a
 /// third of the timeout.

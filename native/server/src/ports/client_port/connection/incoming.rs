@@ -3,9 +3,9 @@
 use super::sizes::{KEPT, READ_AHEAD, READ_MORE};
 use bytes::{Bytes, BytesMut};
 use std::time::Instant;
-use zebu_core::wire::frame::split_frame;
-use zebu_core::wire::jute::DecodeError;
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::wire::frame::split_frame;
+use zebu_protocol::wire::jute::DecodeError;
+use zebu_protocol::wire::op::OpCode;
 
 /// The receive buffer of a connection.
 pub struct Incoming {

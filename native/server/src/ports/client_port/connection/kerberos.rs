@@ -5,15 +5,15 @@ use bytes::{Bytes, BytesMut};
 use std::net::SocketAddr;
 use tokio::task::block_in_place;
 use tracing::{debug, warn};
-use zebu_core::auth::sasl;
-use zebu_core::client_conn::{ClientConn, ClientConnEffect};
-use zebu_core::config::AccessRules;
-use zebu_core::effect::CloseReason;
-use zebu_core::error::ZkError;
-use zebu_core::id::Zxid;
-use zebu_core::wire::client::{ReplyHeader, Request, RequestHeader, Response};
-use zebu_core::wire::frame::put_frame;
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::auth::sasl;
+use zebu_protocol::client_conn::{ClientConn, ClientConnEffect};
+use zebu_protocol::config::AccessRules;
+use zebu_protocol::effect::CloseReason;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::client::{ReplyHeader, Request, RequestHeader, Response};
+use zebu_protocol::wire::frame::put_frame;
+use zebu_protocol::wire::op::OpCode;
 
 /// Processes a frame with a SASL request.
 pub fn on_sasl(

@@ -3,7 +3,7 @@
 use super::Connection;
 use crate::clients::memory::{SMALL, Usage};
 use std::time::{Duration, Instant};
-use zebu_core::input::Input;
+use zebu_protocol::input::Input;
 
 /// The most memory that a connection keeps in its lists for good.
 const LISTS_KEPT: usize = 8 << 10;

@@ -41,14 +41,14 @@ use stream::{Stream, WriteError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
 use tracing::{Level, debug, enabled, trace, warn};
-use zebu_core::client_conn::{ClientConn, ClientConnEffect, Message};
-use zebu_core::effect::{CloseReason, ToClient};
-use zebu_core::id::ClientConnId;
-use zebu_core::input::{Input, Submission};
-use zebu_core::server::ReadStore as _;
-use zebu_core::tree::preload::PRELOAD_COUNT;
-use zebu_core::wire::client::{put_reply, reply_frame};
-use zebu_core::wire::op::OpCode;
+use zebu_protocol::client_conn::{ClientConn, ClientConnEffect, Message};
+use zebu_protocol::effect::{CloseReason, ToClient};
+use zebu_protocol::id::ClientConnId;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::preload::PRELOAD_COUNT;
+use zebu_protocol::wire::client::{put_reply, reply_frame};
+use zebu_protocol::wire::op::OpCode;
 
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
 const PENDING_MAX: usize = 1000;

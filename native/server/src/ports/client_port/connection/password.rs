@@ -7,8 +7,8 @@ use crate::config_file::SessionSecrets;
 use crate::context::ServerContext;
 use bytes::Bytes;
 use std::net::SocketAddr;
-use zebu_core::processor;
-use zebu_core::wire::client::{ConnectRequest, ConnectResponse};
+use zebu_protocol::processor;
+use zebu_protocol::wire::client::{ConnectRequest, ConnectResponse};
 
 /// Replaces a right password with the core's, and any other with one that the core refuses.
 pub fn to_core(context: &ServerContext, request: &mut ConnectRequest, remote: SocketAddr) {

@@ -4,7 +4,7 @@
 //! small responses, and loses it with a large one.
 
 use super::sizes::LARGE_BACKLOG;
-use zebu_core::wire::record::Id;
+use zebu_protocol::wire::record::Id;
 
 /// The largest allowance. Submitted reads delay commits a little.
 const MOST: usize = 64;

@@ -2,11 +2,11 @@
 
 use super::Connection;
 use super::steps::Step;
-use zebu_core::client_conn::ClientConnEffect;
-use zebu_core::error::ZkError;
-use zebu_core::id::Zxid;
-use zebu_core::processor::read::{Found, Requester};
-use zebu_core::wire::client::{Listing, Request, Response, WatcherEvent, put_reply, reply_frame};
+use zebu_protocol::client_conn::ClientConnEffect;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::processor::read::{Found, Requester};
+use zebu_protocol::wire::client::{Listing, Request, Response, WatcherEvent, put_reply, reply_frame};
 
 /// A read that is executed, and waits for earlier messages to be sent.
 pub(super) struct FoundRead {

@@ -2,8 +2,8 @@
 
 use crate::clients::memory::Usage;
 use std::collections::VecDeque;
-use zebu_core::client_conn::ClientConnEffect;
-use zebu_core::wire::client::Listing;
+use zebu_protocol::client_conn::ClientConnEffect;
+use zebu_protocol::wire::client::Listing;
 
 /// A queue of steps.
 #[derive(Debug, Default)]

@@ -12,17 +12,17 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex, split};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
-use zebu_core::error::ZkError;
-use zebu_core::id::{SessionId, Zxid};
-use zebu_core::processor::read::Requester;
-use zebu_core::server::ReadStore as _;
-use zebu_core::wire::client::{
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::processor::read::Requester;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::wire::client::{
     AddWatchMode, ConnectRequest, ConnectResponse, EventKind, Request, Response, WatcherEvent, event_frame,
     reply_frame, request_frame, xid,
 };
-use zebu_core::wire::frame::frame;
-use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+use zebu_protocol::wire::frame::frame;
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 const SESSION: SessionId = SessionId(7);
 
@@ -135,7 +135,7 @@ fn requests_are_processed_only_as_fast_as_responses_are_written() {
     assert_eq!((connection.out.len() / (WRITE_SIZE / 10), connection.inbox.own().count()), (10, 90));
 }
 
-fn answer_of(context: &ServerContext) -> zebu_core::wire::client::Outcome {
+fn answer_of(context: &ServerContext) -> zebu_protocol::wire::client::Outcome {
     let handle = context.conns.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
     let requester = Requester { conn: handle.id, session: SESSION, auth: &[] };
     context.tree.find(requester, &get(), &handle, &mut MessageQueue::default()).2.outcome()

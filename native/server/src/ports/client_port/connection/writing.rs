@@ -6,7 +6,7 @@ use super::{Connection, spare};
 use std::future::poll_fn;
 use std::time::{Duration, Instant};
 use tokio::time::sleep_until;
-use zebu_core::wire::client::Listing;
+use zebu_protocol::wire::client::Listing;
 
 /// How often the memory of a response that is sent in pieces is measured. It grows while the znode changes.
 const MEMORY_CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,11 +1,11 @@
 //! Finds `zoo.cfg` and its dynamic file by their content, since pasted text has no name.
 
 use super::error::ImportError;
-use crate::keys::bare;
-use crate::members::PREFIXES;
-use crate::properties::{self, Entry};
-use crate::text;
 use std::path::Path;
+use zebu_config_file::keys::bare;
+use zebu_config_file::members::PREFIXES;
+use zebu_config_file::properties::{self, Entry};
+use zebu_config_file::text;
 use zebu_core::collections::BTreeSet;
 
 /// The largest file, in bytes.

@@ -1,12 +1,11 @@
 //! The layout of each record. Saved captures depend on it: add new variants with new numbers, and change nothing else.
 
-use super::annex::{Annex, Observation, Sample, Unread};
-use super::codec::{Codec, convert, enums, structs};
-use super::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
-use crate::sim::command::ClientId;
-use crate::sim::deployment::Timeouts;
-use crate::sim::origin::{Origin, OriginServer, Settings};
-use crate::sim::view::{ClientView, TranscriptEntry};
+use crate::annex::{Annex, Observation, Sample, Unread};
+use crate::client::{ClientId, ClientView, TranscriptEntry};
+use crate::codec::{Codec, convert, enums, structs};
+use crate::origin::{Origin, OriginServer};
+use crate::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
+use crate::settings::{Settings, Timeouts};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use zebu_protocol::config::MemberKind;

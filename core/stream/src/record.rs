@@ -1,10 +1,10 @@
 //! The records of an event stream.
 
-use super::annex::Annex;
-use crate::sim::command::ClientId;
-use crate::sim::label::{self, Described};
-use crate::sim::origin::{Origin, Settings};
-use crate::sim::view::ClientView;
+use crate::annex::Annex;
+use crate::client::{ClientId, ClientView};
+use crate::label::{self, Described};
+use crate::origin::Origin;
+use crate::settings::Settings;
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -246,3 +246,6 @@ impl Message {
         self.heartbeat || self.kind == "VOTE"
     }
 }
+
+/// The number of transactions that are kept of each log.
+pub const LOG_ENTRIES: usize = 2000;

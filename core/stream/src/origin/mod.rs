@@ -1,6 +1,7 @@
 //! The state of a real ensemble, and why it may be refused.
 
-use crate::sim::execute::reconfig::SERVERS_MAX;
+mod contents;
+
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
@@ -12,6 +13,9 @@ use zebu_protocol::wire::txn::Txn;
 
 /// The largest `tickTime`, `initLimit` and `syncLimit`.
 const SETTING_MAX: u32 = 1_000_000;
+
+/// The largest number of servers in a world.
+pub const SERVERS_MAX: usize = 11;
 
 /// The state of a real ensemble.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,7 +95,8 @@ impl Origin {
         servers
     }
 
-    pub(super) fn validate(&self) -> Result<(), OriginError> {
+    #[doc(hidden)]
+    pub fn validate(&self) -> Result<(), OriginError> {
         if self.servers.len() > SERVERS_MAX {
             return Err(OriginError::TooManyServers(self.servers.len()));
         }
@@ -120,7 +125,8 @@ impl Origin {
 }
 
 /// Decodes a transaction of a server and drops its digest, which only matches the complete real tree.
-pub(super) fn decode(server: ServerId, (zxid, bytes): &(Zxid, Bytes)) -> Result<Txn, OriginError> {
+#[doc(hidden)]
+pub fn decode(server: ServerId, (zxid, bytes): &(Zxid, Bytes)) -> Result<Txn, OriginError> {
     match Txn::decode(bytes.clone()) {
         Ok(txn) if txn.header.zxid == *zxid => Ok(Txn { digest: None, ..txn }),
         Ok(_) | Err(_) => Err(OriginError::Transaction(server, *zxid)),

@@ -2,11 +2,11 @@
 
 use super::error::{ImportError, shown_key};
 use super::files::File;
-use crate::keys::{Keys, bare};
-use crate::properties::Entry;
-use crate::usage::Usage;
-use crate::{mistakes, spelling};
 use std::fmt;
+use zebu_config_file::keys::{Keys, bare};
+use zebu_config_file::properties::Entry;
+use zebu_config_file::usage::Usage;
+use zebu_config_file::{mistakes, spelling};
 
 /// Keys that affect availability, each with the values under which a server behaves as in the simulation.
 const NOT_SIMULATED: &[(&str, &[&str])] = &[

@@ -1,9 +1,9 @@
 //! Why files give no deployment.
 
-use crate::dynamic::BEFORE_QUOTE;
-use crate::error::ConfigError;
-use crate::keys::bare;
-use crate::members::PREFIXES;
+use zebu_config_file::dynamic::BEFORE_QUOTE;
+use zebu_config_file::error::ConfigError;
+use zebu_config_file::keys::bare;
+use zebu_config_file::members::PREFIXES;
 use zebu_core::sim::deployment::DeploymentError;
 
 /// Why files give no deployment. It never quotes them, since a password can end up in any line.

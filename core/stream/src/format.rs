@@ -3,10 +3,11 @@
 //! A record may end with [`Settings`], and then with an [`Annex`]. Older readers ignore what follows the fields that they
 //! know.
 
-use super::annex::Annex;
-use super::codec::Codec;
-use super::record::{ExtendedStep, Header, Record, Step};
-use crate::sim::origin::{Origin, Settings};
+use crate::annex::Annex;
+use crate::codec::Codec;
+use crate::origin::Origin;
+use crate::record::{ExtendedStep, Header, Record, Step};
+use crate::settings::Settings;
 use alloc::vec::Vec;
 use bytes::{Buf as _, Bytes, BytesMut};
 use core::fmt;
@@ -186,7 +187,7 @@ impl Decoder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stream::Item;
+    use crate::Item;
     use zebu_protocol::id::{ServerId, Zxid};
     use zebu_protocol::protocol_event::ProtocolEvent;
     use zebu_protocol::time::Instant;
@@ -224,7 +225,7 @@ mod tests {
 
     #[test]
     fn an_annex_follows_what_older_readers_know() {
-        let extended = step().with(None).annexed(Some(Annex::Observation(crate::stream::Observation::Down)));
+        let extended = step().with(None).annexed(Some(Annex::Observation(crate::Observation::Down)));
         let mut bytes = begin();
         extended.encode(&mut bytes);
         let fields = begin().len() + 4;

@@ -10,11 +10,11 @@ pub use error::ImportError;
 pub use files::LARGEST;
 pub use remarks::Remark;
 
-use crate::keys::Keys;
-use crate::usage::Usage;
-use crate::{dynamic, members, timeouts};
 use files::File;
 use std::time::Duration;
+use zebu_config_file::keys::Keys;
+use zebu_config_file::usage::Usage;
+use zebu_config_file::{dynamic, members, timeouts};
 use zebu_core::collections::BTreeSet;
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;

@@ -1,6 +1,6 @@
 //! Removes confidential parts from an origin: the data of znodes, or parts of ACLs.
 
-use super::state::{Origin, OriginError, decode};
+use super::{Origin, OriginError, decode};
 use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 use zebu_protocol::tree::path;

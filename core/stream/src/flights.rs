@@ -1,7 +1,7 @@
 //! Matches the messages that servers received with those that others sent. Packets have no ids, so this goes by sender,
 //! receiver, contents and order.
 
-use super::record::{Item, Message};
+use crate::record::{Item, Message};
 use alloc::collections::VecDeque;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
