@@ -187,6 +187,9 @@ pub use zebu_protocol::{
 };
 #[doc(hidden)]
 pub use zebu_protocol::{collections, rng, state_hash};
+#[cfg(feature = "checkpoint")]
+#[doc(inline)]
+pub use zebu_sim::exhaustive;
 #[doc(inline)]
 pub use zebu_sim::{compare, explore, scenario, shrink, sim, stream};
 

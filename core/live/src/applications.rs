@@ -1,31 +1,10 @@
 //! The clients of an ensemble, and what they do.
 
-use crate::locks::Lock;
+use crate::client::Client;
+use crate::locks::Locks;
 use crate::unknown::{Gathered, Known};
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::{ServerId, SessionId};
-
-/// A session, and its connection as far as that is known.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Client {
-    pub session: SessionId,
-    pub connection: Option<Connection>,
-}
-
-impl From<SessionId> for Client {
-    fn from(session: SessionId) -> Client {
-        Client { session, connection: None }
-    }
-}
-
-/// The latest connection of a session.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Connection {
-    /// The client's address and port.
-    pub address: String,
-    pub server: ServerId,
-    pub is_open: bool,
-}
 
 /// The answer of a server that was asked for the connections of some sessions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,15 +48,6 @@ impl<T> Rate<T> {
     pub fn total(&self) -> f64 {
         self.reads + self.writes + self.packets
     }
-}
-
-/// The locks of an ensemble.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Locks {
-    /// Those with the longest queues first.
-    pub locks: Vec<Lock>,
-    /// The number of all.
-    pub count: usize,
 }
 
 /// What the applications of an ensemble do now.

@@ -10,6 +10,7 @@
 //! names of the AdminServer's answers are public, so don't change them.
 
 pub mod applications;
+pub mod client;
 pub mod incidents;
 pub mod locks;
 pub mod stopping;

@@ -1,6 +1,6 @@
 //! Recognises locks and elections by the names of their ephemeral znodes.
 
-use crate::applications::{Client, Locks};
+use crate::client::Client;
 use crate::znodes::sequence;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::collections::order;
@@ -10,6 +10,15 @@ use zebu_protocol::tree::{Tree, path};
 /// The most locks that are listed, and the most contenders of each.
 const MOST_LOCKS: usize = 30;
 const MOST_CONTENDERS: usize = 8;
+
+/// The locks of an ensemble.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Locks {
+    /// Those with the longest queues first.
+    pub locks: Vec<Lock>,
+    /// The number of all.
+    pub count: usize,
+}
 
 /// A lock or an election.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

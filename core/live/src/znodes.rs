@@ -1,6 +1,6 @@
 //! Parts of the tree that are read on demand.
 
-use crate::applications::Client;
+use crate::client::Client;
 use crate::unknown::{Gathered, Known};
 use base64ct::{Base64, Encoding as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};

@@ -4,6 +4,7 @@
 //!
 //! * [`sim`] is the simulated world, with its faults and invariants.
 //! * [`compare`] has teaching models of other protocols, such as Paxos and Raft.
+//! * `exhaustive` tries every order of events. It needs the feature `checkpoint`.
 //! * [`explore`] tries failures on a deployment.
 //! * [`scenario`] plays scripted runs, such as the lab's lessons.
 //! * [`shrink`] searches for a lost write, and reduces its run to a few faults.
@@ -15,6 +16,8 @@ extern crate alloc;
 extern crate std;
 
 pub mod compare;
+#[cfg(feature = "checkpoint")]
+pub mod exhaustive;
 pub mod explore;
 pub mod scenario;
 pub mod shrink;

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 use zebu_core::config::BrokenRule;
+use zebu_core::exhaustive::{self, Bounds, Counterexample, Report};
 use zebu_core::scenario::Run;
-use zebu_core::sim::exhaustive::{self, Bounds, Counterexample, Report};
 
 /// How far the searches go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

@@ -9,7 +9,7 @@ mod tests;
 pub use journal::{Entry, Event, Journal};
 pub use load::Load;
 
-use crate::applications::Client;
+use crate::client::Client;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::{Epoch, ServerId};
 

@@ -26,7 +26,6 @@ pub mod path;
 #[doc(hidden)]
 pub mod preload;
 pub mod quota;
-mod quota_count;
 pub mod replay;
 mod snapshot;
 mod snapshot_stream;
@@ -64,7 +63,7 @@ pub use containers_ttl::TtlCounts;
 use core::fmt;
 use nodes::Nodes;
 use quota::Quotas;
-use quota_count::QuotaCount;
+use quota::count::QuotaCount;
 
 /// A change that may fire watches.
 #[derive(Clone, Debug, PartialEq, Eq)]

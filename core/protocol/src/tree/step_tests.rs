@@ -1,7 +1,7 @@
 //! Work that grows with the tree is done in steps, whose size doesn't.
 
 use super::quota::Usage;
-use super::quota_count::STEP;
+use super::quota::count::STEP;
 use super::{SnapshotStream, Tree};
 use crate::id::{SessionId, Zxid};
 use crate::wire::record::{Acl, Id, perms};

@@ -26,7 +26,6 @@ pub mod learner;
 mod member_lists;
 mod own_lineage;
 mod patience;
-mod peers;
 mod reconfig;
 mod renamed;
 #[doc(hidden)]
@@ -60,7 +59,7 @@ use bytes::Bytes;
 use disk_integrity::DiskIntegrity;
 use disk_lag::DiskLag;
 use election::Election;
-use election::contact::Contact;
+use election::comment_lines::Contact;
 use election::first_hand::Doubts;
 use freshness::Freshness;
 use history::History;

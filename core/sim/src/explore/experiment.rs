@@ -2,6 +2,7 @@
 
 use super::timing::Timing;
 use super::trial::{Outcome, Trial};
+use crate::scenario::{Run, RunAction, Setup};
 use crate::sim::deployment::{Deployment, DeploymentError};
 use crate::sim::timed_fault::{TimedFault, TimedFaultError};
 use crate::sim::{World, WorldSpec};
@@ -30,6 +31,16 @@ pub enum ExperimentError {
 }
 
 impl Experiment {
+    /// The same as a run. Its steps only inject the faults.
+    ///
+    /// # Errors
+    /// The deployment is invalid.
+    pub fn into_run(self) -> Result<Run, DeploymentError> {
+        let setup =
+            Setup::new(WorldSpec { seed: self.seed, ..WorldSpec::default() }).with_deployment(self.deployment)?;
+        Ok(Run::new(setup).with_steps(self.faults.into_iter().map(|fault| RunAction::Inject(fault).into()).collect()))
+    }
+
     /// Its world at time 0, without a trace.
     ///
     /// # Errors

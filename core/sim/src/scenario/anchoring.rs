@@ -1,8 +1,9 @@
 //! Anchors the steps of a run that count events, and moves them when the protocol has changed.
 
 use crate::compare::AnyWorld;
-use crate::scenario::anchor::{Anchor, Locator, Moves};
+use crate::scenario::anchor::Anchor;
 use crate::scenario::failed_run::LAST_MOMENT;
+use crate::scenario::locator::{Locator, Moves};
 use crate::scenario::player::{Player, Progress};
 use crate::scenario::run::{Run, RunAction};
 use crate::sim::trace::TraceRecord;
@@ -20,7 +21,10 @@ impl Run {
 
             if matches!(self.steps()[index].what, RunAction::Events(1..)) {
                 let (world, next) = (player.world(), self.steps().get(index + 1));
-                let of_message = next.and_then(|next| Anchor::of_message(world.now(), &next.what, || world.flights()));
+                let of_message = match next.map(|next| &next.what) {
+                    Some(RunAction::Give(command)) => Anchor::of_message(world.now(), command, || world.flights()),
+                    _ => None,
+                };
                 let events = records.iter().rev().map(|record| (record.at, &record.event));
                 self.steps_mut()[index].anchor = of_message.or_else(|| Some(Anchor::new(world.now(), events)));
             }

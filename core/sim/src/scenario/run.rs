@@ -1,13 +1,10 @@
 //! A run as data: its setup, what is done, and what is said about it. Scenarios, lessons, puzzles, experiments and
 //! recordings all become one, and a [`Player`](super::Player) plays it.
 
-use crate::explore::Experiment;
 use crate::scenario::anchor::Anchor;
 use crate::scenario::setup::Setup;
 use crate::scenario::{Action, Challenge, Condition, Question, Selector, Text, Textbook};
-use crate::sim::WorldSpec;
 use crate::sim::command::Command;
-use crate::sim::deployment::DeploymentError;
 use crate::sim::timed_fault::{FaultCommand, TimedFault};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -72,15 +69,6 @@ impl Run {
     /// A run without a name and without steps.
     pub fn new(setup: Setup) -> Run {
         Run { setup, ..Run::default() }
-    }
-
-    /// The run of an experiment. Its steps only inject the faults.
-    ///
-    /// # Errors
-    /// The deployment is invalid.
-    pub fn of_experiment(Experiment { deployment, seed, faults }: Experiment) -> Result<Run, DeploymentError> {
-        let setup = Setup::new(WorldSpec { seed, ..WorldSpec::default() }).with_deployment(deployment)?;
-        Ok(Run::new(setup).with_steps(faults.into_iter().map(|fault| RunAction::Inject(fault).into()).collect()))
     }
 
     /// The same with a stable name, a title and a short description.

@@ -72,7 +72,7 @@ impl Rounds<'_> {
         let needs_election = self.trial.world.leader().is_none();
         if needs_election && self.one_in(3) {
             self.trial.wait(Wait::Epoch(victim));
-            self.last_leader = self.trial.world.running_server(victim)?.peer().leader();
+            self.last_leader = self.trial.world.processes().running_server(victim)?.peer().leader();
             self.crash(&group);
             return None;
         }

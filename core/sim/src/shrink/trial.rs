@@ -75,11 +75,13 @@ impl Trial {
                     && group.iter().all(|id| serves_with_leader(world, *id))
             }),
             Wait::Epoch(id) => {
-                let before = self.world.stored_epoch(*id);
-                self.run(election_ms, &|world| world.stored_epoch(*id) > before);
+                let before = self.world.processes().stored_epoch(*id);
+                self.run(election_ms, &|world| world.processes().stored_epoch(*id) > before);
             }
             Wait::Proposal(id) => {
-                let last = |world: &World| world.running_server(*id).map(|server| server.peer().state().history.last());
+                let last = |world: &World| {
+                    world.processes().running_server(*id).map(|server| server.peer().state().history.last())
+                };
                 let before = last(&self.world);
                 self.run(request_ms, &|world| last(world) != before);
             }
@@ -118,7 +120,8 @@ impl Trial {
     /// A leader that ignores epochs may begin one that its log has already. An assertion of the log would then end the
     /// program, so the run stops before.
     fn may_reuse_zxid(&self) -> bool {
-        let mut peers = self.world.server_ids().filter_map(|id| Some(self.world.running_server(id)?.peer()));
+        let mut peers =
+            self.world.server_ids().filter_map(|id| Some(self.world.processes().running_server(id)?.peer()));
         self.goal == Goal::LostWrite
             && self.played.spec.broken == Some(BrokenRule::IgnoreEpoch)
             && peers.any(|peer| {
@@ -138,7 +141,7 @@ impl Trial {
     /// Lets a new client read a znode that the writer has seen. Opening a session is a write, so it isn't stale.
     fn lost_write(&self) -> Option<Finding> {
         let (server, writer) = (self.world.leader()?, self.played.writer);
-        let tree = &self.world.running_server(server)?.store().0.tree;
+        let tree = &self.world.processes().running_server(server)?.store().0.tree;
         let successes = self.world.transcript(writer).filter(|entry| entry.answer.is_some() && !entry.failed);
         let (request, path) = successes
             .filter_map(|entry| entry.line.split_once(' '))
@@ -166,6 +169,6 @@ fn instant(millis: u32) -> Instant {
 }
 
 fn serves_with_leader(world: &World, id: ServerId) -> bool {
-    let epoch = |id| Some(world.running_server(id)?.service().serving()?.epoch);
+    let epoch = |id| Some(world.processes().running_server(id)?.service().serving()?.epoch);
     epoch(id) == world.leader().and_then(epoch)
 }

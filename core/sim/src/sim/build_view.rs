@@ -7,8 +7,8 @@ use crate::sim::net::{Conn, Packet, Payload};
 use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::view::{
-    CheckView, ConfigView, DiskView, DisplayState, Flight, LinkView, LogCell, MembersView, NextEvent, Place,
-    ServerDetails, ServerView, SessionView, WorldView, data,
+    CheckView, ConfigView, DiskView, DisplayState, Flight, LogCell, MembersView, NextEvent, Place, ServerDetails,
+    ServerView, SessionView, WorldView, data,
 };
 use crate::sim::{Next, World, label};
 use alloc::collections::VecDeque;
@@ -41,7 +41,7 @@ impl World {
             at: self.now,
             events: self.executed,
             servers: (0..self.processes.len()).map(|index| self.server_view(index, labels)).collect(),
-            links: self.link_views(),
+            links: self.net.link_views(),
             flights,
             clients: self.clients.values().filter(|a| !self.is_load(Place::Client(a.id))).map(|a| a.view()).collect(),
             checks: self
@@ -55,14 +55,7 @@ impl World {
 
     /// The established leader of the highest epoch that serves.
     pub fn leader(&self) -> Option<ServerId> {
-        self.leading().map(|(id, _)| id)
-    }
-
-    fn leading(&self) -> Option<(ServerId, &Server<Unshared>)> {
-        let servers = self.processes.iter().filter_map(|p| p.server.as_ref().map(|s| (p.id, s)));
-        servers
-            .filter(|(_, s)| s.service().serving().is_some_and(|s| s.role == ServerState::Leading))
-            .max_by_key(|(_, s)| s.peer().epoch())
+        self.processes.leading().map(|(id, _)| id)
     }
 
     /// Whether all servers run, serve, and have the same state.
@@ -110,19 +103,6 @@ impl World {
     pub fn last_answer(&self, client: ClientId) -> Option<bool> {
         let last = self.clients.get(&client)?.transcript.iter().rev().map(|e| &e.entry).find(|t| !t.event)?;
         last.answer.as_ref().map(|_| !last.failed)
-    }
-
-    fn link_views(&self) -> Vec<LinkView> {
-        self.net
-            .links
-            .iter()
-            .map(|((from, to), path)| LinkView {
-                from: *from,
-                to: *to,
-                cut: path.cut_since.is_some(),
-                delay_ms: u32::try_from(path.extra.as_millis()).unwrap_or(u32::MAX),
-            })
-            .collect()
     }
 
     /// The messages in flight, in order of sending. They are the part of [`World::view`] that changes most often.
@@ -226,7 +206,7 @@ impl World {
             };
             all.push((at, number, Upcoming { event: NextEvent { at, place, what, quiet }, message, timer: None }));
         }
-        for process in &self.processes {
+        for process in self.processes.iter() {
             let Some(at) = process.timer() else { continue };
             let (what, quiet) = self.timer_text(process);
             let timer = process.server.as_ref().and_then(|s| s.next_deadline()).map(|(_, reason)| reason);
@@ -393,7 +373,7 @@ impl World {
         view.logged = status.logged;
         view.synced = status.synced;
         view.committed = status.committed;
-        let acked = self.acked_by(process.id);
+        let acked = self.processes.acked_by(process.id);
         view.log = server
             .history()
             .map(|(entry, synced)| LogCell {
@@ -432,13 +412,6 @@ impl World {
             .take(most)
             .map(|(id, timeout)| SessionView { id: *id, timeout_ms: *timeout, expires: expires(*id) })
             .collect();
-    }
-
-    /// The last transaction for which the current leader has this server's acknowledgement.
-    fn acked_by(&self, id: ServerId) -> Zxid {
-        let outstanding = self.leading().map(|(_, s)| s.status().outstanding).unwrap_or_default();
-        let acked = outstanding.iter().rev().find(|(_, by)| by.contains(&id));
-        acked.map_or(Zxid::ZERO, |(zxid, _)| *zxid)
     }
 }
 

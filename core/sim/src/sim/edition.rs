@@ -14,7 +14,7 @@ impl World {
     /// From its next start on, this server is a real one of another release. For tests of mixed ensembles.
     #[doc(hidden)]
     pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
-        if let Some(index) = self.index(server) {
+        if let Some(index) = self.processes.index_of(server) {
             self.processes[index].edition = Some(edition);
         }
     }

@@ -5,6 +5,7 @@ use crate::sim::disk::{DiskDone, Loss, Media};
 use crate::sim::net::{ConnKind, Payload};
 use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
+use crate::sim::running_snapshot::Destination;
 use crate::sim::spec::Fidelity;
 use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::{Place, ReadView};
@@ -219,7 +220,9 @@ impl World {
                     }
                     self.send(conn.0, Place::Server(server), Payload::Packet(msg));
                 }
-                Effect::SendHistory { conn, request } => self.plan_history(index, conn, request),
+                Effect::SendHistory { conn, request } => {
+                    self.processes[index].plan_history(conn, request, self.now, self.spec.disk_sync, &mut self.queue)
+                }
                 Effect::Drop { conn, .. } => self.close(conn.0, Place::Server(server), false),
                 Effect::Store { lsn, record } => {
                     let leading = self.processes[index].server.as_ref().is_some_and(leads);
@@ -233,7 +236,12 @@ impl World {
                     }
                     self.store(index, lsn, record, inputs);
                 }
-                Effect::Compact { upto } => self.begin_compact(index, upto),
+                Effect::Compact { upto } => {
+                    if self.snapshots_from_memory() {
+                        self.processes[index].begin_snapshot(Destination::Disk);
+                    }
+                    self.processes[index].begin_compact(upto, self.now, self.spec.disk_sync, &mut self.queue);
+                }
                 Effect::ToClient { conn, msg } => self.pass_to_client_conn(index, conn, msg, inputs),
                 Effect::Serving(serving) => {
                     self.checks.on_serving(index, serving, &self.processes);
@@ -274,13 +282,12 @@ impl World {
     }
 
     pub(super) fn on_disk_done(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {
-        let index = self.current_run(server, run)?;
-        let is_held = self.holds_sync(index);
+        let index = self.processes.current_run(server, run)?;
         let process = &mut self.processes[index];
-        if process.disk.hangs || is_held {
-            process.disk.is_late = true;
+        if process.holds_sync(self.net.stepwise.contains(&Place::Server(server))) {
             return None;
         }
+
         let checks = &mut self.checks;
         match process.disk.finish_sync(|media, record| checks.on_durable(index, media, record)) {
             DiskDone::Synced { upto, records } => {
@@ -289,7 +296,7 @@ impl World {
                 self.record(|| TraceEvent::Synced { server, upto: last, records });
                 self.checks.after_writing(&self.processes);
                 self.drive(index, Input::Synced { upto });
-                self.begin_sync(index);
+                self.processes[index].begin_sync(self.now, self.spec.disk_sync, &mut self.queue);
             }
             DiskDone::Failed { .. } if self.hides_disk_error(index) => {}
             DiskDone::Failed { full } => {
@@ -301,28 +308,14 @@ impl World {
         Some((Place::Server(server), false))
     }
 
-    /// The disk of a paused process keeps working: it syncs everything that was written before the pause.
-    fn begin_sync(&mut self, index: usize) {
-        let process = &mut self.processes[index];
-        if process.is_running() && process.disk.begin_sync() {
-            let wait = process.sync_time.unwrap_or(self.spec.disk_sync).draw(&mut process.rng) + process.disk.extra;
-            let (server, run) = (process.id, process.run);
-            self.queue.push(self.now + wait, Due::DiskDone { server, run });
-        }
-    }
-
     pub(super) fn on_report_touched(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {
-        let index = self.current_run(server, run)?;
+        let index = self.processes.current_run(server, run)?;
         let sessions: Vec<_> = core::mem::take(&mut self.processes[index].touched).into_iter().collect();
         if sessions.is_empty() {
             return None;
         }
         self.drive(index, Input::Touched { sessions });
         Some((Place::Server(server), true))
-    }
-
-    pub(super) fn current_run(&self, server: ServerId, run: u32) -> Option<usize> {
-        self.index(server).filter(|i| self.processes[*i].run == run && self.processes[*i].is_running())
     }
 }
 

@@ -43,7 +43,7 @@ impl World {
             Due::Arrive { conn, towards } => self.on_arrival(conn, towards),
             Due::Dialled { conn } => self.on_dialled(conn),
             Due::Start { server } => {
-                let index = self.index(server)?;
+                let index = self.processes.index_of(server)?;
                 if self.processes[index].is_running() {
                     return None;
                 }
@@ -57,7 +57,7 @@ impl World {
             Due::Break { conn, message } => self.on_break(conn, message),
             Due::GiveUp { conn, end } => self.on_give_up(conn, end),
             Due::StallEnds { server, link } => self.on_stall_ends(server, link),
-            Due::TimedFault { at } => self.is_timed_fault_due(at).then(|| self.on_timed_fault()),
+            Due::TimedFault { at } => self.schedule.changes_at(at).then(|| self.on_timed_fault()),
             Due::InquiryEnds { server, conn, asked } => self.on_inquiry_ends(server, conn, asked),
             Due::CallEnds { server, peer, dialled } => self.on_call_ends(server, peer, dialled),
             Due::Load => self.on_load(),
@@ -72,32 +72,36 @@ impl World {
     /// for a process that has ended, are none.
     pub(super) fn is_real(&self, due: Due) -> bool {
         let runs = |server, run| {
-            self.index(server).is_some_and(|i| {
+            self.processes.index_of(server).is_some_and(|i| {
                 let process = &self.processes[i];
                 process.run == run && process.is_running()
             })
         };
         match due {
             Due::Arrive { conn, towards } => self.net.can_arrive(conn, towards, |place| self.is_paused(place)),
-            Due::TimedFault { at } => self.is_timed_fault_due(at),
-            Due::InquiryEnds { server, conn, asked } => self.silent_peer(server, conn, asked).is_some(),
-            Due::CallEnds { server, peer, dialled } => self.awaits_call_back(server, peer, dialled),
+            Due::TimedFault { at } => self.schedule.changes_at(at),
+            Due::InquiryEnds { server, conn, asked } => self.processes.silent_peer(server, conn, asked).is_some(),
+            Due::CallEnds { server, peer, dialled } => self.processes.awaits_call_back(server, peer, dialled),
             Due::Load => true,
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
-            Due::Break { conn, message } => self.can_break(conn, message),
+            Due::Break { conn, message } => {
+                self.net.find_message(message).is_some_and(|(position, _)| position.conn == conn)
+            }
             Due::GiveUp { conn, end } => self.net.conns.get(&conn).is_some_and(|c| c.listens(end)),
             Due::StallEnds { server, link } => {
-                self.index(server).is_some_and(|i| self.processes[i].client_lag.is_stalled(link))
+                self.processes.index_of(server).is_some_and(|i| self.processes[i].client_lag.is_stalled(link))
             }
             Due::Ready { server, run } => {
-                runs(server, run) && self.index(server).is_some_and(|i| self.processes[i].busy_until.is_some())
+                runs(server, run)
+                    && self.processes.index_of(server).is_some_and(|i| self.processes[i].busy_until.is_some())
             }
-            Due::Start { server } => self.index(server).is_some_and(|i| !self.processes[i].is_running()),
+            Due::Start { server } => self.processes.index_of(server).is_some_and(|i| !self.processes[i].is_running()),
             Due::DiskDone { server, run }
             | Due::CompactDone { server, run, .. }
             | Due::SendHistory { server, run, .. } => runs(server, run),
             Due::ReportTouched { server, run } => {
-                runs(server, run) && self.index(server).is_some_and(|i| !self.processes[i].touched.is_empty())
+                runs(server, run)
+                    && self.processes.index_of(server).is_some_and(|i| !self.processes[i].touched.is_empty())
             }
             Due::ClientDial { client, attempt } => {
                 self.clients.get(&client).is_some_and(|a| a.may_dial() && a.attempt == attempt)
@@ -107,7 +111,7 @@ impl World {
 
     pub(super) fn is_paused(&self, place: Place) -> bool {
         match place {
-            Place::Server(id) => self.index(id).is_some_and(|i| self.processes[i].paused),
+            Place::Server(id) => self.processes.index_of(id).is_some_and(|i| self.processes[i].paused),
             Place::Client(id) => self.clients.get(&id).is_some_and(|a| a.paused),
         }
     }
@@ -122,7 +126,7 @@ impl World {
         let kind = self.net.conns.get(&conn)?.kind;
         let place = self.net.conns.get(&conn)?.ends[usize::from(towards)];
         if packet.copy {
-            let from = self.other_end(conn, place).unwrap_or(place);
+            let from = self.net.other_end(conn, place).unwrap_or(place);
             self.record_loss(&packet, from, place, LossReason::Duplicate);
             return Some((place, true));
         }
@@ -133,7 +137,7 @@ impl World {
         }
         match place {
             Place::Server(id) => {
-                let index = self.index(id)?;
+                let index = self.processes.index_of(id)?;
                 self.deliver_to_server(index, conn, kind, packet);
             }
             Place::Client(id) => self.deliver_to_client(id, conn, packet),
@@ -142,7 +146,7 @@ impl World {
     }
 
     fn deliver_to_server(&mut self, index: usize, conn: u64, kind: ConnKind, packet: Packet) {
-        let peer = self.other_end(conn, Place::Server(self.processes[index].id));
+        let peer = self.net.other_end(conn, Place::Server(self.processes[index].id));
         match (kind, packet.payload) {
             (ConnKind::Election, Payload::Syn) => self.on_election_connected(index, peer, conn),
             (ConnKind::Election, Payload::Fin) => {
@@ -181,11 +185,6 @@ impl World {
         }
     }
 
-    fn other_end(&self, conn: u64, place: Place) -> Option<Place> {
-        let ends = self.net.conns.get(&conn)?.ends;
-        Some(if ends[0] == place { ends[1] } else { ends[0] })
-    }
-
     fn on_dialled(&mut self, conn: u64) -> Option<(Place, bool)> {
         let (kind, [from, to]) = self.net.conns.get(&conn).map(|c| (c.kind, c.ends))?;
         if self.net.repeat_dial(self.now, conn, &mut self.queue) {
@@ -193,18 +192,18 @@ impl World {
         }
 
         let listening = match to {
-            Place::Server(id) => self.index(id).is_some_and(|i| self.processes[i].is_running()),
+            Place::Server(id) => self.processes.index_of(id).is_some_and(|i| self.processes[i].is_running()),
             Place::Client(_) => false,
         };
         let listening = match (from, to) {
-            (Place::Server(from), Place::Server(to)) => listening && self.knows_ports(from, to),
+            (Place::Server(from), Place::Server(to)) => listening && self.processes.knows_ports(from, to),
             _ => listening,
         };
         let is_refused = !listening && !self.net.is_unanswered(conn) && self.net.passes_refusal(from, to);
         let up = self.net.decide_dial(self.now, conn, listening, &mut self.queue);
         match (from, to) {
             (Place::Server(from), Place::Server(to)) => {
-                let index = self.index(from)?;
+                let index = self.processes.index_of(from)?;
                 match kind {
                     ConnKind::Election if up => self.on_election_connected(index, Some(Place::Server(to)), conn),
                     ConnKind::Election => self.on_election_dial_failed(index, to, is_refused),
@@ -246,7 +245,7 @@ impl World {
             let unknown = gone.channels[end].queue.iter().any(|p| p.payload == Payload::Syn);
             match place {
                 Place::Server(id) if !unknown => {
-                    let Some(index) = self.index(id) else { continue };
+                    let Some(index) = self.processes.index_of(id) else { continue };
                     match gone.kind {
                         ConnKind::Election => self.on_election_closed(index, Some(peer), conn),
                         ConnKind::Quorum => self.drive(index, Input::Closed { conn: ConnId(conn) }),

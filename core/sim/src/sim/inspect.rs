@@ -2,18 +2,12 @@
 
 use crate::sim::World;
 use crate::sim::command::ClientId;
+use crate::sim::process::Processes;
 use crate::sim::view::TranscriptEntry;
-use zebu_protocol::id::{Epoch, ServerId};
-use zebu_protocol::server::{Server, Unshared};
 
 impl World {
-    pub(crate) fn running_server(&self, id: ServerId) -> Option<&Server<Unshared>> {
-        self.processes[self.index(id)?].server.as_ref()
-    }
-
-    /// The `currentEpoch` on a server's disk.
-    pub(crate) fn stored_epoch(&self, id: ServerId) -> Option<Epoch> {
-        Some(self.processes[self.index(id)?].disk.media.current)
+    pub(crate) fn processes(&self) -> &Processes {
+        &self.processes
     }
 
     /// A client's last requests with their responses, oldest first.

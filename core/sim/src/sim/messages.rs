@@ -24,9 +24,9 @@ impl World {
             self.record_sent(conn, towards);
         }
         if let Some(id) = sent
-            && !self.rules.is_empty()
+            && !self.faults.rules().is_empty()
         {
-            self.apply_rules(conn, towards, id);
+            self.apply_rules(id);
         }
     }
 

@@ -17,14 +17,12 @@ mod client_port;
 mod clock;
 pub mod command;
 pub mod deployment;
-mod disk;
+pub(crate) mod disk;
 mod edition;
 mod effects;
 mod election_port;
 mod events;
 mod execute;
-#[cfg(feature = "checkpoint")]
-pub mod exhaustive;
 pub mod fault;
 mod inspect;
 #[doc(hidden)]
@@ -40,12 +38,11 @@ mod progress;
 mod published_bug;
 mod queue;
 mod renamed;
-mod rule;
+pub(crate) mod rule;
 mod running_snapshot;
 mod snapshots;
 pub mod spec;
 mod steady;
-mod stepwise;
 pub mod sweep;
 mod sync_from_disk;
 pub mod timed_fault;
@@ -65,16 +62,15 @@ use crate::sim::check::Checks;
 use crate::sim::command::ClientId;
 use crate::sim::deployment::Deployed;
 use crate::sim::disk::Media;
-use crate::sim::fault::MessageRule;
-use crate::sim::fault::RandomFaults;
+use crate::sim::fault::pending::PendingFaults;
 use crate::sim::load::LoadClients;
 use crate::sim::model::Model;
 use crate::sim::net::Net;
-use crate::sim::process::Process;
+use crate::sim::process::{Process, Processes};
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::StartMode;
 use crate::sim::sweep::driver::SweepDriver;
-use crate::sim::timed_fault::ScheduledFault;
+use crate::sim::timed_fault::Schedule;
 use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use alloc::boxed::Box;
@@ -100,17 +96,13 @@ pub struct World {
     executed: u64,
     queue: Queue,
     net: Net,
-    processes: Vec<Process>,
+    processes: Processes,
     clients: BTreeMap<ClientId, Actor>,
     rng: Rng,
     checks: Checks,
     bug: Option<PublishedBug>,
-    /// When a link between servers was last cut, healed, slowed down or broken.
-    links_touched: Instant,
-    /// Faults that wait for their message.
-    rules: Vec<MessageRule>,
-    /// The random faults, while there are any, with their seed.
-    random_faults: Option<Box<(u64, RandomFaults)>>,
+    faults: PendingFaults,
+    schedule: Schedule,
     /// The reference model that checks all answers to clients, if wanted.
     model: Option<Box<Model>>,
     /// The faults and clients of a sweep, until the seed ends.
@@ -123,7 +115,6 @@ pub struct World {
     backup: Option<Box<Media>>,
     deployed: Option<Arc<Deployed>>,
     load: Option<Box<LoadClients>>,
-    timed_faults: Vec<ScheduledFault>,
     records: Vec<TraceRecord>,
     fx: Effects,
 }
@@ -186,9 +177,8 @@ impl World {
             net: Net::new(&spec, edition, root.fork(2)),
             checks: Checks::new(&spec, ids),
             bug: None,
-            links_touched: Instant::ZERO,
-            rules: Vec::new(),
-            random_faults: None,
+            faults: PendingFaults::default(),
+            schedule: Schedule::default(),
             model: None,
             sweep: None,
             origin: None,
@@ -196,8 +186,7 @@ impl World {
             backup: None,
             deployed: None,
             load: None,
-            timed_faults: Vec::new(),
-            processes,
+            processes: Processes::new(processes),
             clients: BTreeMap::new(),
             rng: root.fork(3),
             records: Vec::new(),
@@ -252,7 +241,7 @@ impl World {
     /// yet don't count.
     pub fn digest(&self) -> u64 {
         let mut d = self.observable();
-        for process in &self.processes {
+        for process in self.processes.iter() {
             process.digest_machines_into(&mut d);
         }
         d.finish()
@@ -271,12 +260,11 @@ impl World {
         d.word(self.executed);
         d.value(&self.queue.in_order());
         d.value(&self.net);
-        for process in &self.processes {
+        for process in self.processes.iter() {
             process.digest_into(&mut d);
         }
         d.value(&self.clients);
-        d.value(&self.rules);
-        d.value(&self.random_faults);
+        self.faults.digest_into(&mut d);
         d.value(&self.rng);
         self.checks.digest_into(&mut d);
         d
@@ -339,7 +327,7 @@ impl World {
         for (id, actor) in &self.clients {
             offer(actor.timer(), Next::ClientTimer(*id));
         }
-        offer(self.random_faults.as_ref().map(|faults| faults.1.next_at().max(self.now)), Next::RandomFault);
+        offer(self.faults.next_random_at().map(|at| at.max(self.now)), Next::RandomFault);
         offer(self.sweep.as_ref().and_then(|driver| driver.next_at()), Next::Sweep);
         best
     }
@@ -348,10 +336,6 @@ impl World {
         if self.spec.trace {
             self.records.push(TraceRecord { at: self.now, event_number: self.executed, event: event() });
         }
-    }
-
-    fn index(&self, id: ServerId) -> Option<usize> {
-        self.processes.iter().position(|process| process.id == id)
     }
 
     /// The place of events that belong to the whole world.

@@ -5,7 +5,6 @@ use crate::sim::spec::WorldSpec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Membership;
-use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::zab::{NoLeader, PeerState, Role};
 
@@ -35,7 +34,7 @@ impl World {
     /// The leader, if a quorum is in sync with it and can reach it.
     pub fn committing_leader(&self) -> Option<ServerId> {
         let id = self.leader()?;
-        let peer = self.running_server(id)?.peer();
+        let peer = self.processes.running_server(id)?.peer();
         let Role::Leading(leader) = peer.role() else { return None };
 
         let reached = self.reached_by(id);
@@ -45,7 +44,7 @@ impl World {
 
     /// What a running server would write into its log if it had no leader.
     pub fn why_leaderless(&self, server: ServerId) -> Option<NoLeader> {
-        let process = &self.processes[self.index(server)?];
+        let process = &self.processes[self.processes.index_of(server)?];
         process.server.as_ref()?.peer().why_no_leader(process.clock.local(self.now))
     }
 
@@ -55,33 +54,15 @@ impl World {
     }
 
     fn could_lead(&self, id: ServerId) -> bool {
-        let Some(own) = self.voting_state(id) else { return false };
+        let Some(own) = self.processes.voting_state(id) else { return false };
         let could_follow = |server: &ServerId| {
-            self.voting_state(*server).is_some_and(|other| other.members == own.members && log(other) <= log(own))
+            self.processes
+                .voting_state(*server)
+                .is_some_and(|other| other.members == own.members && log(other) <= log(own))
         };
 
         let followers: BTreeSet<_> = self.reached_by(id).into_iter().filter(could_follow).collect();
         own.is_eligible() && followers.contains(&id) && own.members.has_quorum(&followers)
-    }
-
-    /// The state of a running server whose disk works and has all that it may have acknowledged.
-    fn voting_state(&self, id: ServerId) -> Option<&PeerState> {
-        let process = &self.processes[self.index(id)?];
-        let state = process.server.as_ref()?.peer().state();
-        (self.is_complete(id) && !process.disk.hangs && !process.disk.media.foreign).then_some(state)
-    }
-
-    /// Whether a server's disk has everything that the server may have acknowledged. An empty one does if it was never
-    /// wiped, and there is no transaction. With transactions, nobody can tell it from a wiped one.
-    pub(super) fn is_complete(&self, server: ServerId) -> bool {
-        let Some(disk) = self.index(server).map(|index| &self.processes[index].disk) else { return false };
-        match DiskIntegrity::of_disk(disk.media.current, disk.media.last()) {
-            DiskIntegrity::Intact => !disk.media.lost_data,
-            DiskIntegrity::Empty => {
-                !disk.was_emptied() && self.processes.iter().all(|other| !other.disk.has_had_data())
-            }
-            DiskIntegrity::Damaged { .. } | DiskIntegrity::Lost { .. } => false,
-        }
     }
 }
 

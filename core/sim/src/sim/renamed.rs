@@ -1,5 +1,8 @@
 //! Old names, so that programs that use them still compile.
 
+#[cfg(feature = "checkpoint")]
+pub use crate::exhaustive;
+
 /// The old name of a part of [`crate::sim::fault`].
 #[deprecated(note = "renamed to `fault`")]
 pub mod faults {

@@ -42,7 +42,7 @@ impl Process {
 
 impl World {
     /// Saved runs of other worlds must repeat exactly, and have snapshots that were made from the files.
-    fn snapshots_from_memory(&self) -> bool {
+    pub(super) fn snapshots_from_memory(&self) -> bool {
         self.spec.history_from_disk || self.spec.sweep.as_ref().is_some_and(|sweep| !sweep.bare)
     }
 
@@ -70,18 +70,8 @@ impl World {
         Some((zxid, expected))
     }
 
-    pub(super) fn begin_compact(&mut self, index: usize, upto: Zxid) {
-        if self.snapshots_from_memory() {
-            self.processes[index].begin_snapshot(Destination::Disk);
-        }
-
-        let process = &mut self.processes[index];
-        let wait = self.spec.disk_sync.draw(&mut process.rng) * 4;
-        self.queue.push(self.now + wait, Due::CompactDone { server: process.id, run: process.run, upto });
-    }
-
     pub(super) fn on_compact_done(&mut self, server: ServerId, run: u32, mut upto: Zxid) -> Option<(Place, bool)> {
-        let index = self.current_run(server, run)?;
+        let index = self.processes.current_run(server, run)?;
         if self.processes[index].is_snapshot_ahead_of_log() {
             self.queue.push(self.now + WAIT_FOR_LOG, Due::CompactDone { server, run, upto });
             return None;

@@ -4,7 +4,6 @@
 use crate::sim::World;
 use crate::sim::disk::Disk;
 use crate::sim::net::Payload;
-use crate::sim::queue::Due;
 use crate::sim::running_snapshot::Destination;
 use crate::sim::view::Place;
 use alloc::vec::Vec;
@@ -29,24 +28,13 @@ struct Piece {
 }
 
 impl World {
-    /// A server wants to send history from its disk.
-    pub(super) fn plan_history(&mut self, index: usize, conn: ConnId, request: HistoryRequest) {
-        let process = &mut self.processes[index];
-        if let HistoryRequest::Begin { snapshot: Some(_), .. } = request {
-            process.begin_snapshot(Destination::Learner(conn));
-        }
-        let wait = self.spec.disk_sync.draw(&mut process.rng);
-        let (server, run) = (process.id, process.run);
-        self.queue.push(self.now + wait, Due::SendHistory { server, run, conn: conn.0, request });
-    }
-
     pub(super) fn on_send_history(
         &mut self,
         (server, run): (ServerId, u32),
         conn: ConnId,
         request: HistoryRequest,
     ) -> Option<(Place, bool)> {
-        let index = self.current_run(server, run)?;
+        let index = self.processes.current_run(server, run)?;
         let place = Place::Server(server);
         let state = self.finish_snapshot(index, Destination::Learner(conn));
         if !self.net.conns.contains_key(&conn.0) {
@@ -61,7 +49,8 @@ impl World {
                     self.send(conn.0, place, Payload::Packet(packet));
                 }
                 if piece.upto < piece.goal {
-                    self.plan_history(index, conn, HistoryRequest::Continue { after: piece.upto, upto: piece.goal });
+                    let request = HistoryRequest::Continue { after: piece.upto, upto: piece.goal };
+                    self.processes[index].plan_history(conn, request, self.now, self.spec.disk_sync, &mut self.queue);
                 } else {
                     self.drive(index, Input::HistorySent { conn, upto: piece.upto });
                 }

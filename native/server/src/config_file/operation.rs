@@ -2,7 +2,7 @@
 
 use super::error::ConfigError;
 use super::keys::Keys;
-use crate::net::addresses::IpPreference;
+use crate::support::addresses::IpPreference;
 use std::path::PathBuf;
 use std::time::Duration;
 

@@ -12,7 +12,7 @@ use super::storage::StorageCfg;
 use super::timeouts::Timeouts;
 use super::tls::SecureCfg;
 use super::{https, quorum_security};
-use crate::net::addresses::IpPreference;
+use crate::support::addresses::IpPreference;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Opens ports and accepts connections.
 
-use super::addresses::IpPreference;
 use crate::platform::socket::{allow_rebind, limit_silence};
+use crate::support::addresses::IpPreference;
 use std::fmt;
 use std::future::poll_fn;
 use std::io;

@@ -1,6 +1,5 @@
 //! What all ports share: listening, file descriptors and HTTP.
 
-pub mod addresses;
 pub mod descriptors;
 pub(crate) mod http;
 pub(crate) mod listen;

@@ -1,8 +1,8 @@
 //! The listeners of the quorum port and the election port. They move when a reconfiguration changes this server's line.
 
 use crate::config_file::{ServerLine, ZooCfg, reachable_lines};
-use crate::net::addresses::IpPreference;
 use crate::net::listen::{ListenError, Listener, listen, listen_patiently};
+use crate::support::addresses::IpPreference;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use tokio::sync::watch;

@@ -1,5 +1,6 @@
 //! Small tools that the other modules share.
 
+pub mod addresses;
 pub mod clock;
 pub mod entropy;
 pub mod files;

@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::time::Duration;
 use tokio::time::Instant;
 use zebu_core::id::{ServerId, SessionId};
-use zebu_live::applications::{Activity, Applications, Busy, Client, Locks, Rate};
-use zebu_live::locks::{self, Contender};
+use zebu_live::applications::{Activity, Applications, Busy, Rate};
+use zebu_live::client::Client;
+use zebu_live::locks::{self, Contender, Locks};
 use zebu_live::unknown::{Gathered, Known, Unknown};
 
 /// The most clients or paths that are listed.

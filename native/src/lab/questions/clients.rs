@@ -4,7 +4,8 @@ use super::Questions;
 use crate::lab::servers::Remote;
 use std::collections::BTreeMap;
 use zebu_core::id::SessionId;
-use zebu_live::applications::{Client, Clients, Connection};
+use zebu_live::applications::Clients;
+use zebu_live::client::{Client, Connection};
 use zebu_live::unknown::Known;
 
 /// The connections that were found.

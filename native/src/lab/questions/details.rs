@@ -3,7 +3,7 @@
 use super::Questions;
 use crate::lab::servers::Remote;
 use zebu_core::id::{ServerId, SessionId};
-use zebu_live::applications::Client;
+use zebu_live::client::Client;
 use zebu_live::unknown::{Gathered, Known, Unknown};
 use zebu_live::znodes::{Details, History, WatchKind, Watcher, Watchers};
 

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::tree::path;
-use zebu_live::applications::Client;
+use zebu_live::client::Client;
 use zebu_live::incidents::Chronicle;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::is_within;

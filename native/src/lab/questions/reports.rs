@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use zebu_core::id::{ServerId, SessionId};
-use zebu_live::applications::{Client, Connection};
+use zebu_live::client::{Client, Connection};
 use zebu_live::unknown::{Known, Unknown};
 
 /// A report is used again for this many times as long as it took. So a server spends little of its time on them.

@@ -3,10 +3,14 @@
 use crate::client::Options;
 use crate::client::admin::Admin;
 use axum::http::HeaderValue;
+use std::time::Duration;
 use zebu_core::client::{Credential, HostPort, SaslUser};
 use zebu_core::config::Secret;
 use zebu_server::stream::Filter;
 use zebu_server::tls::ClientTls;
+
+/// How long a server may take to tell who it is.
+pub(super) const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The user's credentials and options.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 //! A port is used only after the server there has told the expected id. Until then it gets no credentials.
 
 use super::Servers;
+use super::access::IDENTITY_TIMEOUT;
 use super::remote::{Port, Remote, Seen};
 use super::source::Source;
 use crate::client::Options;
@@ -22,9 +23,6 @@ const INTERVAL: Duration = Duration::from_secs(3);
 
 /// The time between two questions for the members. Only a stream tells by itself that they have changed.
 const REFRESH: Duration = Duration::from_secs(10);
-
-/// How long a server may take to tell who it is.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(3);
 
 struct Search {
     servers: Servers,
@@ -78,7 +76,9 @@ impl Search {
                 return;
             }
             // Its card says that it can't be reached.
-            let Ok(identity) = Identity::at_admin_port(&self.servers.access.anonymous(&address), TIMEOUT).await else {
+            let Ok(identity) =
+                Identity::at_admin_port(&self.servers.access.anonymous(&address), IDENTITY_TIMEOUT).await
+            else {
                 continue;
             };
             if self.check(&address, &identity) {
@@ -106,7 +106,7 @@ impl Search {
         let configured = configured.filter(|address| !self.others.contains(address));
         for address in configured.into_iter().chain(self.candidates(member, ports)) {
             let options = Options::to(&address, self.servers.access.tls.clone());
-            let Ok(identity) = Identity::at_client_port(&address, options, TIMEOUT).await else { continue };
+            let Ok(identity) = Identity::at_client_port(&address, options, IDENTITY_TIMEOUT).await else { continue };
             if self.check(&address, &identity) {
                 self.servers.state.lock().client_ports.insert(address.port);
                 return self.found(address, false);
@@ -122,7 +122,9 @@ impl Search {
     /// A stream doesn't tell the client port, and that of an old version doesn't tell the members' hosts.
     async fn ask_admin_port(&mut self) {
         let Some(admin) = self.remote.admin().filter(|_| !self.has_told) else { return };
-        let Ok(Identity { members, client_port, .. }) = Identity::at_admin_port(&admin, TIMEOUT).await else { return };
+        let Ok(Identity { members, client_port, .. }) = Identity::at_admin_port(&admin, IDENTITY_TIMEOUT).await else {
+            return;
+        };
         self.has_told = true;
 
         let mut state = self.servers.state.lock();
@@ -141,10 +143,10 @@ impl Search {
 
         let mut identity = None;
         if let Some(address) = self.remote.client_address() {
-            identity = Identity::by_conf(&address, self.servers.access.tls.clone(), TIMEOUT).await;
+            identity = Identity::by_conf(&address, self.servers.access.tls.clone(), IDENTITY_TIMEOUT).await;
         }
         if let (None, Some(admin)) = (&identity, self.remote.admin()) {
-            identity = Identity::at_admin_port(&admin, TIMEOUT).await.ok();
+            identity = Identity::at_admin_port(&admin, IDENTITY_TIMEOUT).await.ok();
         }
         identity.and_then(|identity| identity.members).into_iter().for_each(|members| self.servers.learn(members));
     }

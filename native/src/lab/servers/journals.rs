@@ -1,19 +1,13 @@
 //! The incidents of one server: its own journals, and what the lab has seen of it from outside.
 
-use super::remote::{Remote, Seen};
-use super::sampler::{Asked, PERIOD, seen};
-use crate::client::admin::AdminError;
+use super::seen::{Asked, PERIOD, Seen, seen};
 use std::collections::VecDeque;
-use std::time::Duration;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_live::incidents::{Event, Journal, Load};
 use zebu_server::support::clock::wall_millis;
 
 /// The most processes of one server whose journals are kept.
 const MOST_PROCESSES: usize = 20;
-
-/// How long a server may take to answer.
-const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A smaller difference between two clocks may be the delay of the answer.
 const SAME_CLOCK_MS: i64 = 1000;
@@ -27,28 +21,6 @@ pub(super) struct Journals {
     last: (Seen, Option<Zxid>),
     /// The last zxid with which it led.
     led: Option<Zxid>,
-}
-
-/// Fetches the server's journal. If it has none, the sample has to do.
-pub(super) async fn update(remote: &Remote, asked: &Asked, at_ms: i64) {
-    let is_answering = !matches!(seen(asked), Seen::Nothing | Seen::Down | Seen::Silent);
-    if let Some(admin) = remote.admin().filter(|_| is_answering) {
-        let since_ms =
-            remote.journals.lock().own.back().map_or(0, |(own, _)| own.witness.to_ms.saturating_sub(Load::PERIOD_MS));
-        let answer = admin.ask(&format!("incidents?load_since_ms={since_ms}"), TIMEOUT).await;
-        // One late answer doesn't make it another kind of server.
-        if !matches!(answer, Err(AdminError::Timeout)) {
-            remote.facts.lock().has_live_commands = Some(answer.is_ok());
-        }
-        answer.into_iter().for_each(|journal| remote.journals.lock().add_own(journal, wall_millis()));
-    }
-
-    let has_own = remote.has_live_commands();
-    if seen(asked) == Seen::Down {
-        // It may come back as another program.
-        remote.facts.lock().has_live_commands = Some(false);
-    }
-    remote.journals.lock().add_sample(asked, at_ms, has_own);
 }
 
 impl Journals {
@@ -70,7 +42,12 @@ impl Journals {
         shifted.chain([self.sampled.clone()]).collect()
     }
 
-    fn add_own(&mut self, mut journal: Journal, now_ms: i64) {
+    /// The load after this time has to be fetched. The last period may have been incomplete.
+    pub fn load_known_until_ms(&self) -> i64 {
+        self.own.back().map_or(0, |(own, _)| own.witness.to_ms.saturating_sub(Load::PERIOD_MS))
+    }
+
+    pub fn add_own(&mut self, mut journal: Journal, now_ms: i64) {
         let is_same_process = |(known, _): &&mut (Journal, i64)| known.witness.from_ms == journal.witness.from_ms;
         if let Some((known, _)) = self.own.back_mut().filter(is_same_process) {
             journal.load.merge(&known.load);
@@ -86,7 +63,7 @@ impl Journals {
     }
 
     /// A server's own journal tells everything, except that it has died.
-    fn add_sample(&mut self, asked: &Asked, at_ms: i64, has_own: bool) {
+    pub fn add_sample(&mut self, asked: &Asked, at_ms: i64, has_own: bool) {
         let status = asked.as_ref().and_then(|asked| asked.as_ref().ok()).filter(|_| seen(asked) == Seen::Serving);
         let (zxid, leading) =
             (status.map(|status| status.zxid), status.filter(|status| status.role.leads()).map(|status| status.zxid));

@@ -13,10 +13,12 @@ mod discovery;
 mod journals;
 mod remote;
 mod sampler;
+mod seen;
 mod source;
 
 pub use access::Access;
-pub use remote::{PATIENCE, Remote, Report, Seen, late};
+pub use remote::{PATIENCE, Remote, Report, late};
+pub use seen::Seen;
 
 use super::collector::Collector;
 use parking_lot::Mutex;

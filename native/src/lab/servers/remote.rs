@@ -2,6 +2,7 @@
 
 use super::access::Access;
 use super::journals::Journals;
+use super::seen::Seen;
 use crate::client::admin::{Admin, AdminError};
 use crate::client::{self, Handle, long_four_letter_word};
 use parking_lot::Mutex;
@@ -55,19 +56,6 @@ pub(super) struct Port {
     pub address: HostPort,
     /// Whether the user gave it.
     pub is_given: bool,
-}
-
-/// What the last sample found.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Seen {
-    #[default]
-    Nothing,
-    Serving,
-    /// It runs, but doesn't tell its role.
-    Running,
-    NoQuorum,
-    Down,
-    Silent,
 }
 
 /// A list that a server gives at both ports, in different forms.

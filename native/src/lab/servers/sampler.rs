@@ -1,8 +1,9 @@
 //! Asks one server for its state every second, as `zebu status` does.
 
 use super::Servers;
-use super::remote::{Remote, Seen};
-use crate::client::is_refusal;
+use super::remote::Remote;
+use super::seen::{Asked, PERIOD, Seen, seen};
+use crate::client::admin::AdminError;
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,9 +14,6 @@ use zebu_core::stream::{Annex, Observation, Sample, Step, Unread};
 use zebu_core::wire::notification::ServerState;
 use zebu_server::support::clock::wall_millis;
 
-/// The time between two rounds.
-pub(super) const PERIOD: Duration = Duration::from_secs(1);
-
 /// How long a server may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -24,9 +22,6 @@ const WAIT_FOR_LEADER: Duration = Duration::from_millis(100);
 
 /// A follower is behind if it lacks what the leader had so many rounds ago.
 const ROUNDS_TO_CATCH_UP: u64 = 3;
-
-/// `None` if no port of the server is known.
-pub(super) type Asked = Option<Result<ServerStatus, StatusError>>;
 
 /// Runs forever.
 pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
@@ -54,7 +49,7 @@ pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
             report(&servers, &remote, observation, members);
         }
 
-        super::journals::update(&remote, &asked, at_ms).await;
+        update_journals(&remote, &asked, at_ms).await;
         remote.close_idle_session();
         let next = servers.began + PERIOD * (u32::try_from(servers.began.elapsed().as_secs()).unwrap_or(0) + 1);
         tokio::select! {
@@ -70,6 +65,27 @@ fn report(servers: &Servers, remote: &Remote, observation: Observation, members:
 
     let step = Step { at: servers.collector.now(), server: remote.id, items: Vec::new() };
     servers.collector.add(step.with(Some(settings)).annexed(Some(Annex::Observation(observation))));
+}
+
+/// Fetches the server's journal. If it has none, the sample has to do.
+async fn update_journals(remote: &Remote, asked: &Asked, at_ms: i64) {
+    let is_answering = !matches!(seen(asked), Seen::Nothing | Seen::Down | Seen::Silent);
+    if let Some(admin) = remote.admin().filter(|_| is_answering) {
+        let since_ms = remote.journals.lock().load_known_until_ms();
+        let answer = admin.ask(&format!("incidents?load_since_ms={since_ms}"), TIMEOUT).await;
+        // One late answer doesn't make it another kind of server.
+        if !matches!(answer, Err(AdminError::Timeout)) {
+            remote.facts.lock().has_live_commands = Some(answer.is_ok());
+        }
+        answer.into_iter().for_each(|journal| remote.journals.lock().add_own(journal, wall_millis()));
+    }
+
+    let has_own = remote.has_live_commands();
+    if seen(asked) == Seen::Down {
+        // It may come back as another program.
+        remote.facts.lock().has_live_commands = Some(false);
+    }
+    remote.journals.lock().add_sample(asked, at_ms, has_own);
 }
 
 /// Tries both ports, and takes the answer that says most.
@@ -104,17 +120,6 @@ async fn ask(remote: &Remote) -> Asked {
         Seen::Nothing | Seen::Serving | Seen::Down => 0,
     };
     failures.into_iter().max_by_key(worth).map(Err)
-}
-
-pub(super) fn seen(asked: &Asked) -> Seen {
-    match asked {
-        None => Seen::Nothing,
-        Some(Ok(ServerStatus { role: Role::ReadOnly, .. }) | Err(StatusError::NotServing)) => Seen::NoQuorum,
-        Some(Ok(_)) => Seen::Serving,
-        Some(Err(StatusError::NotAllowed)) => Seen::Running,
-        Some(Err(StatusError::Connect(error))) if is_refusal(error) => Seen::Down,
-        Some(Err(_)) => Seen::Silent,
-    }
 }
 
 async fn observe(servers: &Servers, asked: &Asked, round: u64) -> Observation {

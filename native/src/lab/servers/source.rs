@@ -1,8 +1,9 @@
 //! Finds out what answers at an address. If it has an event stream, reads it and converts its times to this machine's
 //! clock.
 
+use super::access::IDENTITY_TIMEOUT;
 use super::remote::{Port, Remote};
-use super::{Access, Servers, discovery};
+use super::{Access, Servers};
 use crate::client::identity::{Identity, IdentityError};
 use crate::client::server_status::StatusError;
 use crate::client::{self, http};
@@ -157,7 +158,7 @@ impl Source {
 
     async fn take_as_client_port(&self) -> Result<(), SourceError> {
         let options = self.servers.access.session(&self.address);
-        let identity = match Identity::at_client_port(&self.address, options, discovery::TIMEOUT).await {
+        let identity = match Identity::at_client_port(&self.address, options, IDENTITY_TIMEOUT).await {
             Ok(identity) => identity,
             Err(IdentityError::Status(StatusError::NotServing)) if self.is_client_port() => return Ok(()),
             Err(error @ (IdentityError::Status(StatusError::NotServing) | IdentityError::Hidden)) => {
@@ -181,7 +182,7 @@ impl Source {
     async fn take_without_stream(&self, known: &mut Known, error: SourceError) -> Option<SourceError> {
         if !known.is_identified {
             let Ok(identity) =
-                Identity::at_admin_port(&self.servers.access.anonymous(&self.address), discovery::TIMEOUT).await
+                Identity::at_admin_port(&self.servers.access.anonymous(&self.address), IDENTITY_TIMEOUT).await
             else {
                 return Some(error);
             };

@@ -283,12 +283,11 @@ impl Timeline {
     /// # Errors
     /// As [`Driver::command`]; then nothing has changed.
     pub fn command(&mut self, command: Command) -> Result<Vec<TraceRecord>, CommandError> {
-        let action = RunAction::Give(command.clone());
         // The command may remove the message.
-        let anchor = Anchor::of_message(self.world().now(), &action, || self.world().flights());
+        let anchor = Anchor::of_message(self.world().now(), &command, || self.world().flights());
         self.driver.command(&command)?;
 
-        let records = self.keep(action);
+        let records = self.keep(RunAction::Give(command));
         if let Some(anchor) = anchor {
             self.branch.anchors.insert(self.moment, anchor);
         }

@@ -4,7 +4,7 @@ use crate::live::knowledge;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence, Unread};
-use zebu_live::applications::Client;
+use zebu_live::client::Client;
 use zebu_live::stopping::Verdict;
 use zebu_live::unknown::Unknown;
 

@@ -38,7 +38,7 @@ impl State {
         step: Option<u64>,
         paused: bool,
     ) {
-        match Run::of_experiment(experiment.clone()) {
+        match experiment.clone().into_run() {
             Ok(run) => self.begin(run.setup().clone().in_edition(edition), None),
             Err(error) => {
                 self.begin_free();

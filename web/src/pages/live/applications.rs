@@ -9,8 +9,8 @@ use zebu_lab_model::action::{Action, LiveAction};
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::applications::{Applications, Locks, Rate};
-use zebu_live::locks::{self, Contender, Lock, Wish};
+use zebu_live::applications::{Applications, Rate};
+use zebu_live::locks::{self, Contender, Lock, Locks, Wish};
 use zebu_live::unknown::Gathered;
 
 /// The whole view.

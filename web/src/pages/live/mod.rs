@@ -11,7 +11,7 @@ pub mod znode;
 use yew::prelude::*;
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::applications::Client;
+use zebu_live::client::Client;
 
 /// A sentence about what isn't known.
 fn gap(words: String) -> Html {

@@ -11,38 +11,17 @@
 //! Safety depends on none of this.
 
 use super::Election;
+use super::comment_lines::Contact;
 use crate::collections::BTreeSet;
 use crate::config::Config;
 use crate::effect::Effect;
 use crate::id::ServerId;
 use crate::time::Instant;
 use crate::wire::notification::{ServerState, Vote};
-use crate::zab::peers::PeerInfo;
+use crate::zab::election::peers::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
-
-/// The start of the line.
-const PREFIX: &str = "#zebu.contact ";
-
-/// How the sender of a notification stands to its receiver.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(in crate::zab) struct Contact {
-    /// It has lately had a notification from the receiver.
-    pub(in crate::zab) hears: bool,
-    /// It follows the receiver, or is free to.
-    pub(in crate::zab) backs: bool,
-    /// Whether a quorum backs the sender. `None` while its election is too young to tell.
-    pub(in crate::zab) has_quorum: Option<bool>,
-    /// It has a quorum connection with the receiver, and a reason to be silent on it.
-    pub(in crate::zab) is_busy: bool,
-    /// It has lost data, and counts for no quorum.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) is_lost: bool,
-}
 
 /// What a server was last told, besides the vote. A change is worth a notification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,38 +30,6 @@ pub(in crate::zab) struct Told {
     state: ServerState,
     is_established: bool,
     contact: Contact,
-}
-
-impl Contact {
-    /// Puts the line before the configuration of a notification.
-    pub(in crate::zab) fn attach(self, config: &str) -> String {
-        let (hears, backs) = (u8::from(self.hears), u8::from(self.backs));
-        let quorum = self.has_quorum.map_or("", |has| if has { " quorum=1" } else { " quorum=0" });
-        let busy = if self.is_busy { " busy=1" } else { "" };
-        let lost = if self.is_lost { " lost=1" } else { "" };
-        format!("{PREFIX}hears={hears} backs={backs}{quorum}{busy}{lost}\n{config}")
-    }
-
-    /// Splits a text into the contact, if it has one, and the configuration.
-    pub(in crate::zab) fn detach(text: &str) -> (Option<Contact>, &str) {
-        let Some((line, config)) = text.strip_prefix(PREFIX).and_then(|rest| rest.split_once('\n')) else {
-            return (None, text);
-        };
-
-        let mut contact = Contact::default();
-        for (key, value) in line.split(' ').filter_map(|word| word.split_once('=')) {
-            match key {
-                "hears" => contact.hears = value == "1",
-                "backs" => contact.backs = value == "1",
-                "quorum" => contact.has_quorum = Some(value == "1"),
-                "busy" => contact.is_busy = value == "1",
-                "lost" => contact.is_lost = value == "1",
-                // Later versions may say more.
-                _ => {}
-            }
-        }
-        (Some(contact), config)
-    }
 }
 
 impl Config {

@@ -10,22 +10,14 @@
 //! needs one more quorum then, and a leader drops a change that is not in its history.
 
 use super::Election;
+use super::comment_lines::OPEN_CHANGE;
 use crate::config::Ensemble;
 use crate::id::Zxid;
 use crate::time::Instant;
-use crate::zab::peers::PeerInfo;
+use crate::zab::election::peers::PeerInfo;
 use crate::zab::{Peer, Role, StepContext};
 use alloc::format;
 use alloc::string::String;
-
-/// The start of the line.
-const PREFIX: &str = "#zebu.next ";
-
-/// The open change in the text of a notification.
-pub(in crate::zab) fn open_change_in(text: &str) -> Option<Ensemble> {
-    let words = text.lines().find_map(|line| line.strip_prefix(PREFIX))?;
-    Ensemble::parse(&words.replace(' ', "\n")).ok()
-}
 
 impl Peer {
     /// The line with the open change, if this server is a future member that could win a stalled election with it.
@@ -45,7 +37,7 @@ impl Peer {
             Role::Leading(_) => true,
             Role::Learning(_) => false,
         };
-        could_lead.then(|| format!("{PREFIX}{}\n", next.text().replace('\n', " ")))
+        could_lead.then(|| format!("{OPEN_CHANGE}{}\n", next.text().replace('\n', " ")))
     }
 
     /// Takes over the open change of a candidate, or drops it again. Returns whether the election has restarted for that.

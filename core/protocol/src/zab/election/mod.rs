@@ -51,11 +51,13 @@
 //! disk, and it compares their histories with its own again. So a wrong outcome costs time, but no data.
 
 mod admission;
-pub(super) mod contact;
+pub(super) mod comment_lines;
+mod contact;
 mod earlier;
 pub(super) mod first_hand;
 pub(super) mod future_member;
 mod joining;
+pub(super) mod peers;
 mod retry;
 mod votes;
 

@@ -40,8 +40,10 @@ impl World {
 
     /// The sessions whose clients are gone, and when all of them must have expired.
     pub(in crate::sim) fn abandoned_sessions(&self) -> (BTreeSet<SessionId>, Instant) {
-        let leader =
-            self.leader().and_then(|id| self.index(id)).and_then(|index| self.processes[index].server.as_ref());
+        let leader = self
+            .leader()
+            .and_then(|id| self.processes.index_of(id))
+            .and_then(|index| self.processes[index].server.as_ref());
         let living: BTreeSet<SessionId> =
             self.clients.values().filter(|actor| !actor.is_over()).filter_map(|actor| actor.client.session()).collect();
         let (mut abandoned, mut longest) = (BTreeSet::new(), 0);
@@ -94,10 +96,10 @@ impl World {
         // If only its answers are lost, a follower still gets pings until the leader has given up on it.
         let calm = timeout + sync_timeout(&self.spec) * 2 + tick;
         let since = |at| self.now.since(at) > calm;
-        if !self.net.links.is_empty() || !since(self.links_touched) {
+        if !self.net.links.is_empty() || !since(self.net.links_touched) {
             return false;
         }
-        let Some(home) = self.index(actor.home) else { return false };
+        let Some(home) = self.processes.index_of(actor.home) else { return false };
         let process = &self.processes[home];
         let serves = process.client_conns.get(&ClientConnId(conn)).is_some_and(|link| link.session() == Some(session));
         let follows = process.server.as_ref().and_then(|s| s.peer().leader()) == Some(self.processes[leader].id);
@@ -107,7 +109,7 @@ impl World {
     /// After all faults have ended and a write was committed, the logs of all servers must be back within their limits.
     pub(in crate::sim) fn check_log_sizes(&mut self) {
         let snapshots = usize::try_from(self.spec.snap_count).unwrap_or(usize::MAX);
-        for process in &self.processes {
+        for process in self.processes.iter() {
             let Some(server) = &process.server else { continue };
             // A disk that still writes keeps the later transactions from being removed.
             let state = server.peer().state();

@@ -117,7 +117,8 @@ impl World {
     }
 
     pub(in crate::sim) fn on_stall_ends(&mut self, server: ServerId, link: ClientConnId) -> Option<(Place, bool)> {
-        let index = self.index(server).filter(|index| self.processes[*index].client_lag.is_stalled(link))?;
+        let index =
+            self.processes.index_of(server).filter(|index| self.processes[*index].client_lag.is_stalled(link))?;
         if self.processes[index].paused {
             self.queue.push(self.now + PAUSE_POLL, Due::StallEnds { server, link });
             return Some((Place::Server(server), true));

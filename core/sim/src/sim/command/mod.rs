@@ -5,7 +5,6 @@ mod error;
 pub(super) mod fault;
 mod operation;
 
-pub use crate::sim::stepwise::Port;
 pub use error::CommandError;
 pub use operation::{MemberList, Operation};
 #[doc(inline)]
@@ -17,6 +16,20 @@ use fault::Fault;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::config::{BrokenRule, MemberKind};
 use zebu_protocol::id::ServerId;
+
+/// The client that requests reconfigurations.
+pub(in crate::sim) const OPERATOR: ClientId = ClientId(1_000_001);
+
+/// A port between servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Port {
+    /// For notifications.
+    Election,
+    /// Between a leader and a learner.
+    Quorum,
+}
 
 /// Damage to durable data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -99,7 +99,7 @@ impl World {
 
         // The ensemble has run before. The server that has seen the latest epoch wins the election.
         let latest = if deployment.leader.is_some() { Epoch(2) } else { Epoch(1) };
-        for process in &mut world.processes {
+        for process in world.processes.iter_mut() {
             process.disk.media.accepted = latest;
             process.disk.media.current = if deployment.leader == Some(process.id) { latest } else { Epoch(1) };
             process.sync_time = deployment.server(process.id).and_then(|server| server.sync_us).map(around);

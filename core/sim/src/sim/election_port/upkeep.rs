@@ -47,18 +47,14 @@ impl World {
         true
     }
 
-    pub(in crate::sim) fn awaits_call_back(&self, server: ServerId, peer: ServerId, dialled: Instant) -> bool {
-        let conn = self.index(server).and_then(|index| self.processes[index].election_conns.get(&peer));
-        conn.is_some_and(|conn| conn.dialling && conn.dialled == dialled)
-    }
-
     pub(in crate::sim) fn on_call_ends(
         &mut self,
         server: ServerId,
         peer: ServerId,
         dialled: Instant,
     ) -> Option<(Place, bool)> {
-        let index = self.index(server).filter(|_| self.awaits_call_back(server, peer, dialled))?;
+        let index =
+            self.processes.index_of(server).filter(|_| self.processes.awaits_call_back(server, peer, dialled))?;
         self.end_election_dial(index, peer);
         Some((Place::Server(server), true))
     }
@@ -88,22 +84,15 @@ impl World {
         self.queue.push(asked + INQUIRY_TIMEOUT, Due::InquiryEnds { server, conn, asked });
     }
 
-    /// The peer that has not responded to an inquiry, if the server still waits for it.
-    pub(in crate::sim) fn silent_peer(&self, server: ServerId, conn: u64, asked: Instant) -> Option<ServerId> {
-        let process = &self.processes[self.index(server)?];
-        let (peer, current) = process.election_conns.iter().find(|(_, current)| current.conn == Some(conn))?;
-        (current.heard < asked && !process.paused).then_some(*peer)
-    }
-
     pub(in crate::sim) fn on_inquiry_ends(
         &mut self,
         server: ServerId,
         conn: u64,
         asked: Instant,
     ) -> Option<(Place, bool)> {
-        let peer = self.silent_peer(server, conn, asked)?;
+        let peer = self.processes.silent_peer(server, conn, asked)?;
         self.close(conn, Place::Server(server), false);
-        self.on_election_closed(self.index(server)?, Some(Place::Server(peer)), conn);
+        self.on_election_closed(self.processes.index_of(server)?, Some(Place::Server(peer)), conn);
         Some((Place::Server(server), true))
     }
 

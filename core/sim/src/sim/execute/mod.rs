@@ -16,7 +16,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_client::client::{Credential, command_line};
-use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
 
@@ -56,7 +55,7 @@ impl World {
                 | Command::Reset { .. }
                 | Command::Fault(_)
         ) {
-            self.links_touched = self.now;
+            self.net.links_touched = self.now;
         }
         match command {
             Command::Kill { server } => {
@@ -79,7 +78,9 @@ impl World {
                     self.heal(*to, *from);
                 }
             }
-            Command::Partition { groups } => self.partition(groups),
+            Command::Partition { groups } => {
+                self.net.partition(self.now, self.processes.iter().map(|process| process.id).collect(), groups)
+            }
             Command::HealAll => {
                 for (from, to) in self.net.links.keys().copied().collect::<Vec<_>>() {
                     self.heal(from, to);
@@ -117,7 +118,7 @@ impl World {
             Command::Fault(fault) => self.apply_fault(fault),
             Command::Break { rule } => {
                 self.spec.broken = *rule;
-                for process in &mut self.processes {
+                for process in self.processes.iter_mut() {
                     process.break_rule(*rule);
                 }
             }
@@ -145,7 +146,7 @@ impl World {
     }
 
     fn on_index(&mut self, server: ServerId, f: impl FnOnce(&mut World, usize)) {
-        if let Some(index) = self.index(server) {
+        if let Some(index) = self.processes.index_of(server) {
             f(self, index);
         }
     }
@@ -153,7 +154,7 @@ impl World {
     fn validate(&self, command: &Command) -> Result<(), CommandError> {
         let known = |server: ServerId| {
             let servers = self.processes.len();
-            self.index(server).ok_or(CommandError::NoSuchServer { server, servers })
+            self.processes.index_of(server).ok_or(CommandError::NoSuchServer { server, servers })
         };
         let pair = |a: ServerId, b: ServerId| {
             known(a)?;
@@ -242,19 +243,6 @@ impl World {
     fn heal(&mut self, from: ServerId, to: ServerId) {
         for conn in self.net.heal(self.now, from, to, &mut self.queue) {
             self.reset(conn);
-        }
-    }
-
-    fn partition(&mut self, groups: &[Vec<ServerId>]) {
-        let mut group_of = BTreeMap::new();
-        for (number, group) in groups.iter().enumerate() {
-            group_of.extend(group.iter().map(|server| (*server, number)));
-        }
-        let ids: Vec<ServerId> = self.server_ids().collect();
-        for from in &ids {
-            for to in ids.iter().filter(|to| *to != from && group_of.get(to) != group_of.get(from)) {
-                self.net.cut(self.now, *from, *to);
-            }
         }
     }
 

@@ -1,8 +1,9 @@
 //! Carries out what an operator does to configurations and data directories.
 
-use crate::sim::command::{ClientId, Command, MemberList, Operation};
+use crate::sim::command::{Command, MemberList, OPERATOR, Operation, Port};
 use crate::sim::disk::Media;
 use crate::sim::fault::bound;
+use crate::sim::net::ConnKind;
 use crate::sim::process::{Process, Setup};
 use crate::sim::rule::Rule;
 use crate::sim::spec::{StartMode, WorldSpec};
@@ -13,13 +14,10 @@ use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::iter;
-use zebu_protocol::config::{Ensemble, Membership};
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::Lineage;
 use zebu_protocol::wire::client::Request;
-
-/// The client that requests reconfigurations.
-pub(in crate::sim) const OPERATOR: ClientId = ClientId(1_000_001);
 
 /// How many epochs a restored ensemble skips, as with `zebu restore`.
 const SKIPPED_EPOCHS: i64 = 1000;
@@ -42,14 +40,18 @@ impl World {
         match what {
             Operation::Backup => require(process.serves(), "it doesn't serve clients"),
             Operation::Reconfig(_) if !self.spec.reconfig => Err(CommandError::FixedMembers),
-            Operation::Reconfig(list) => self.check_list(list).and(require(process.is_running(), "start it first")),
+            Operation::Reconfig(list) => {
+                self.processes.check_list(list).and(require(process.is_running(), "start it first"))
+            }
             Operation::Stepwise => Ok(()),
             Operation::Receive { from, port } => {
                 require(self.waiting_message(index, *from, *port).is_some(), "no such message waits")
             }
             Operation::Sync => require(process.is_running() && process.disk.is_late, "no sync waits"),
             _ if process.is_running() => require(false, "stop it first"),
-            Operation::Configure(list) => self.check_list(list).and(require(list.contains(server), "it isn't listed")),
+            Operation::Configure(list) => {
+                self.processes.check_list(list).and(require(list.contains(server), "it isn't listed"))
+            }
             Operation::ForeignDirectory { epoch: 0, .. } => Err(CommandError::TooLittle { least: 1 }),
             Operation::Standalone
             | Operation::ForeignDirectory { .. }
@@ -65,12 +67,11 @@ impl World {
         }
     }
 
-    fn check_list(&self, list: &MemberList) -> Result<(), CommandError> {
-        match list.ids().find(|id| self.index(*id).is_none()) {
-            Some(server) => Err(CommandError::NoSuchServer { server, servers: self.processes.len() }),
-            None if list.voters.is_empty() => Err(CommandError::TooLittle { least: 1 }),
-            None => Ok(()),
-        }
+    fn waiting_message(&self, index: usize, from: ServerId, port: Port) -> Option<(u64, u8)> {
+        self.net.waiting_message(from, self.processes[index].id, |conn, kind| match port {
+            Port::Election => kind == ConnKind::Election && self.accepts_notification(index, from, conn),
+            Port::Quorum => kind == ConnKind::Quorum,
+        })
     }
 
     pub(super) fn operate(&mut self, index: usize, what: &Operation) {
@@ -89,8 +90,12 @@ impl World {
                 None => self.violate(Rule::Progress, "another ensemble, without faults, answers no writes".into()),
             },
             Operation::Stepwise => self.net.stepwise.push(Place::Server(server)),
-            Operation::Receive { from, port } => self.release_message(index, *from, *port),
-            Operation::Sync => self.release_sync(index),
+            Operation::Receive { from, port } => {
+                if let Some((conn, end)) = self.waiting_message(index, *from, *port) {
+                    self.net.release_first(self.now, conn, end, &mut self.queue);
+                }
+            }
+            Operation::Sync => self.processes[index].release_sync(self.now, &mut self.queue),
             Operation::LeaveBehind => {
                 process.disk.media.foreign = true;
                 self.begin_history(Zxid::ZERO);
@@ -145,20 +150,20 @@ impl World {
         let began =
             self.processes[index].clock.now(self.now).wall_ms - self.rng.between(DAY_MS / 2, DAY_MS).cast_signed();
         let members = self.config_of(index).ensemble.with_version(0);
-        for process in &mut other.processes {
+        for process in other.processes.iter_mut() {
             process.configure(Setup::Listed, members.clone());
             process.clock.begin_after(began);
         }
         other.serve_once(&members, index, if epoch == 1 { writes } else { 0 })?;
 
         if epoch > 1 {
-            for process in &mut other.processes {
+            for process in other.processes.iter_mut() {
                 process.disk.media.accepted = process.disk.media.accepted.max(Epoch(i64::from(epoch) - 1));
             }
             other.serve_once(&members, index, writes)?;
         }
 
-        let mut media = other.processes.swap_remove(index).disk.media;
+        let mut media = core::mem::take(&mut other.processes[index].disk.media);
         media.foreign = true;
         Some(media)
     }
@@ -188,17 +193,6 @@ impl World {
 
         self.kill_client(OPERATOR);
         members.members().try_for_each(|(server, _)| self.command(&Command::Kill { server }).ok())
-    }
-
-    /// Whether `to` listens on the ports that `from` has for it. A server that isn't listed has told its ports.
-    pub(in crate::sim) fn knows_ports(&self, from: ServerId, to: ServerId) -> bool {
-        let process = |id| self.index(id).map(|index| &self.processes[index]);
-        let address = |id| {
-            let members: &Membership = process(id)?.server.as_ref()?.peer().members();
-            members.in_force().find_map(|ensemble| ensemble.member(to)).map(|member| &member.address)
-        };
-        process(to).is_some_and(|process| process.setup != Setup::Standalone)
-            && address(from).zip(address(to)).is_none_or(|(dialled, bound)| dialled == bound)
     }
 }
 

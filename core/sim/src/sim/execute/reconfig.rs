@@ -1,6 +1,6 @@
 //! Changes the configuration at runtime: new servers, and a superuser's requests.
 
-use crate::sim::command::ClientId;
+use crate::sim::command::{ClientId, OPERATOR};
 use crate::sim::process::{Process, Setup};
 use crate::sim::spec::{SUPERUSER, WorldSpec};
 use crate::sim::{CommandError, World};
@@ -16,6 +16,11 @@ use zebu_protocol::wire::client::Request;
 use zebu_stream::origin::SERVERS_MAX;
 
 impl World {
+    /// Whether the operator's last request may still change the members.
+    pub(in crate::sim) fn is_reconfiguring(&self) -> bool {
+        self.open_requests(OPERATOR) > 0 || !self.is_agreed()
+    }
+
     pub(in crate::sim) fn check_new_server(&self) -> Result<(), CommandError> {
         match self.processes.len() {
             _ if !self.spec.reconfig => Err(CommandError::FixedMembers),
@@ -35,7 +40,7 @@ impl World {
         self.check_awake(client)?;
         let count = self.processes.len();
         for server in servers {
-            self.index(server).ok_or(CommandError::NoSuchServer { server, servers: count })?;
+            self.processes.index_of(server).ok_or(CommandError::NoSuchServer { server, servers: count })?;
         }
         Ok(())
     }

@@ -1,76 +1,58 @@
 //! Carries out a [`Fault`].
 
-use crate::sim::fault::RandomFaults;
-use crate::sim::fault::{
-    ActiveFaults, Fault, FaultyServer, LONGEST_MS, MOST_RULES, MessageAct, MessageRule, TimerAct, UnsteadyLink,
-};
+use crate::sim::fault::{ActiveFaults, Fault, LONGEST_MS, MessageAct, RandomFaults, TimerAct};
 use crate::sim::label::Described;
-use crate::sim::net::Payload;
+use crate::sim::net::Position;
+use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use crate::sim::{CommandError, World};
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 use core::time::Duration;
-use zebu_protocol::collections::order;
 use zebu_protocol::id::ServerId;
-
-/// The position of a message: its connection, its direction, and the number of messages before it.
-#[derive(Clone, Copy)]
-struct Position {
-    conn: u64,
-    towards: u8,
-    ahead: usize,
-    held: bool,
-}
 
 impl World {
     /// Carries out a fault that [`World::validate_fault`] has accepted.
     pub(in crate::sim) fn apply_fault(&mut self, fault: &Fault) {
+        let now = self.now;
         match fault {
             Fault::Unsteady { from, to, jitter_ms, loss_percent, copy_percent } => {
                 let jitter = Duration::from_millis((*jitter_ms).into());
                 self.net.unsteady(*from, *to, jitter, *loss_percent, *copy_percent);
             }
             Fault::Message { id, act } => self.apply_message_fault(*id, *act),
-            Fault::NextMessage(rule) => self.rules.push(rule.clone()),
-            Fault::ForgetRules => self.rules.clear(),
+            Fault::NextMessage(rule) => self.faults.add_rule(rule.clone()),
+            Fault::ForgetRules => self.faults.forget_rules(),
             Fault::Timer { server, act } => self.touch_timer(*server, *act),
-            Fault::LoseTail { server } => self.on_process(*server, |p, _| p.disk.lose_tail = true),
-            Fault::DiskFull { server, full } => self.on_process(*server, |p, _| p.disk.full = *full),
-            Fault::ClockJump { server, millis } => self.on_process(*server, |p, now| {
-                p.clock.jump(now, *millis);
-                p.set_timer();
+            Fault::LoseTail { server } => self.on_process(*server, |process| process.disk.lose_tail = true),
+            Fault::DiskFull { server, full } => self.on_process(*server, |process| process.disk.full = *full),
+            Fault::ClockJump { server, millis } => self.on_process(*server, |process| {
+                process.clock.jump(now, *millis);
+                process.set_timer();
             }),
-            Fault::ClockRate { server, percent } => self.on_process(*server, |p, now| {
-                p.clock.set_rate(now, *percent);
-                p.set_timer();
+            Fault::ClockRate { server, percent } => self.on_process(*server, |process| {
+                process.clock.set_rate(now, *percent);
+                process.set_timer();
             }),
-            Fault::Random { seed } => {
-                self.random_faults = Some(Box::new((*seed, RandomFaults::draw_at(*seed, self.now))))
-            }
+            Fault::Random { seed } => self.faults.random = Some(Box::new((*seed, RandomFaults::draw_at(*seed, now)))),
             Fault::StopRandom => {
-                self.random_faults = None;
+                self.faults.random = None;
                 RandomFaults::mend(self);
             }
         }
     }
 
-    fn on_process(
-        &mut self,
-        server: ServerId,
-        f: impl FnOnce(&mut crate::sim::process::Process, zebu_protocol::time::Instant),
-    ) {
-        let now = self.now;
-        if let Some(process) = self.index(server).and_then(|i| self.processes.get_mut(i)) {
-            f(process, now);
+    fn on_process(&mut self, server: ServerId, change: impl FnOnce(&mut Process)) {
+        if let Some(process) = self.processes.of_mut(server) {
+            change(process);
         }
     }
 
     pub(in crate::sim) fn validate_fault(&self, fault: &Fault) -> Result<(), CommandError> {
         let servers = self.processes.len();
-        let known = |server: ServerId| self.index(server).ok_or(CommandError::NoSuchServer { server, servers });
+        let known =
+            |server: ServerId| self.processes.index_of(server).ok_or(CommandError::NoSuchServer { server, servers });
         let at_most = |n: u32, most: u32| if n <= most { Ok(()) } else { Err(CommandError::TooMuch { most }) };
         let timed = |server: ServerId| {
             let process = &self.processes[known(server)?];
@@ -93,7 +75,7 @@ impl World {
                 at_most(*copy_percent, 100)
             }
             Fault::Message { id, act } => {
-                let position = self.find_message(*id).ok_or(CommandError::NoSuchMessage(*id))?;
+                let (position, _) = self.net.find_message(*id).ok_or(CommandError::NoSuchMessage(*id))?;
                 match act {
                     MessageAct::Release if !position.held => Err(CommandError::NotHeld(*id)),
                     MessageAct::Hold if position.held => Err(CommandError::HeldAlready(*id)),
@@ -103,9 +85,7 @@ impl World {
                 }
             }
             Fault::NextMessage(rule) => {
-                if self.rules.len() >= MOST_RULES {
-                    return Err(CommandError::TooManyRules);
-                }
+                self.faults.check_room_for_rule()?;
                 for place in [rule.from, rule.to].into_iter().flatten() {
                     if let Place::Server(server) = place {
                         known(server)?;
@@ -139,98 +119,37 @@ impl World {
     }
 
     /// Checks whether a message can arrive now. The order within a connection is never changed.
-    fn can_come_now(&self, id: u64, position: Position) -> Result<(), CommandError> {
-        let Some(conn) = self.net.conns.get(&position.conn) else { return Err(CommandError::NoSuchMessage(id)) };
-        let (from, to) = (conn.ends[usize::from(1 - position.towards)], conn.ends[usize::from(position.towards)]);
-        if self.net.is_cut(from, to) {
-            return Err(CommandError::LinkCut(id));
+    fn can_come_now(&self, id: u64, Position { from, to, ahead, .. }: Position) -> Result<(), CommandError> {
+        match to {
+            _ if self.net.is_cut(from, to) => Err(CommandError::LinkCut(id)),
+            Place::Server(server) if self.is_paused(to) => Err(CommandError::Paused(server)),
+            _ if ahead > 0 => Err(CommandError::NotFirst { ahead }),
+            _ => Ok(()),
         }
-        if let Place::Server(server) = to
-            && self.is_paused(to)
-        {
-            return Err(CommandError::Paused(server));
-        }
-        if position.ahead > 0 { Err(CommandError::NotFirst { ahead: position.ahead }) } else { Ok(()) }
-    }
-
-    fn find_message(&self, id: u64) -> Option<Position> {
-        self.net.conns.iter().find_map(|(conn, c)| {
-            [0u8, 1].into_iter().find_map(|towards| {
-                let queue = &c.channels[usize::from(towards)].queue;
-                let ahead = queue.iter().position(|p| p.id == id)?;
-                let packet = queue.get(ahead)?;
-                if matches!(packet.payload, Payload::Syn | Payload::Fin) {
-                    return None;
-                }
-                Some(Position { conn: *conn, towards, ahead, held: packet.held })
-            })
-        })
     }
 
     fn apply_message_fault(&mut self, id: u64, act: MessageAct) {
-        let Some(position) = self.find_message(id) else { return };
-        if act == MessageAct::Drop {
-            self.drop_message(position);
-            return;
+        let Some((position, _)) = self.net.find_message(id) else { return };
+        if let Some(dropped) = self.net.act_on_message(self.now, position, act, &mut self.queue) {
+            // TCP would repeat it until it closes the connection, and that is what both ends see.
+            self.record_loss(&dropped, position.from, position.to, LossReason::Dropped);
+            self.reset(position.conn);
         }
-        let now = self.now;
-        let Some(conn) = self.net.conns.get_mut(&position.conn) else { return };
-        let channel = &mut conn.channels[usize::from(position.towards)];
-        let Some(packet) = channel.queue.get_mut(position.ahead) else { return };
-        match act {
-            MessageAct::Hold => packet.held = true,
-            MessageAct::Release => packet.held = false,
-            MessageAct::Delay { millis } => packet.due = packet.due.max(now) + Duration::from_millis(millis.into()),
-            MessageAct::Now => {
-                packet.due = now;
-                packet.held = false;
-            }
-            MessageAct::Duplicate => self.net.copy(position.conn, position.towards, position.ahead),
-            MessageAct::Drop => {}
-        }
-        self.net.reschedule(now, position.conn, position.towards, &mut self.queue);
-    }
-
-    /// Drops a message. TCP would repeat it until it closes the connection, and that is what both ends see.
-    fn drop_message(&mut self, position: Position) {
-        let Some(conn) = self.net.conns.get_mut(&position.conn) else { return };
-        let towards = usize::from(position.towards);
-        let (from, to) = (conn.ends[1 - towards], conn.ends[towards]);
-        if let Some(packet) = conn.channels[towards].queue.remove(position.ahead) {
-            self.record_loss(&packet, from, to, LossReason::Dropped);
-        }
-        self.reset(position.conn);
     }
 
     /// Breaks a connection on which a rule has dropped a message.
     pub(in crate::sim) fn on_break(&mut self, conn: u64, message: u64) -> Option<(Place, bool)> {
-        let position = self.find_message(message).filter(|position| position.conn == conn)?;
-        let place = self.net.conns.get(&conn)?.ends[usize::from(position.towards)];
-        self.drop_message(position);
-        Some((place, false))
-    }
-
-    pub(in crate::sim) fn can_break(&self, conn: u64, message: u64) -> bool {
-        self.find_message(message).is_some_and(|position| position.conn == conn)
+        let (position, _) = self.net.find_message(message).filter(|(position, _)| position.conn == conn)?;
+        self.apply_message_fault(message, MessageAct::Drop);
+        Some((position.to, false))
     }
 
     /// Applies the first rule that matches a new message, and removes the rule.
-    pub(in crate::sim) fn apply_rules(&mut self, conn: u64, towards: u8, id: u64) {
-        let Some(c) = self.net.conns.get(&conn) else { return };
-        let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
-        let Some(packet) = c.channels[usize::from(towards)].queue.iter().rfind(|p| p.id == id) else { return };
-        if matches!(packet.payload, Payload::Syn | Payload::Fin) {
-            return;
-        }
+    pub(in crate::sim) fn apply_rules(&mut self, id: u64) {
+        let Some((Position { conn, towards, from, to, .. }, packet)) = self.net.find_message(id) else { return };
         let Described { kind, label, .. } = self.describe(conn, towards, packet);
-        let fits = |rule: &MessageRule| {
-            rule.kind.as_ref().is_none_or(|k| *k == kind)
-                && rule.from.is_none_or(|f| f == from)
-                && rule.to.is_none_or(|t| t == to)
-                && rule.with.as_ref().is_none_or(|w| label.contains(w.as_str()))
-        };
-        let Some(index) = self.rules.iter().position(fits) else { return };
-        let act = self.rules.remove(index).act;
+        let Some(act) = self.faults.take_rule(from, to, &kind, &label) else { return };
+
         self.record(|| TraceEvent::Caught { id, from, to, kind, act });
         if act == MessageAct::Drop {
             // The sender is in the middle of a step. The connection breaks after it.
@@ -244,10 +163,10 @@ impl World {
     fn touch_timer(&mut self, server: ServerId, act: TimerAct) {
         let now = self.now;
         let other = match act {
-            TimerAct::Align { with } => self.index(with).and_then(|i| self.processes[i].timer()),
+            TimerAct::Align { with } => self.processes.index_of(with).and_then(|i| self.processes[i].timer()),
             _ => None,
         };
-        let Some(index) = self.index(server) else { return };
+        let Some(index) = self.processes.index_of(server) else { return };
         let process = &mut self.processes[index];
         let Some(own) = process.timer() else { return };
         match (act, other) {
@@ -261,51 +180,19 @@ impl World {
 
     /// Begins and ends the random faults that are due.
     pub(in crate::sim) fn on_random_fault(&mut self) {
-        let Some(mut faults) = self.random_faults.take() else { return };
+        let Some(mut faults) = self.faults.random.take() else { return };
         faults.1.act(self);
-        self.random_faults = Some(faults);
+        self.faults.random = Some(faults);
     }
 
     /// All faults that are in effect.
     pub fn active_faults(&self) -> ActiveFaults {
-        let links =
-            self.net.links.iter().filter(|(_, path)| path.is_unsteady()).map(|((from, to), path)| UnsteadyLink {
-                from: *from,
-                to: *to,
-                jitter_ms: u32::try_from(path.jitter.as_millis()).unwrap_or(u32::MAX),
-                loss_percent: path.loss,
-                copy_percent: path.copies,
-                resent: path.resent,
-                copies: path.copied,
-            });
-        let quiet = |p: &FaultyServer| {
-            p.disk_ms == 0
-                && !(p.full || p.fails || p.loses_tail)
-                && p.ahead_us.abs() < 1000
-                && p.clock_percent == 100
-                && p.stretched_ms == 0
-        };
-        let servers = self.processes.iter().map(|p| FaultyServer {
-            server: p.id,
-            disk_ms: u32::try_from(p.disk.extra.as_millis()).unwrap_or(u32::MAX),
-            full: p.disk.full,
-            fails: p.disk.fail_next,
-            loses_tail: p.disk.lose_tail,
-            ahead_us: p.clock.ahead_us(self.now),
-            clock_percent: p.clock.percent(),
-            stretched_ms: u32::try_from(p.stretched().as_millis()).unwrap_or(u32::MAX),
-        });
-        let mut held = Vec::new();
-        for channel in self.net.conns.values().flat_map(|c| &c.channels) {
-            held.extend(channel.queue.iter().skip_while(|p| !p.held).map(|p| p.id));
-        }
-        order::sort(&mut held);
         ActiveFaults {
-            links: links.collect(),
-            servers: servers.filter(|s| !quiet(s)).collect(),
-            held,
-            rules: self.rules.clone(),
-            random_seed: self.random_faults.as_ref().map(|c| c.0),
+            links: self.net.unsteady_links(),
+            servers: self.processes.iter().filter_map(|process| process.faults(self.now)).collect(),
+            held: self.net.held_messages(),
+            rules: self.faults.rules().to_vec(),
+            random_seed: self.faults.random.as_ref().map(|faults| faults.0),
         }
     }
 

@@ -107,7 +107,7 @@ fn try_one(before: &World, digest: i64, mask: u32) -> Outcome {
         return outcome;
     }
     assert_eq!((serving, memory(&world)), (3, [Some(DiskIntegrity::Intact); 3].into()), "{mask:012b}: {start:?}");
-    for process in &world.processes {
+    for process in world.processes.iter() {
         let tree = process.server.as_ref().map(|s| s.store().0.tree.digest());
         assert_eq!(tree, Some(digest), "{mask:012b}: server {}", process.id);
     }

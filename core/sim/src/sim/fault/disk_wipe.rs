@@ -7,7 +7,6 @@ use crate::sim::World;
 use crate::sim::command::{Command, DiskDamage};
 use crate::sim::process::Process;
 use crate::sim::spec::Span;
-use crate::sim::sweep::reconfig::RandomReconfig;
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::disk_integrity::DiskIntegrity;
@@ -84,9 +83,10 @@ impl DiskWipes {
         let is_witness = |id: &ServerId| rest.contains(id) || (world.spec.reconfig && *id != server);
         let would_notice = |process: &Process| {
             let media = &process.disk.media;
-            world.has_history(process.id) && (media.last() > Zxid::ZERO || media.lineage.knows_disk_of(server))
+            world.processes.has_history(process.id)
+                && (media.last() > Zxid::ZERO || media.lineage.knows_disk_of(server))
         };
-        let are_settled = !world.spec.reconfig || !RandomReconfig::is_open(world);
+        let are_settled = !world.spec.reconfig || !world.is_reconfiguring();
         are_settled
             && members.has_quorum(&rest)
             && world.processes.iter().filter(|p| is_witness(&p.id)).all(would_notice)
@@ -95,7 +95,7 @@ impl DiskWipes {
 
 /// Whether its disk has everything that it may have acknowledged. Only a running server knows.
 fn is_complete(world: &World, server: ServerId) -> bool {
-    let running = world.index(server).and_then(|i| world.processes[i].server.as_ref());
+    let running = world.processes.index_of(server).and_then(|i| world.processes[i].server.as_ref());
     running.is_some_and(|running| running.peer().state().integrity == DiskIntegrity::Intact)
-        && world.has_history(server)
+        && world.processes.has_history(server)
 }

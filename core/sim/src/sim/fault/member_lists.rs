@@ -35,12 +35,12 @@ impl World {
     /// Whether the old voters have served for a while. A new server among others with empty disks would be a first
     /// start.
     pub(in crate::sim) fn may_grow(&self) -> bool {
-        self.now >= LONGEST_START || (1..self.spec.servers).all(|id| self.has_history(ServerId(id.into())))
+        self.now >= LONGEST_START || (1..self.spec.servers).all(|id| self.processes.has_history(ServerId(id.into())))
     }
 
     /// Stops a server that has the old configuration. It will restart with the new one.
     pub(in crate::sim) fn update_config(&mut self, server: ServerId) {
-        let Some(index) = self.index(server).filter(|_| !self.spec.reconfig) else { return };
+        let Some(index) = self.processes.index_of(server).filter(|_| !self.spec.reconfig) else { return };
         if self.processes[index].own_config.take().is_some() {
             self.record(|| TraceEvent::Failure { what: format!("server {server} gets the new configuration") });
             let _ = self.command(&Command::Kill { server });

@@ -3,6 +3,7 @@
 //! | File | What |
 //! |---|---|
 //! | `apply` | carries out a [`Fault`] of the lab or a scenario |
+//! | `pending` | the rules and random faults that wait for their time |
 //! | `random` | the faults of every seed of a sweep: killed and paused servers, cut links, slow disks |
 //! | `failure_mode`, `schedule` | rarer failures, each with a name for `zebu sim --failures`, and when they happen |
 //! | `network`, `member_lists`, `stall` | dead connections; configurations that differ between servers; servers and disks that hang |
@@ -17,6 +18,7 @@ pub(crate) mod disk_wipe;
 mod failure_mode;
 mod member_lists;
 mod network;
+pub(super) mod pending;
 mod random;
 mod repair;
 pub(crate) mod schedule;

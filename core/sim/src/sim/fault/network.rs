@@ -27,7 +27,7 @@ impl World {
         self.record(|| TraceEvent::Failure {
             what: format!("{} connections {a} {arrow} {b} die silently", if all { "all" } else { "idle" }),
         });
-        self.links_touched = self.now;
+        self.net.links_touched = self.now;
         for id in self.net.between(from, to) {
             let Some(conn) = self.net.conns.get_mut(&id).filter(|c| all || c.kind == ConnKind::Election) else {
                 continue;
@@ -55,7 +55,7 @@ impl World {
         let (place, peer) = (ends[usize::from(end)], ends[usize::from(1 - end)]);
         self.close(conn, place, false);
         if let Place::Server(id) = place
-            && let Some(index) = self.index(id)
+            && let Some(index) = self.processes.index_of(id)
         {
             match kind {
                 ConnKind::Election => self.on_election_closed(index, Some(peer), conn),

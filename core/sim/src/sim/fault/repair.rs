@@ -4,15 +4,10 @@ use crate::sim::World;
 use crate::sim::command::{ClientId, Command};
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
-use zebu_protocol::id::{Epoch, ServerId};
+use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 
 impl World {
-    /// Whether a server has ever been in an epoch, according to its disk.
-    pub(in crate::sim) fn has_history(&self, server: ServerId) -> bool {
-        self.index(server).is_some_and(|index| self.processes[index].disk.media.current > Epoch(0))
-    }
-
     /// Repairs a server's disk and restarts its process.
     pub(in crate::sim) fn mend_server(&mut self, server: ServerId) {
         let _ = self.command(&Command::DiskDelay { server, millis: 0 });

@@ -169,7 +169,7 @@ impl World {
         let names: Vec<String> = servers.iter().map(ToString::to_string).collect();
         self.record(|| TraceEvent::Failure { what: format!("power fails at servers {}", names.join(", ")) });
         for server in servers {
-            if let Some(index) = self.index(*server).filter(|index| self.processes[*index].is_running()) {
+            if let Some(index) = self.processes.index_of(*server).filter(|index| self.processes[*index].is_running()) {
                 self.kill(index, true);
             }
         }

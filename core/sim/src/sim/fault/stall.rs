@@ -40,7 +40,7 @@ impl World {
 
     /// A busy server is ready again, unless it was resumed before.
     pub(in crate::sim) fn on_ready(&mut self, server: ServerId, run: u32) -> Option<(Place, bool)> {
-        let index = self.index(server).filter(|index| self.is_ready(*index, run))?;
+        let index = self.processes.index_of(server).filter(|index| self.is_ready(*index, run))?;
         self.resume(index);
         Some((Place::Server(server), false))
     }
@@ -52,16 +52,9 @@ impl World {
 
     /// Makes a server's disk hang, or continue.
     pub(in crate::sim) fn hang_disk(&mut self, server: ServerId, hangs: bool) {
-        let Some(index) = self.index(server) else { return };
-        let process = &mut self.processes[index];
-        if process.disk.hangs == hangs {
-            return;
-        }
-        process.disk.hangs = hangs;
-        let run = process.run;
-        if core::mem::take(&mut process.disk.is_late) {
-            self.queue.push(self.now, Due::DiskDone { server, run });
-        }
+        let Some(process) = self.processes.of_mut(server).filter(|process| process.disk.hangs != hangs) else { return };
+        process.hang_disk(hangs, self.now, &mut self.queue);
+
         let what = if hangs { "hangs" } else { "works again" };
         self.record(|| TraceEvent::Failure { what: format!("server {server}'s disk {what}") });
     }

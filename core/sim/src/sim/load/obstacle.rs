@@ -56,7 +56,7 @@ impl World {
         let Some(leader) = self.working_leader() else { return Some(self.why_no_leader()) };
         self.measurements()?.current_outage()?;
 
-        let outstanding = self.processes[self.index(leader)?].server.as_ref()?.status().outstanding;
+        let outstanding = self.processes[self.processes.index_of(leader)?].server.as_ref()?.status().outstanding;
         let has_clients = self.site_clients().iter().any(|site| !site.connected.is_empty());
         let slowness = self.slowness(leader).filter(|_| has_clients || !outstanding.is_empty());
         let unanswered = outstanding.first().map(|(_, by)| Obstacle::Acknowledgements {
@@ -74,7 +74,7 @@ impl World {
         };
         let are_needed =
             |slow: &[ServerId]| !members.has_quorum(&reached.iter().copied().filter(|id| !slow.contains(id)).collect());
-        let disks = slow(&|id| self.index(id).is_some_and(|index| self.usual_sync(index) >= SLOW));
+        let disks = slow(&|id| self.processes.index_of(id).is_some_and(|index| self.usual_sync(index) >= SLOW));
         let links = slow(&|id| id != leader && self.net.usual_round_trip(leader, id) >= SLOW * 2);
 
         if are_needed(&links) && !are_needed(&disks) {
@@ -119,7 +119,7 @@ impl World {
 
     fn why_no_winner(&self) -> Obstacle {
         let is_incomplete = |id: &ServerId| {
-            let server = self.index(*id).and_then(|index| self.processes[index].server.as_ref());
+            let server = self.processes.index_of(*id).and_then(|index| self.processes[index].server.as_ref());
             server.is_some_and(|server| server.peer().state().integrity != DiskIntegrity::Intact)
         };
         let servers: Vec<ServerId> = self.counting_voters().into_iter().filter(is_incomplete).collect();

@@ -33,7 +33,7 @@ impl World {
         for (from, here) in ends(a) {
             for (to, there) in others.iter().filter(|(to, _)| *to != from) {
                 let ((forth_cut, forth), (back_cut, back)) =
-                    (self.cut_and_delay(from, *to), self.cut_and_delay(*to, from));
+                    (self.net.cut_and_delay(from, *to), self.net.cut_and_delay(*to, from));
                 routes.push(Route {
                     round_trip: Duration::from_micros(deployment.round_trip_us(&here, there).into()) + forth + back,
                     is_slowed: !(forth + back).is_zero(),
@@ -42,14 +42,5 @@ impl World {
             }
         }
         routes
-    }
-
-    fn cut_and_delay(&self, from: Node, to: Node) -> (bool, Duration) {
-        if let (Node::Server(from), Node::Server(to)) = (from, to) {
-            let link = self.net.links.get(&(from, to)).copied().unwrap_or_default();
-            return (link.cut_since.is_some(), link.extra);
-        }
-        let (topology, link) = (&self.net.topology, (from, to));
-        (topology.client_cuts.contains(&link), topology.client_delays.get(&link).copied().unwrap_or_default())
     }
 }

@@ -4,13 +4,17 @@
 //! queue, so no message overtakes another. A cut link holds messages back, as if the sender's kernel kept them. The
 //! ends notice by their own timeouts. If the link heals only after a long time, the connection is reset.
 
+mod links;
+mod message_faults;
+mod stepwise;
 mod tcp;
 #[cfg(test)]
 mod tcp_tests;
 
+pub(crate) use message_faults::Position;
+
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Span, WorldSpec};
-use crate::sim::stepwise;
 use crate::sim::topology::Topology;
 use crate::sim::view::Place;
 use alloc::collections::VecDeque;
@@ -165,6 +169,9 @@ pub(crate) struct Net {
     /// The servers whose messages wait until a scenario asks for them.
     #[serde(skip)]
     pub stepwise: Vec<Place>,
+    /// When a link between servers was last cut, healed, slowed down or broken.
+    #[serde(skip)]
+    pub links_touched: Instant,
 }
 
 /// How long it takes until a connection over a cut link fails.
@@ -192,6 +199,7 @@ impl Net {
             links: BTreeMap::new(),
             topology: Topology::default(),
             stepwise: Vec::new(),
+            links_touched: Instant::ZERO,
             next_conn: 1,
             next_packet: 1,
             chance: rng.fork(1),
@@ -540,39 +548,6 @@ impl Net {
         }
     }
 
-    /// Cuts one direction.
-    pub fn cut(&mut self, now: Instant, from: ServerId, to: ServerId) {
-        self.links.entry((from, to)).or_default().cut_since.get_or_insert(now);
-    }
-
-    /// Heals one direction. Returns the connections that were cut for too long and have to be reset.
-    pub fn heal(&mut self, now: Instant, from: ServerId, to: ServerId, queue: &mut Queue) -> Vec<u64> {
-        let Some(link) = self.links.get_mut(&(from, to)) else { return Vec::new() };
-        let Some(since) = link.cut_since.take() else { return Vec::new() };
-        if link.is_usual() {
-            self.links.remove(&(from, to));
-        }
-        let (a, b) = (Place::Server(from), Place::Server(to));
-        if now.since(since) >= self.reset_after {
-            return self.between(a, b);
-        }
-        self.unstall(now, Some(a), b, queue);
-        Vec::new()
-    }
-
-    /// Sets the extra latency of one direction.
-    pub fn delay(&mut self, from: ServerId, to: ServerId, extra: Duration) {
-        self.links.entry((from, to)).or_default().extra = extra;
-        self.links.retain(|_, link| !link.is_usual());
-    }
-
-    /// Sets the random faults of one direction.
-    pub fn unsteady(&mut self, from: ServerId, to: ServerId, jitter: Duration, loss: u32, copies: u32) {
-        let link = self.links.entry((from, to)).or_default();
-        *link = LinkState { jitter, loss, copies, ..*link };
-        self.links.retain(|_, link| !link.is_usual());
-    }
-
     /// The open connections between two places.
     pub fn between(&self, a: Place, b: Place) -> Vec<u64> {
         self.conns.iter().filter(|(_, c)| c.up && (c.ends == [a, b] || c.ends == [b, a])).map(|(id, _)| *id).collect()
@@ -586,6 +561,11 @@ impl Net {
                 c.ends.iter().position(|e| *e == place).map(|end| (*id, if end == 0 { 0 } else { 1 }))
             })
             .collect()
+    }
+
+    pub fn other_end(&self, conn: u64, place: Place) -> Option<Place> {
+        let ends = self.conns.get(&conn)?.ends;
+        Some(if ends[0] == place { ends[1] } else { ends[0] })
     }
 
     /// Removes a connection and returns it.

@@ -60,7 +60,7 @@ impl World {
 
     /// `None` if the states of the others show that the server has left this role since it last reported.
     fn check_role<'a>(&self, role: &'a Role) -> Option<Serving<'a>> {
-        let index = self.index(role.server)?;
+        let index = self.processes.index_of(role.server)?;
         let media = &self.processes[index].disk.media;
         let is_current = (media.accepted, media.current) == (role.epoch, role.epoch);
         (is_current && self.first_ensemble().may_lead(role.leader)).then_some((index, role))
@@ -68,7 +68,7 @@ impl World {
 
     /// The states are from different times, but a leader is never behind a server of its epoch.
     fn align_logs(&mut self, serving: &[Serving<'_>]) {
-        for process in &mut self.processes {
+        for process in self.processes.iter_mut() {
             process.committed = process.committed.max(process.disk.media.base());
         }
 

@@ -62,7 +62,7 @@ impl Watched {
         }
 
         for server in self.servers.clone() {
-            let index = self.world.index(server).unwrap();
+            let index = self.world.processes.index_of(server).unwrap();
             let config = self.world.config_of(index);
             let settings = self.has_settings.then(|| Settings::of(&config, &config.ensemble));
             self.mirror.apply_extended(&Step { at: self.world.now, server, items: self.report(index) }.with(settings));

@@ -338,7 +338,8 @@ impl SweepDriver {
         }
 
         let members = world.final_members();
-        let mut left: Vec<ServerId> = members.voters().into_iter().filter(|id| world.is_complete(*id)).collect();
+        let mut left: Vec<ServerId> =
+            members.voters().into_iter().filter(|id| world.processes.is_complete(*id)).collect();
         let mut quorum = BTreeSet::new();
         while !members.has_quorum(&quorum) {
             if left.is_empty() {
@@ -390,7 +391,7 @@ impl SweepDriver {
         self.next = Some(world.now() + POLL);
         if world.now() >= self.end {
             // The first transaction ever may come after the repair. A new, empty server then loses its vote.
-            if self.repaired().is_some_and(|quorum| !quorum.iter().all(|server| world.is_complete(*server))) {
+            if self.repaired().is_some_and(|quorum| !quorum.iter().all(|server| world.processes.is_complete(*server))) {
                 return true;
             }
             let answered = match world.last_answer(PROBE) {

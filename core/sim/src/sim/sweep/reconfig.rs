@@ -2,8 +2,7 @@
 //! once.
 
 use crate::sim::World;
-use crate::sim::command::Command;
-use crate::sim::execute::operation::OPERATOR;
+use crate::sim::command::{Command, OPERATOR};
 use crate::sim::spec::Span;
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
@@ -37,11 +36,6 @@ impl RandomReconfig {
     /// When the next one is requested.
     pub fn next_at(&self) -> Instant {
         self.next
-    }
-
-    /// Whether the last request may still change the members.
-    pub fn is_open(world: &World) -> bool {
-        world.open_requests(OPERATOR) > 0 || !world.is_agreed()
     }
 
     /// Requests a reconfiguration. One that doesn't fit the state of the world is skipped. So is each one while a server

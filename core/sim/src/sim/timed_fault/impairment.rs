@@ -77,7 +77,7 @@ impl World {
 
     /// Whether an impairment is there. A command may have repaired it.
     pub(super) fn has(&self, impairment: Impairment) -> bool {
-        let process = |id| self.index(id).map(|index| &self.processes[index]);
+        let process = |id| self.processes.of(id);
         let link = |from, to| self.net.links.get(&(from, to)).copied().unwrap_or_default();
         match impairment {
             Impairment::NoPower(id) | Impairment::Down(id) => process(id).is_some_and(|p| !p.is_running()),
@@ -139,7 +139,7 @@ impl World {
             }
             Impairment::Cut(from, to) => {
                 self.net.topology.client_cuts.remove(&(from, to));
-                for (_, sender, receiver) in self.conns_on(from, to) {
+                for (_, sender, receiver) in self.net.conns_on(from, to) {
                     self.net.unstall(self.now, Some(sender), receiver, &mut self.queue);
                 }
             }
@@ -153,18 +153,9 @@ impl World {
         for link in self.links_between(between) {
             match link {
                 (Node::Server(a), Node::Server(b)) => self.command_if_needed(&Command::Reset { a, b }),
-                (a, b) => self.conns_on(a, b).into_iter().for_each(|(conn, ..)| self.reset(conn)),
+                (a, b) => self.net.conns_on(a, b).into_iter().for_each(|(conn, ..)| self.reset(conn)),
             }
         }
-    }
-
-    /// The open connections on a link, with their ends at `from` and at `to`.
-    fn conns_on(&self, from: Node, to: Node) -> Vec<(u64, Place, Place)> {
-        let node = |place| self.net.topology.node(place);
-        let open = self.net.conns.iter().filter(|(_, conn)| conn.up);
-        open.flat_map(|(id, conn)| [(*id, conn.ends[0], conn.ends[1]), (*id, conn.ends[1], conn.ends[0])])
-            .filter(|(_, a, b)| (node(*a), node(*b)) == (from, to))
-            .collect()
     }
 }
 

@@ -8,4 +8,5 @@ mod parts;
 mod schedule;
 
 pub use description::{Failure, FaultCommand, TimedFault, TimedFaultError};
+pub(super) use schedule::Schedule;
 pub use schedule::ScheduledFault;

@@ -6,7 +6,7 @@ use crate::sim::World;
 use crate::sim::command::Command;
 use crate::sim::command::fault::LONGEST_MS;
 use crate::sim::deployment::MOST_CLIENTS;
-use crate::sim::queue::Due;
+use crate::sim::queue::{Due, Queue};
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
@@ -49,6 +49,34 @@ impl ScheduledFault {
     }
 }
 
+/// The timed faults of a world that have not ended, in the order of injection.
+#[derive(Clone, Default)]
+pub(in crate::sim) struct Schedule(Vec<ScheduledFault>);
+
+impl Schedule {
+    /// Whether a fault begins, changes or ends at this time.
+    pub fn changes_at(&self, at: Instant) -> bool {
+        self.0.iter().any(|fault| fault.next_change == Some(at))
+    }
+
+    /// Switches the faults that are due, and removes those that are over. Returns those that begin.
+    fn advance(&mut self, now: Instant, queue: &mut Queue) -> Vec<Failure> {
+        self.0.retain(|fault| fault.what.is_momentary() || fault.ends.is_none_or(|ends| ends > now));
+
+        let mut begun = Vec::new();
+        for fault in self.0.iter_mut().filter(|fault| fault.is_due(now)) {
+            fault.switch(now);
+            begun.extend(fault.is_in_effect.then(|| fault.what.clone()));
+            if let Some(at) = fault.next_change {
+                queue.push(at, Due::TimedFault { at });
+            }
+        }
+
+        self.0.retain(|fault| !(fault.is_in_effect && fault.what.is_momentary()));
+        begun
+    }
+}
+
 impl World {
     /// Schedules a timed fault, between two events. Like a command, it is part of what determines a run.
     ///
@@ -61,7 +89,7 @@ impl World {
         let begins = self.now + millis(fault.after_ms);
         let ends = fault.for_ms.map(|ms| begins + millis(ms));
         let what = fault.what.clone();
-        self.timed_faults.push(ScheduledFault { what, begins, ends, is_in_effect: false, next_change: Some(begins) });
+        self.schedule.0.push(ScheduledFault { what, begins, ends, is_in_effect: false, next_change: Some(begins) });
 
         if begins == self.now {
             self.on_timed_fault();
@@ -72,23 +100,23 @@ impl World {
     }
 
     pub(crate) fn end_timed_fault(&mut self, index: usize) -> Result<(), TimedFaultError> {
-        if index >= self.timed_faults.len() {
+        if index >= self.schedule.0.len() {
             return Err(TimedFaultError::NotScheduled(index));
         }
 
         let before = self.impairments();
-        self.timed_faults.remove(index);
+        self.schedule.0.remove(index);
         self.end_impairments(&before);
         Ok(())
     }
 
     /// The timed faults that have not ended, in the order of injection.
     pub fn timed_faults(&self) -> &[ScheduledFault] {
-        &self.timed_faults
+        &self.schedule.0
     }
 
     fn check_failure(&self, failure: &Failure) -> Result<(), TimedFaultError> {
-        if self.timed_faults.len() >= MOST_FAULTS {
+        if self.schedule.0.len() >= MOST_FAULTS {
             return Err(TimedFaultError::TooMany(MOST_FAULTS));
         }
         if let Some(location) = failure.locations().iter().find(|location| self.nodes_at(location).is_empty()) {
@@ -106,25 +134,10 @@ impl World {
         }
     }
 
-    /// Whether a timed fault begins, changes or ends by then.
-    pub(in crate::sim) fn is_timed_fault_due(&self, at: Instant) -> bool {
-        self.timed_faults.iter().any(|fault| fault.next_change == Some(at))
-    }
-
     /// Begins, changes and ends the faults that are due.
     pub(in crate::sim) fn on_timed_fault(&mut self) -> (Place, bool) {
-        let (now, before) = (self.now, self.impairments());
-        self.timed_faults.retain(|fault| fault.what.is_momentary() || fault.ends.is_none_or(|ends| ends > now));
-
-        let mut begun = Vec::new();
-        for fault in self.timed_faults.iter_mut().filter(|fault| fault.is_due(now)) {
-            fault.switch(now);
-            begun.extend(fault.is_in_effect.then(|| fault.what.clone()));
-            if let Some(at) = fault.next_change {
-                self.queue.push(at, Due::TimedFault { at });
-            }
-        }
-        self.timed_faults.retain(|fault| !(fault.is_in_effect && fault.what.is_momentary()));
+        let before = self.impairments();
+        let begun = self.schedule.advance(self.now, &mut self.queue);
 
         self.end_impairments(&before);
         for failure in &begun {
@@ -148,13 +161,13 @@ impl World {
 
     /// Ends the timed faults that a command has repaired.
     pub(in crate::sim) fn end_repaired_faults(&mut self, command: &Command) {
-        if self.timed_faults.is_empty() {
+        if self.schedule.0.is_empty() {
             return;
         }
         let before = self.impairments();
-        let mut faults = core::mem::take(&mut self.timed_faults);
+        let mut faults = core::mem::take(&mut self.schedule.0);
         faults.retain(|fault| !self.is_repaired(fault, command));
-        self.timed_faults = faults;
+        self.schedule.0 = faults;
         self.end_impairments(&before);
     }
 
@@ -173,7 +186,7 @@ impl World {
     /// What all faults in effect cause together. Of two delays, the longer one counts.
     fn impairments(&self) -> BTreeMap<Impairment, u32> {
         let mut all = BTreeMap::new();
-        for fault in self.timed_faults.iter().filter(|fault| fault.is_in_effect) {
+        for fault in self.schedule.0.iter().filter(|fault| fault.is_in_effect) {
             let (impairments, size) = self.impairments_of(&fault.what);
             for impairment in impairments {
                 let largest = all.entry(impairment).or_insert(size);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
-use zebu_live::applications::{self, Client};
+use zebu_live::client::Client;
 use zebu_protocol::id::{ClientConnId, SessionId};
 
 /// The details of one connection.

@@ -2,10 +2,10 @@
 
 use super::place::{Place, Places, Unreachable};
 use super::reach::Reach;
-use crate::net::addresses::IpPreference;
 use crate::net::listen;
 use crate::peers::channel::{Channel, Reader, Writer};
 use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
+use crate::support::addresses::IpPreference;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use std::io;

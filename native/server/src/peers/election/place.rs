@@ -1,11 +1,10 @@
 //! The address of a peer's election port: the configured one, or another one that the peer states.
 
 use crate::config_file::bracketed;
-use crate::net::addresses::{ConnectError, IpPreference};
-use std::fmt;
-use std::io;
+use crate::support::addresses::{ConnectError, IpPreference};
 use std::net::IpAddr;
 use std::time::Duration;
+use std::{fmt, io};
 use tokio::net::TcpStream;
 
 /// How long an attempt at the first of two addresses may take. A machine that was replaced does not respond at all.

@@ -2,8 +2,8 @@
 
 use super::port::{ClientPort, ListenerMode};
 use crate::config_file::{ServerLine, ZooCfg};
-use crate::net::addresses::IpPreference;
 use crate::net::listen::{Listener, listen_soon};
+use crate::support::addresses::IpPreference;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::task::AbortHandle;

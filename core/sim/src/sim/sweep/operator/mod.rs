@@ -4,9 +4,8 @@ mod plan;
 
 pub(super) use plan::MACHINES;
 
-use crate::sim::command::{ClientId, Command, MemberList, Operation};
+use crate::sim::command::{ClientId, Command, MemberList, OPERATOR, Operation};
 use crate::sim::disk::Media;
-use crate::sim::execute::operation::OPERATOR;
 use crate::sim::fault::{RandomFaults, bound};
 use crate::sim::process::Process;
 use crate::sim::rule::Rule;

@@ -1,25 +1,20 @@
-//! One server with its disk and its clock. Its states are numbered, and each step between them is computed only once.
+//! All states of all servers. They are numbered, and each step between them is computed only once.
 //!
 //! Three servers have millions of states together, but each of them has few. So the search mostly looks steps up.
 
 use super::invariants::{self, Facts, Violation};
+use super::machine::{Machine, hash};
 use crate::sim::disk::Media;
 use crate::sim::spec::WorldSpec;
-use alloc::collections::VecDeque;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use serde::Serialize;
-use zebu_protocol::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::config::Config;
-use zebu_protocol::disk_integrity::DiskIntegrity;
-use zebu_protocol::effect::{Effect, Effects, Record};
-use zebu_protocol::id::{ClientConnId, ConnId, Lsn, ServerId, SessionId, Zxid};
+use zebu_protocol::effect::{Effect, Effects};
+use zebu_protocol::id::{ClientConnId, ConnId, ServerId, SessionId, Zxid};
 use zebu_protocol::input::{Input, Submission};
-use zebu_protocol::server::{Recovered, Server, Unshared};
-use zebu_protocol::state_hash::StateHash;
-use zebu_protocol::time::{Instant, Now};
-use zebu_protocol::tree::Tree;
+use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::ConnectRequest;
 
 /// The number of a machine's state.
@@ -77,21 +72,6 @@ pub(super) struct Transition {
     pub violation: Option<Violation>,
 }
 
-#[derive(Clone)]
-pub(super) struct Machine {
-    pub server: Server<Unshared>,
-    pub media: Media,
-    /// Its open quorum connections.
-    pub open: BTreeSet<ConnId>,
-    now: Instant,
-    unsynced: VecDeque<(Lsn, Record)>,
-    /// The number of records that the running sync covers.
-    syncing: usize,
-    dials: u64,
-    /// The version of the lineage on its disk.
-    stored_lineage: u64,
-}
-
 /// All states that any machine has had, and the steps between them.
 pub(super) struct Machines {
     spec: WorldSpec,
@@ -116,106 +96,6 @@ fn connection(from: ServerId, to: ServerId, count: u64) -> ConnId {
 pub(super) fn other_end(conn: ConnId, server: ServerId) -> ServerId {
     let (from, to) = ((conn.0 / 10 % 10).cast_signed(), (conn.0 % 10).cast_signed());
     ServerId(if from == server.0 { to } else { from })
-}
-
-fn hash(value: &impl Serialize) -> u64 {
-    let mut hash = StateHash::new();
-    hash.value(value);
-    hash.finish()
-}
-
-impl Machine {
-    fn start(config: Config, media: Media, now: Instant, fx: &mut Effects) -> Machine {
-        let read =
-            |(zxid, body): &(Zxid, Bytes)| Tree::read_body(body.clone(), *zxid).expect("a leader has written it");
-        let recovered = Recovered {
-            accepted: media.accepted,
-            current: media.current,
-            tree: media.snapshot.as_ref().map_or_else(Tree::new, read),
-            snapshot: media.base(),
-            entries: media.entries.iter().cloned().collect(),
-            integrity: DiskIntegrity::of_disk(media.current, media.last()),
-            ..Recovered::empty()
-        };
-
-        let (seed, lineage, time) =
-            (config.id.0.unsigned_abs(), Some(media.lineage.clone()), Now { mono: now, wall_ms: 0 });
-        let server = Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), time, fx);
-        let mut machine = Machine {
-            server,
-            media,
-            open: BTreeSet::new(),
-            now,
-            unsynced: VecDeque::new(),
-            syncing: 0,
-            dials: 0,
-            stored_lineage: 0,
-        };
-        machine.store_lineage();
-        machine
-    }
-
-    pub fn id(&self) -> ServerId {
-        self.server.peer().state().config.id
-    }
-
-    pub fn is_syncing(&self) -> bool {
-        self.syncing > 0
-    }
-
-    /// Whether its next deadline has passed. `None` if it has none.
-    pub fn is_timer_due(&self) -> Option<bool> {
-        self.server.next_deadline().map(|(at, _)| at <= self.now)
-    }
-
-    fn step(&mut self, input: Input, fx: &mut Effects) {
-        match &input {
-            Input::Accepted { conn } | Input::Connected { conn, .. } => drop(self.open.insert(*conn)),
-            Input::Closed { conn } => drop(self.open.remove(conn)),
-            _ => {}
-        }
-        self.server.step(Now { mono: self.now, wall_ms: 0 }, input, fx);
-    }
-
-    fn finish_sync(&mut self, fx: &mut Effects) {
-        let mut upto = Lsn(0);
-        for (lsn, record) in self.unsynced.drain(..core::mem::take(&mut self.syncing)) {
-            self.media.write(record);
-            upto = lsn;
-        }
-
-        self.store_lineage();
-        self.step(Input::Synced { upto }, fx);
-    }
-
-    fn fire_timer(&mut self, fx: &mut Effects) {
-        self.now = self.server.next_deadline().map_or(self.now, |(at, _)| at.max(self.now));
-        self.store_lineage();
-        self.step(Input::Tick, fx);
-    }
-
-    fn store_lineage(&mut self) {
-        let peer = self.server.peer();
-        if core::mem::replace(&mut self.stored_lineage, peer.lineage_version()) != peer.lineage_version() {
-            self.media.lineage = peer.lineage().unwrap_or_default();
-        }
-    }
-
-    fn hash(&self) -> u64 {
-        let Machine { server, media, open, now, unsynced, syncing, dials, stored_lineage } = self;
-        hash(&(
-            server.peer(),
-            server.service(),
-            media,
-            &media.lineage,
-            open,
-            now,
-            unsynced,
-            syncing,
-            dials,
-            stored_lineage,
-        ))
-    }
 }
 
 impl Machines {
@@ -283,8 +163,9 @@ impl Machines {
             Event::Sync => machine.finish_sync(&mut fx),
             Event::Timer => machine.fire_timer(&mut fx),
             Event::Restart => {
-                let started = Machine::start(self.config(machine.id()), machine.media, machine.now, &mut fx);
-                machine = Machine { dials: machine.dials, ..started };
+                let dials = machine.dials;
+                machine = Machine::start(self.config(machine.id()), machine.media, machine.now, &mut fx);
+                machine.dials = dials;
             }
         }
 

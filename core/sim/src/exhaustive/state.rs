@@ -4,7 +4,7 @@
 //! never gets an event is as good as down. So a crash is followed by a start at once, and a cut by new connections.
 
 use super::invariants::{Past, Violation};
-use super::machine::{Event, InputId, MachineId, Machines, Output, Transition, other_end};
+use super::machines::{Event, InputId, MachineId, Machines, Output, Transition, other_end};
 use super::{Bounds, Port, Start};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -3,18 +3,18 @@
 //! A change of a znode that the count has passed is added at once. The others are counted as they are when their turn
 //! comes. The quota applies when the count is complete.
 
-use super::Tree;
-use super::quota::Usage;
-use super::walk::{Walk, has_passed};
+use super::Usage;
+use crate::tree::Tree;
+use crate::tree::walk::{Walk, has_passed};
 use alloc::string::String;
 
 /// The most znodes in a step.
-pub(super) const STEP: usize = 8192;
+pub(in crate::tree) const STEP: usize = 8192;
 
 /// A count that is not complete.
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) struct QuotaCount {
+pub(in crate::tree) struct QuotaCount {
     /// The last znode that was counted. Empty at first.
     last: String,
     used: Usage,
@@ -22,14 +22,14 @@ pub(super) struct QuotaCount {
 
 impl QuotaCount {
     /// Znodes and bytes were added or removed at `path`.
-    pub(super) fn on_change(&mut self, path: &str, count: i64, bytes: i64) {
+    pub fn on_change(&mut self, path: &str, count: i64, bytes: i64) {
         if has_passed(&self.last, path) {
             self.used.add(count, bytes);
         }
     }
 
     /// Counts the next znodes below `top`. Returns the result if these were the last ones.
-    pub(super) fn step(&mut self, tree: &Tree, top: &str) -> Option<Usage> {
+    pub fn step(&mut self, tree: &Tree, top: &str) -> Option<Usage> {
         let mut walk = if self.last.is_empty() { Walk::below(tree, top) } else { Walk::after(tree, top, &self.last) };
         let mut last = "";
         for _ in 0..STEP {

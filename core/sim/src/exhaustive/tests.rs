@@ -64,7 +64,7 @@ fn the_simulator_reaches_the_same_states_by_the_same_moves() {
         let AnyWorld::ZooKeeper(world) = player.world() else { panic!("another protocol") };
         for server in (1..=3).map(ServerId) {
             let (simulated, searched) =
-                (world.running_server(server).unwrap(), &machines.machine(state.machine(server)).server);
+                (world.processes().running_server(server).unwrap(), &machines.machine(state.machine(server)).server);
             assert_eq!(summary(simulated.peer()), summary(searched.peer()), "seed {seed}, server {server}: {moves:?}");
         }
     }

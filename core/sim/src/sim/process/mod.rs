@@ -1,7 +1,13 @@
 //! A server's process: the real server with its connections, its disk and its clock.
 
+mod disk_work;
+mod processes;
+
+pub(crate) use processes::Processes;
+
 use crate::sim::client_port::lag::ClientLag;
 use crate::sim::clock::Clock;
+use crate::sim::command::fault::FaultyServer;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::running_snapshot::RunningSnapshot;
 use crate::sim::spec::Span;
@@ -269,6 +275,25 @@ impl Process {
         if let Some(server) = &mut self.server {
             server.break_rule(rule);
         }
+    }
+
+    /// The faults of its disk, clock and timer, if it has any.
+    pub fn faults(&self, now: Instant) -> Option<FaultyServer> {
+        let millis = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
+        let faults = FaultyServer {
+            server: self.id,
+            disk_ms: millis(self.disk.extra),
+            full: self.disk.full,
+            fails: self.disk.fail_next,
+            loses_tail: self.disk.lose_tail,
+            ahead_us: self.clock.ahead_us(now),
+            clock_percent: self.clock.percent(),
+            stretched_ms: millis(self.stretched()),
+        };
+
+        let has_bad_disk = faults.disk_ms > 0 || faults.full || faults.fails || faults.loses_tail;
+        let has_bad_clock = faults.ahead_us.abs() >= 1000 || faults.clock_percent != 100 || faults.stretched_ms > 0;
+        (has_bad_disk || has_bad_clock).then_some(faults)
     }
 
     /// Adds everything except the internal state of the protocol.

@@ -7,7 +7,8 @@
 //! counts a change only in the nearest quota above it. Its clients don't allow nested quotas, so this makes no visible
 //! difference.)
 
-use super::quota_count::QuotaCount;
+pub(super) mod count;
+
 use super::{Tree, path};
 use crate::collections::BTreeMap;
 use alloc::borrow::ToOwned;
@@ -18,6 +19,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
+use count::QuotaCount;
 use serde::{Deserialize, Serialize};
 
 /// The name of the znode with the limits.

@@ -9,46 +9,45 @@ use crate::lineage::{Conflict, Lineage, Relation};
 use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState, Vote};
 use crate::zab::election::ReceivedNotification;
-use crate::zab::election::contact::Contact;
-use crate::zab::election::future_member::open_change_in;
+use crate::zab::election::comment_lines::{Contact, open_change_in};
 use crate::zab::{Peer, PeerState, StepContext};
 use alloc::boxed::Box;
 
 /// What is known about another server.
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) struct PeerInfo {
-    pub(super) state: ServerState,
-    pub(super) lineage: Lineage,
+pub(in crate::zab) struct PeerInfo {
+    pub(in crate::zab) state: ServerState,
+    pub(in crate::zab) lineage: Lineage,
     /// How its lineage compares with this server's.
-    pub(super) relation: Relation,
+    pub(in crate::zab) relation: Relation,
     /// Its members, if it has other voters than this server and there is no reconfiguration.
-    pub(super) list: Option<Ensemble>,
+    pub(in crate::zab) list: Option<Ensemble>,
     /// Whether it said this after this server started.
-    pub(super) is_fresh: bool,
+    pub(in crate::zab) is_fresh: bool,
     /// Until when it counts as taking part in the election.
-    pub(super) looking_until: Option<Instant>,
+    pub(in crate::zab) looking_until: Option<Instant>,
     /// While this server leads: the round of pings that will disprove the epoch of this peer.
-    pub(super) disproved_by: Option<u64>,
+    pub(in crate::zab) disproved_by: Option<u64>,
     /// When its last notification came. `None` if its election port has refused a connection since.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) heard_at: Option<Instant>,
+    pub(in crate::zab) heard_at: Option<Instant>,
     /// When it last sent a notification that explains why its quorum connection is silent.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) excused_at: Option<Instant>,
+    pub(in crate::zab) excused_at: Option<Instant>,
     /// How it stands to this server, if it says so.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) contact: Option<Contact>,
+    pub(in crate::zab) contact: Option<Contact>,
     /// Its last vote.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) vote: Option<Vote>,
+    pub(in crate::zab) vote: Option<Vote>,
     /// The open change with which it could be elected, if it is a future member.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) next: Option<Box<Ensemble>>,
+    pub(in crate::zab) next: Option<Box<Ensemble>>,
 }
 
 impl PeerInfo {
-    pub(super) fn conflict(&self) -> Option<Conflict> {
+    pub(in crate::zab) fn conflict(&self) -> Option<Conflict> {
         match self.relation {
             Relation::Foreign(conflict) => Some(conflict),
             Relation::Shared | Relation::Unknown => None,
@@ -59,12 +58,12 @@ impl PeerInfo {
 impl PeerState {
     /// Whether this server records what its peers say. That is always so, except in an earlier
     /// [edition](crate::edition::Edition::has_one_set_of_rules).
-    pub(super) fn knows_peers(&self) -> bool {
+    pub(in crate::zab) fn knows_peers(&self) -> bool {
         self.lineage.is_some()
     }
 
     /// The other voters that have sent a notification.
-    pub(super) fn known_voters(&self) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
+    pub(in crate::zab) fn known_voters(&self) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
         self.peers.iter().map(|(id, info)| (*id, info)).filter(|(id, _)| self.members.is_voter(*id))
     }
 
@@ -122,7 +121,7 @@ fn lineage_in_vote(from: ServerId, notification: &Notification, before: Option<&
 
 impl Peer {
     /// Records what a notification says about its sender, and acts on it. This comes before its vote is counted.
-    pub(super) fn learn_about_peer(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
+    pub(in crate::zab) fn learn_about_peer(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
         let from = received.from;
         if !self.state.knows_peers() || from == self.state.config.id {
             return;

@@ -4,7 +4,7 @@
 //! expires. At any point a client may write once, and one server may crash or one link be cut.
 //!
 //! ```
-//! use zebu_sim::sim::exhaustive::{Bounds, search};
+//! use zebu_sim::exhaustive::{Bounds, search};
 //! use zebu_protocol::config::BrokenRule;
 //!
 //! let report = search(Bounds::SMALL[0], Some(BrokenRule::CommitWithoutQuorum), &mut |_| {});
@@ -12,10 +12,11 @@
 //! ```
 //!
 //! Stateright would need threads and a core that implements `Hash`. And most of the speed comes from something that it
-//! doesn't do: each server executes an input only once for each of its own states (`machine.rs`).
+//! doesn't do: each server executes an input only once for each of its own states (`machines.rs`).
 
 mod invariants;
 mod machine;
+mod machines;
 mod replay;
 mod state;
 #[cfg(test)]
@@ -30,7 +31,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use hashbrown::HashTable;
 use invariants::Violation;
-use machine::Machines;
+use machines::Machines;
 pub use state::Move;
 use state::State;
 use zebu_protocol::config::BrokenRule;

@@ -1,0 +1,100 @@
+//! Cuts, delays and repairs the links between servers.
+
+use super::{LinkState, Net};
+use crate::sim::command::fault::UnsteadyLink;
+use crate::sim::queue::Queue;
+use crate::sim::topology::Node;
+use crate::sim::view::{LinkView, Place};
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+
+impl Net {
+    /// Cuts all links between the groups. The servers that are in no group form one more.
+    pub fn partition(&mut self, now: Instant, servers: Vec<ServerId>, groups: &[Vec<ServerId>]) {
+        let group_of = |server| groups.iter().rposition(|group| group.contains(server));
+        for from in &servers {
+            for to in servers.iter().filter(|to| group_of(to) != group_of(from)) {
+                self.cut(now, *from, *to);
+            }
+        }
+    }
+
+    /// Cuts one direction.
+    pub fn cut(&mut self, now: Instant, from: ServerId, to: ServerId) {
+        self.links.entry((from, to)).or_default().cut_since.get_or_insert(now);
+    }
+
+    /// Heals one direction. Returns the connections that were cut for too long and have to be reset.
+    pub fn heal(&mut self, now: Instant, from: ServerId, to: ServerId, queue: &mut Queue) -> Vec<u64> {
+        let Some(link) = self.links.get_mut(&(from, to)) else { return Vec::new() };
+        let Some(since) = link.cut_since.take() else { return Vec::new() };
+        if link.is_usual() {
+            self.links.remove(&(from, to));
+        }
+        let (a, b) = (Place::Server(from), Place::Server(to));
+        if now.since(since) >= self.reset_after {
+            return self.between(a, b);
+        }
+        self.unstall(now, Some(a), b, queue);
+        Vec::new()
+    }
+
+    /// Sets the extra latency of one direction.
+    pub fn delay(&mut self, from: ServerId, to: ServerId, extra: Duration) {
+        self.links.entry((from, to)).or_default().extra = extra;
+        self.links.retain(|_, link| !link.is_usual());
+    }
+
+    /// Sets the random faults of one direction.
+    pub fn unsteady(&mut self, from: ServerId, to: ServerId, jitter: Duration, loss: u32, copies: u32) {
+        let link = self.links.entry((from, to)).or_default();
+        *link = LinkState { jitter, loss, copies, ..*link };
+        self.links.retain(|_, link| !link.is_usual());
+    }
+
+    pub fn link_views(&self) -> Vec<LinkView> {
+        self.links
+            .iter()
+            .map(|((from, to), path)| LinkView {
+                from: *from,
+                to: *to,
+                cut: path.cut_since.is_some(),
+                delay_ms: u32::try_from(path.extra.as_millis()).unwrap_or(u32::MAX),
+            })
+            .collect()
+    }
+
+    pub fn cut_and_delay(&self, from: Node, to: Node) -> (bool, Duration) {
+        if let (Node::Server(from), Node::Server(to)) = (from, to) {
+            let link = self.links.get(&(from, to)).copied().unwrap_or_default();
+            return (link.cut_since.is_some(), link.extra);
+        }
+        let (topology, link) = (&self.topology, (from, to));
+        (topology.client_cuts.contains(&link), topology.client_delays.get(&link).copied().unwrap_or_default())
+    }
+
+    /// The open connections on a link, with their ends at `from` and at `to`.
+    pub fn conns_on(&self, from: Node, to: Node) -> Vec<(u64, Place, Place)> {
+        let node = |place| self.topology.node(place);
+        let open = self.conns.iter().filter(|(_, conn)| conn.up);
+        open.flat_map(|(id, conn)| [(*id, conn.ends[0], conn.ends[1]), (*id, conn.ends[1], conn.ends[0])])
+            .filter(|(_, a, b)| (node(*a), node(*b)) == (from, to))
+            .collect()
+    }
+
+    pub fn unsteady_links(&self) -> Vec<UnsteadyLink> {
+        let links = self.links.iter().filter(|(_, link)| link.is_unsteady());
+        let links = links.map(|((from, to), link)| UnsteadyLink {
+            from: *from,
+            to: *to,
+            jitter_ms: u32::try_from(link.jitter.as_millis()).unwrap_or(u32::MAX),
+            loss_percent: link.loss,
+            copy_percent: link.copies,
+            resent: link.resent,
+            copies: link.copied,
+        });
+        links.collect()
+    }
+}
