@@ -1,7 +1,7 @@
 //! The same crash with six protocols, and its different outcomes. What a write costs with each of them.
 
 use std::path::Path;
-use zebu_core::compare::{Outcome, SAME_CRASH, WriteCost};
+use zebu_core::compare::{RequestOutcome, SAME_CRASH, WriteCost};
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Player, Scenario};
 use zebu_core::sim::command::ClientId;
@@ -11,10 +11,10 @@ fn scenario(name: &str) -> Scenario {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 
-fn outcome(name: &str) -> (Outcome, u64) {
+fn outcome(name: &str) -> (RequestOutcome, u64) {
     let mut player = Player::new(scenario(name));
     player.run_to_end().unwrap();
-    (Outcome::of(&player.world().view(), ClientId(1), "/x"), player.world().now().millis())
+    (RequestOutcome::of(&player.world().view(), ClientId(1), "/x"), player.world().now().millis())
 }
 
 fn ids(list: &[i64]) -> Vec<ServerId> {
@@ -23,7 +23,7 @@ fn ids(list: &[i64]) -> Vec<ServerId> {
 
 #[test]
 fn the_same_crash_has_a_different_outcome_with_each_protocol() {
-    let all: Vec<(&str, Outcome, u64)> = SAME_CRASH
+    let all: Vec<(&str, RequestOutcome, u64)> = SAME_CRASH
         .iter()
         .map(|name| {
             let (outcome, end) = outcome(name);

@@ -6,7 +6,7 @@ use crate::properties::Entry;
 use crate::server_line::{SPEC, ServerLine};
 use std::path::Path;
 use zebu_protocol::collections::BTreeMap;
-use zebu_protocol::config::{Ensemble, LARGEST_ID, Member, MemberKind};
+use zebu_protocol::config::{Ensemble, MAX_ID, Member, MemberKind};
 use zebu_protocol::id::ServerId;
 
 /// The beginnings of the keys that describe members.
@@ -17,9 +17,10 @@ pub fn server_lines(keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine
     let mut servers = BTreeMap::new();
     for entry in keys.with_prefix("server.") {
         let number = entry.key.rsplit_once("server.").map_or("", |(_, number)| number);
-        let id = number.parse::<i64>().ok().filter(|id| (0..=LARGEST_ID).contains(id)).ok_or_else(|| {
-            keys.wrong(entry, format_args!("named server.N with a number N from 0 to {}", LARGEST_ID))
-        })?;
+        let id =
+            number.parse::<i64>().ok().filter(|id| (0..=MAX_ID).contains(id)).ok_or_else(|| {
+                keys.wrong(entry, format_args!("named server.N with a number N from 0 to {}", MAX_ID))
+            })?;
         let line = ServerLine::parse(entry.line, &entry.value).ok_or_else(|| keys.wrong(entry, SPEC))?;
         servers.insert(ServerId(id), line);
     }

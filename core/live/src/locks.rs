@@ -8,8 +8,8 @@ use zebu_protocol::id::SessionId;
 use zebu_protocol::tree::{Tree, path};
 
 /// The most locks that are listed, and the most contenders of each.
-const MOST_LOCKS: usize = 30;
-const MOST_CONTENDERS: usize = 8;
+const MAX_LOCKS: usize = 30;
+const MAX_CONTENDERS: usize = 8;
 
 /// The locks of an ensemble.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,8 +136,8 @@ pub fn listed(mut locks: Vec<Lock>) -> Locks {
     let count = locks.len();
     order::sort_by(&mut locks, |one, other| (other.waiting, &one.path).cmp(&(one.waiting, &other.path)));
 
-    locks.truncate(MOST_LOCKS);
-    locks.iter_mut().for_each(|lock| lock.contenders.truncate(MOST_CONTENDERS));
+    locks.truncate(MAX_LOCKS);
+    locks.iter_mut().for_each(|lock| lock.contenders.truncate(MAX_CONTENDERS));
     Locks { locks, count }
 }
 

@@ -9,7 +9,7 @@ use zebu_protocol::tree::NodeKind;
 use zebu_protocol::wire::record::{Acl, Stat};
 
 /// The most paths that a search returns.
-pub const MOST_FOUND: usize = 24;
+pub const MAX_FOUND: usize = 24;
 
 /// One znode.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,7 +78,7 @@ pub struct Listing {
 /// The result of a search for paths.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
-    /// The first [`MOST_FOUND`] paths.
+    /// The first [`MAX_FOUND`] paths.
     pub paths: Vec<String>,
     /// The number of all that match.
     pub matches: usize,
@@ -97,7 +97,7 @@ impl Found {
         let part = if text.contains('/') { path } else { path.rsplit('/').next().unwrap_or(path) };
         if part.as_bytes().windows(text.len().max(1)).any(|window| window.eq_ignore_ascii_case(text.as_bytes())) {
             self.matches += 1;
-            self.paths.extend((self.paths.len() < MOST_FOUND).then(|| path.into()));
+            self.paths.extend((self.paths.len() < MAX_FOUND).then(|| path.into()));
         }
     }
 }

@@ -28,7 +28,7 @@ use zebu_core::edition::Edition;
 use zebu_core::scenario::Run;
 
 /// The largest file that the lab opens, in bytes.
-pub const LARGEST: usize = 2_000_000;
+pub const MAX_SIZE: usize = 2_000_000;
 
 /// A file that can be played.
 #[derive(Debug)]

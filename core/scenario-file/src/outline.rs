@@ -53,13 +53,13 @@ impl Level {
                 path.push_str(&count.to_string());
                 *count += 1;
             }
-            None => path.extend(String::from_utf8_lossy(name).chars().take(LONGEST_NAME)),
+            None => path.extend(String::from_utf8_lossy(name).chars().take(MAX_NAME_LENGTH)),
         }
     }
 }
 
 /// Longer names are cut. No field has one.
-const LONGEST_NAME: usize = 40;
+const MAX_NAME_LENGTH: usize = 40;
 
 fn closing_quote(text: &[u8], opening: usize) -> usize {
     let mut offset = opening + 1;

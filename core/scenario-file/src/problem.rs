@@ -4,7 +4,7 @@ use crate::outline;
 use zebu_core::sim::deployment::DeploymentError;
 
 /// The most characters of a file that a message repeats.
-const LONGEST_QUOTE: usize = 120;
+const MAX_QUOTE_LENGTH: usize = 120;
 
 /// What is wrong.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,5 +163,5 @@ impl Name {
 
 /// Without control characters, which a terminal would act on.
 fn quote(text: &str) -> String {
-    text.chars().filter(|character| !character.is_control()).take(LONGEST_QUOTE).collect()
+    text.chars().filter(|character| !character.is_control()).take(MAX_QUOTE_LENGTH).collect()
 }

@@ -74,7 +74,7 @@ fn read_deployment(written: &Value, text: &str) -> Result<Deployment, Problem> {
 }
 
 /// One more than free mode offers, because a lesson has so many.
-const MOST_OBSERVERS: u32 = 3;
+const MAX_OBSERVERS: u32 = 3;
 
 /// The first setting that the lab can't run: its path in a file, and its lowest and highest value.
 pub fn setting_out_of_range(setup: &Setup) -> Option<(&'static str, u64, u64)> {
@@ -82,7 +82,7 @@ pub fn setting_out_of_range(setup: &Setup) -> Option<(&'static str, u64, u64)> {
     let spec = Some(setup.spec()).filter(|_| setup.deployment().is_none())?;
     let settings = [
         ("servers", spec.servers.into(), 1, 9),
-        ("observers", spec.observers.into(), 0, MOST_OBSERVERS.into()),
+        ("observers", spec.observers.into(), 0, MAX_OBSERVERS.into()),
         ("latency/max_us", spec.latency.max_us, spec.latency.min_us, 60_000_000),
         ("client_latency/max_us", spec.client_latency.max_us, spec.client_latency.min_us, 60_000_000),
         ("disk_sync/max_us", spec.disk_sync.max_us, spec.disk_sync.min_us, 60_000_000),

@@ -12,7 +12,7 @@ use zebu_core::sim::fault::Fault;
 use zebu_core::sim::spec::Protocol;
 
 /// The most warnings about one file. Each takes a pass over its text.
-const MOST: usize = 8;
+const MAX_COUNT: usize = 8;
 
 /// The first mistakes in `text`, from which `json` and `run` were read.
 pub(crate) fn find(text: &str, json: &Value, run: &Run) -> Vec<Problem> {
@@ -57,7 +57,7 @@ struct Check<'a> {
 
 impl Check<'_> {
     fn warn(&mut self, path: &str, mistake: Mistake) {
-        if self.found.len() < MOST {
+        if self.found.len() < MAX_COUNT {
             self.found.push(Problem::at(self.text, path, mistake));
         }
     }
@@ -154,7 +154,7 @@ impl Check<'_> {
         outline::walk(text.as_bytes(), &mut |part| {
             let Some((parent, field)) = part.path.rsplit_once('/') else { return };
             let Some(siblings) = kept.pointer(parent).and_then(Value::as_object) else { return };
-            if siblings.contains_key(field) || self.found.len() >= MOST {
+            if siblings.contains_key(field) || self.found.len() >= MAX_COUNT {
                 return;
             }
 

@@ -4,7 +4,7 @@ use crate::annex::{Annex, Observation, Sample, Unread};
 use crate::client::{ClientId, ClientView, TranscriptEntry};
 use crate::codec::{Codec, convert, enums, structs};
 use crate::origin::{Origin, OriginServer};
-use crate::record::{Header, Item, Message, Record, ServerState, Source, Step, Summary, Traffic};
+use crate::record::{Header, Item, Record, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic};
 use crate::settings::{Settings, Timeouts};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -29,7 +29,7 @@ convert! {
 
 structs! {
     Header { source, is_continued, next, began_ms, open_at, warnings }
-    Step { at, server, items }
+    ServerStep { at, server, items }
     ServerState { members, quorum, tick_ms, init_limit, sync_limit, applied, tree, base, log }
     Summary { status, timers, znodes, tree_digest }
     Status {
@@ -39,7 +39,7 @@ structs! {
     Timer { what, at, whole }
     Vote { epoch, zxid, leader }
     Traffic { sent, commits, commit_us, sync_us }
-    Message { peer, kind, label, epoch, reply, heartbeat }
+    ServerMessage { peer, kind, label, epoch, reply, heartbeat }
     Excess { of, would_be, limit, hard }
     ClientView { id, server, connected, session, ended, waiting, transcript; paused, cut, recipe }
     TranscriptEntry { line, answer, failed, event }

@@ -1,7 +1,7 @@
 //! Matches the messages that servers received with those that others sent. Packets have no ids, so this goes by sender,
 //! receiver, contents and order.
 
-use crate::record::{Item, Message};
+use crate::record::{Item, ServerMessage};
 use alloc::collections::VecDeque;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
@@ -11,7 +11,7 @@ use zebu_protocol::time::Instant;
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The most messages that are remembered.
-const MOST: usize = 8192;
+const MAX_COUNT: usize = 8192;
 
 /// A message whose arrival was not seen yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct InFlight {
     /// When it was sent.
     pub sent: Instant,
     /// The message, with its receiver.
-    pub message: Message,
+    pub message: ServerMessage,
 }
 
 /// The messages in flight, oldest first.
@@ -40,11 +40,11 @@ impl Flights {
     }
 
     /// Whether a message that `server` has received is in flight.
-    pub fn has(&self, server: ServerId, received: &Message) -> bool {
+    pub fn has(&self, server: ServerId, received: &ServerMessage) -> bool {
         self.position(server, received).is_some()
     }
 
-    fn position(&self, server: ServerId, received: &Message) -> Option<usize> {
+    fn position(&self, server: ServerId, received: &ServerMessage) -> Option<usize> {
         let is_it = |f: &InFlight| f.from == received.peer && f.message.peer == server && f.message.matches(received);
         // If the oldest of equal pings were taken, one missed arrival would make all later pings seem late.
         if received.repeats() { self.list.iter().rposition(is_it) } else { self.list.iter().position(is_it) }
@@ -52,7 +52,7 @@ impl Flights {
 
     /// Takes note of an item of `server`. Returns the id of the message that was sent or has arrived.
     pub fn apply(&mut self, at: Instant, server: ServerId, item: &Item) -> Option<u64> {
-        while self.list.len() > MOST || self.list.front().is_some_and(|flight| flight.sent + PATIENCE < at) {
+        while self.list.len() > MAX_COUNT || self.list.front().is_some_and(|flight| flight.sent + PATIENCE < at) {
             self.list.pop_front();
         }
         match item {
@@ -96,10 +96,11 @@ mod tests {
         let (ping, commit) = (PeerMsg::Ping { zxid: Zxid(0) }, |n| PeerMsg::Commit { zxid: Zxid(n) });
         let mut flights = Flights::default();
         for (to, packet) in [(2, &ping), (2, &commit(1)), (3, &commit(2)), (2, &commit(2)), (2, &ping)] {
-            flights.apply(Instant(0), ServerId(1), &Item::Sent(Message::of_packet(ServerId(to), packet)));
+            flights.apply(Instant(0), ServerId(1), &Item::Sent(ServerMessage::of_packet(ServerId(to), packet)));
         }
-        let mut arrive =
-            |packet| flights.apply(Instant(1), ServerId(2), &Item::Received(Message::of_packet(ServerId(1), &packet)));
+        let mut arrive = |packet| {
+            flights.apply(Instant(1), ServerId(2), &Item::Received(ServerMessage::of_packet(ServerId(1), &packet)))
+        };
         assert_eq!([arrive(ping), arrive(commit(2)), arrive(commit(9))], [Some(4), Some(3), None]);
         assert_eq!(flights.iter().map(|flight| flight.id).collect::<Vec<_>>(), [2]);
     }

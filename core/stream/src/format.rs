@@ -6,7 +6,7 @@
 use crate::annex::Annex;
 use crate::codec::Codec;
 use crate::origin::Origin;
-use crate::record::{ExtendedStep, Header, Record, Step};
+use crate::record::{ExtendedStep, Header, Record, ServerStep};
 use crate::settings::Settings;
 use alloc::vec::Vec;
 use bytes::{Buf as _, Bytes, BytesMut};
@@ -50,7 +50,7 @@ impl Header {
     }
 }
 
-impl Step {
+impl ServerStep {
     /// Appends it to a stream.
     pub fn encode(&self, out: &mut Vec<u8>) {
         put_record(1, self, None, None, out);
@@ -164,7 +164,7 @@ impl Decoder {
     }
 
     /// The step of that record with its settings and its annex.
-    pub fn extend(&mut self, step: Step) -> ExtendedStep {
+    pub fn extend(&mut self, step: ServerStep) -> ExtendedStep {
         step.with(self.take_settings()).annexed(self.take_annex())
     }
 
@@ -194,9 +194,9 @@ mod tests {
 
     const SAVED: &[u8] = b"zebu-events\x01\0\0\0\x0c\x01\xac\x02\x02\x02\x07\x13\x05\x03\x02\x02\x0f";
 
-    fn step() -> Step {
+    fn step() -> ServerStep {
         let acked = ProtocolEvent::Acked { zxid: Zxid(5), by: ServerId(3), have: 2, need: 2 };
-        Step { at: Instant(300), server: ServerId(2), items: alloc::vec![Item::Event(acked), Item::Gap] }
+        ServerStep { at: Instant(300), server: ServerId(2), items: alloc::vec![Item::Event(acked), Item::Gap] }
     }
 
     #[test]

@@ -24,6 +24,6 @@ pub use client::{ClientId, ClientView, TranscriptEntry};
 pub use flights::{Flights, InFlight};
 pub use format::{Decoder, FormatError, VERSION, begin};
 pub use record::{
-    ExtendedStep, Header, Item, LOG_ENTRIES, Message, Record, ServerState, Source, Step, Summary, Traffic,
+    ExtendedStep, Header, Item, LOG_ENTRIES, Record, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic,
 };
 pub use settings::{Settings, Timeouts};

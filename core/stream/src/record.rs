@@ -23,7 +23,7 @@ pub enum Record {
     /// The first record of a capture.
     Header(Header),
     /// Something happened.
-    Step(Step),
+    Step(ServerStep),
     /// The state from which a simulation is to start.
     Origin(Origin),
 }
@@ -59,7 +59,7 @@ pub struct Header {
 
 /// An input of one server with the decisions that it caused, or a report about the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct ServerStep {
     /// When: by the server's clock in its own stream, by the common clock in a capture.
     pub at: Instant,
     /// The server. [`ServerId::NONE`] for the demo's clients and links.
@@ -73,14 +73,14 @@ pub struct Step {
 #[non_exhaustive]
 pub struct ExtendedStep {
     /// The step.
-    pub step: Step,
+    pub step: ServerStep,
     /// The server's settings. They come with each [`Item::State`], except from older versions.
     pub settings: Option<Box<Settings>>,
     /// What follows them.
     pub annex: Option<Annex>,
 }
 
-impl Step {
+impl ServerStep {
     /// The step with the settings of its server.
     pub fn with(self, settings: Option<Settings>) -> ExtendedStep {
         ExtendedStep { step: self, settings: settings.map(Box::new), annex: None }
@@ -101,9 +101,9 @@ impl ExtendedStep {
 }
 
 impl core::ops::Deref for ExtendedStep {
-    type Target = Step;
+    type Target = ServerStep;
 
-    fn deref(&self) -> &Step {
+    fn deref(&self) -> &ServerStep {
         &self.step
     }
 }
@@ -130,9 +130,9 @@ pub enum Item {
     /// It serves clients in this epoch, or has stopped to.
     Serving(Option<Epoch>),
     /// It sent a message.
-    Sent(Message),
+    Sent(ServerMessage),
     /// It received a message.
-    Received(Message),
+    Received(ServerMessage),
     /// It appended a transaction to its log.
     Logged { zxid: Zxid, txn: Bytes },
     /// It removed the transactions after this one.
@@ -206,7 +206,7 @@ pub struct Traffic {
 
 /// A message between servers, in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
+pub struct ServerMessage {
     /// The other server.
     pub peer: ServerId,
     /// `VOTE`, `PROPOSAL`, `ACK` …
@@ -221,23 +221,23 @@ pub struct Message {
     pub heartbeat: bool,
 }
 
-impl Message {
+impl ServerMessage {
     /// Describes a packet of a quorum connection.
-    pub fn of_packet(peer: ServerId, packet: &PeerMsg) -> Message {
-        Message::new(peer, label::packet(packet))
+    pub fn of_packet(peer: ServerId, packet: &PeerMsg) -> ServerMessage {
+        ServerMessage::new(peer, label::packet(packet))
     }
 
     /// Describes a notification.
-    pub fn of_vote(peer: ServerId, notification: &Notification) -> Message {
-        Message::new(peer, label::vote(notification))
+    pub fn of_vote(peer: ServerId, notification: &Notification) -> ServerMessage {
+        ServerMessage::new(peer, label::vote(notification))
     }
 
-    fn new(peer: ServerId, Described { kind, label, epoch, reply, heartbeat }: Described) -> Message {
-        Message { peer, kind, label, epoch, reply, heartbeat }
+    fn new(peer: ServerId, Described { kind, label, epoch, reply, heartbeat }: Described) -> ServerMessage {
+        ServerMessage { peer, kind, label, epoch, reply, heartbeat }
     }
 
     /// Whether the other one, as seen from the other end, may be the same message.
-    pub fn matches(&self, other: &Message) -> bool {
+    pub fn matches(&self, other: &ServerMessage) -> bool {
         self.kind == other.kind && self.label == other.label
     }
 

@@ -51,14 +51,14 @@ impl Admin {
     /// There is no valid answer in time.
     pub async fn ask<T: DeserializeOwned>(&self, command: &str, limit: Duration) -> Result<T, AdminError> {
         #[derive(Deserialize)]
-        struct Outcome {
+        struct CommandResult {
             error: Option<String>,
         }
         let (status, body) =
             tokio::time::timeout(limit, self.get(command)).await.map_err(|_| AdminError::Timeout)??;
 
         // Apache's older commands report errors with the status 200.
-        match (status, serde_json::from_slice(&body).ok().and_then(|outcome: Outcome| outcome.error)) {
+        match (status, serde_json::from_slice(&body).ok().and_then(|outcome: CommandResult| outcome.error)) {
             (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => Err(AdminError::Denied),
             (_, Some(error)) if error.starts_with("Unknown command") => Err(AdminError::UnknownCommand),
             (_, Some(error)) if error.contains("not currently serving") => Err(AdminError::NotServing),

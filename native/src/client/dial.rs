@@ -12,10 +12,10 @@ use zebu_server::tls::ClientTls;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The longest accepted response to a four-letter word.
-const WORD_RESPONSE_MAX: u64 = 1 << 20;
+const MAX_WORD_RESPONSE: u64 = 1 << 20;
 
 /// The same for the words that list all connections, ephemeral znodes or watches.
-const LONG_RESPONSE_MAX: u64 = 64 << 20;
+const MAX_LONG_RESPONSE: u64 = 64 << 20;
 
 const REFUSED: &str = "connection refused; is the server running?";
 
@@ -83,7 +83,7 @@ pub async fn probe(host: HostPort, tls: Option<ClientTls>) -> (HostPort, bool) {
 /// # Errors
 /// The server can't be reached, or the connection breaks before a response.
 pub async fn four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
-    ask_word(host, tls, word, WORD_RESPONSE_MAX).await
+    ask_word(host, tls, word, MAX_WORD_RESPONSE).await
 }
 
 /// Like [`four_letter_word`], for a long list that is of no use unless it is whole.
@@ -91,11 +91,11 @@ pub async fn four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str
 /// # Errors
 /// Also if the response is too long.
 pub async fn long_four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
-    let response = ask_word(host, tls, word, LONG_RESPONSE_MAX).await?;
-    if response.len() as u64 >= LONG_RESPONSE_MAX {
+    let response = ask_word(host, tls, word, MAX_LONG_RESPONSE).await?;
+    if response.len() as u64 >= MAX_LONG_RESPONSE {
         return Err(ConnectError::Broken(format!(
             "the response to {word} is longer than {} MiB",
-            LONG_RESPONSE_MAX >> 20
+            MAX_LONG_RESPONSE >> 20
         )));
     }
     Ok(response)

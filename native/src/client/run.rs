@@ -21,7 +21,7 @@ use zebu_server::support::entropy;
 use zebu_server::tls::ClientTls;
 
 /// The longest frame accepted from a server. Lists of children may be longer than frames that servers accept.
-const FRAME_MAX: usize = 64 << 20;
+const MAX_FRAME: usize = 64 << 20;
 
 type Pending<T> = Option<Pin<Box<dyn Future<Output = T> + Send>>>;
 
@@ -270,7 +270,7 @@ impl Runner {
 
     fn on_bytes(&mut self) {
         while let Some(socket) = &mut self.socket {
-            let frame: Bytes = match split_frame(&mut socket.input, FRAME_MAX) {
+            let frame: Bytes = match split_frame(&mut socket.input, MAX_FRAME) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => return,
                 Err(error) => {

@@ -7,7 +7,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_core::config::MemberKind;
-use zebu_server::config_file::{LARGEST_ID, ServerLine, SessionSecrets, bracketed};
+use zebu_server::config_file::{MAX_ID, ServerLine, SessionSecrets, bracketed};
 use zebu_server::platform::file::{create_dirs, with_mode};
 use zebu_server::platform::user::shell_word;
 
@@ -73,8 +73,8 @@ fn print(text: &str) -> io::Result<()> {
 /// Writes the files and returns what to do next.
 fn execute(args: &Args) -> Result<String, String> {
     let servers = members(&args.servers)?;
-    if i64::try_from(servers.len()).is_ok_and(|count| count > LARGEST_ID) {
-        return Err(format!("an ensemble can have at most {LARGEST_ID} servers"));
+    if i64::try_from(servers.len()).is_ok_and(|count| count > MAX_ID) {
+        return Err(format!("an ensemble can have at most {MAX_ID} servers"));
     }
     if let Some(id) = args.id
         && !(1..=servers.len()).contains(&id)

@@ -10,7 +10,7 @@ use crate::output::{say, say_error};
 use rust_embed::RustEmbed;
 use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::scenario::{Player, Progress};
-use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
+use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
 
 /// The messages about mistakes in files, which are those of the lab.
 const MESSAGES: &str = include_str!("../../../static/texts/en/scenario-file.json");
@@ -83,7 +83,7 @@ fn read(which: &str) -> Result<ScenarioFile, String> {
 
     let text = zebu_scenario_file::decode(&bytes);
     let mut file = read(&text).map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem)))?;
-    if text.len() > LARGEST {
+    if text.len() > MAX_SIZE {
         file.warnings.push(Problem::of_file(Mistake::TooLarge));
     }
     Ok(file)

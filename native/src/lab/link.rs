@@ -14,7 +14,7 @@ use zebu_server::support::files::FileError;
 pub const LAB: &str = "http://127.0.0.1:8080/";
 
 /// Some terminals don't open longer links.
-const LONGEST_LINK: usize = 2000;
+const MAX_LINK_LENGTH: usize = 2000;
 
 /// The lines to print, without a line end after the last.
 pub fn instructions(failure: &FailedRun, setup: Setup, script: Script) -> String {
@@ -26,7 +26,7 @@ pub fn instructions(failure: &FailedRun, setup: Setup, script: Script) -> String
     };
 
     let link = to(&run);
-    let how = if link.len() <= LONGEST_LINK {
+    let how = if link.len() <= MAX_LINK_LENGTH {
         Ok(format!("start `zebu lab` and open:\n  {link}"))
     } else {
         save("run", &run.to_file().to_string()).map(|path| format!("run:\n  zebu lab {}", path.display()))

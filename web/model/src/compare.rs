@@ -5,7 +5,7 @@ use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
 use crate::history::timeline::Timeline;
 use crate::lessons::scenarios;
-use zebu_core::compare::{Outcome, SAME_CRASH, WriteCost};
+use zebu_core::compare::{RequestOutcome, SAME_CRASH, WriteCost};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::trace::TraceEvent;
@@ -40,7 +40,7 @@ pub struct Pane {
 #[derive(Clone, Debug, PartialEq)]
 pub struct RunStatus {
     /// What the picture says.
-    pub outcome: Outcome,
+    pub outcome: RequestOutcome,
     /// When the leading server crashed, if it has.
     pub crashed: Option<Instant>,
     /// When the second client got its answer.
@@ -85,7 +85,7 @@ impl Pane {
         let crashed = self.told().filter(past).find(|e| matches!(*e.what, TraceEvent::Stopped { .. })).map(|e| e.at);
         let answer = |e: &&Entry| matches!(&*e.what, TraceEvent::Answered { client, .. } if *client == SECOND);
         RunStatus {
-            outcome: Outcome::of(&self.timeline.world().view(), SECOND, PATH),
+            outcome: RequestOutcome::of(&self.timeline.world().view(), SECOND, PATH),
             crashed,
             answered: self.told().filter(past).find(answer).map(|e| e.at),
         }

@@ -1,7 +1,7 @@
 //! A handout for each lesson, to be printed: its questions, and its key moments as pictures with their explanations.
 
 use crate::drawing::Drawing;
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::pictures::Scene;
 use crate::state::State;
 use crate::texts::Lang;
@@ -28,7 +28,7 @@ pub struct Situation {
 }
 
 /// Plays a lesson to its end and returns its key moments, and how it ended.
-pub fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<Outcome>) {
+pub fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<ScenarioOutcome>) {
     let mut state = State::at_start_of(name, lang);
     let mut moments = Vec::new();
     while state.finish_passage() {
@@ -63,7 +63,7 @@ mod tests {
         let notes: Vec<&Text> = lesson.steps().iter().filter_map(|step| step.note.as_ref()).collect();
         let (moments, outcome) = moments(lesson.name(), Lang::En);
         assert_eq!(moments.iter().map(|moment| &moment.note).collect::<Vec<_>>(), notes);
-        assert!(matches!(outcome, Some(Outcome::Met { .. })));
+        assert!(matches!(outcome, Some(ScenarioOutcome::Met { .. })));
 
         let views: Vec<&str> = moments.iter().map(|moment| moment.drawing.root.key.as_str()).collect();
         assert_eq!(views, ["servers", "logs", "logs"]);

@@ -3,11 +3,11 @@
 use zebu_core::sim::sweep::log_digest;
 
 /// The most seeds of one call: a page should not stand still for long.
-pub const MOST: u32 = 100;
+pub const MAX_COUNT: u32 = 100;
 
 /// A line for each seed.
 pub fn log_digests(from: u32, count: u32) -> String {
-    let seeds = (0..count.min(MOST)).map(|n| u64::from(from) + u64::from(n));
+    let seeds = (0..count.min(MAX_COUNT)).map(|n| u64::from(from) + u64::from(n));
     seeds.map(|seed| format!("{}\n", log_digest(seed))).collect()
 }
 

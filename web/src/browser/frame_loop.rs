@@ -4,7 +4,7 @@ use gloo_render::{AnimationFrame, request_animation_frame};
 use yew::Callback;
 
 /// The longest step of a frame, seconds, so that nothing jumps after the tab was hidden.
-const LONGEST: f64 = 0.1;
+const MAX_FRAME_SECONDS: f64 = 0.1;
 
 /// A running frame loop; it ends when it is dropped.
 pub struct FrameLoop {
@@ -31,6 +31,6 @@ impl FrameLoop {
         let dt = self.last.map_or(0.0, |last| (at - last) / 1000.0);
         self.last = Some(at);
         self.request();
-        dt.clamp(0.0, LONGEST)
+        dt.clamp(0.0, MAX_FRAME_SECONDS)
     }
 }

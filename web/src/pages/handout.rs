@@ -8,7 +8,7 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::scenario::{Question, Run};
 use zebu_lab_model::handout::{self, Moment, Situation};
-use zebu_lab_model::history::driver::Outcome;
+use zebu_lab_model::history::driver::ScenarioOutcome;
 use zebu_lab_model::lessons::choices::shuffled;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::route::Route;
@@ -35,7 +35,7 @@ pub struct Handout {
     lesson: Option<Run>,
     situation: Situation,
     moments: Vec<Moment>,
-    outcome: Option<Outcome>,
+    outcome: Option<ScenarioOutcome>,
     answers: bool,
 }
 
@@ -100,7 +100,7 @@ impl Component for Handout {
                 if self.answers {
                     <section class="moments">
                         <h2>{ t.t(Key::HandoutMoments) }</h2>
-                        if let Some(Outcome::Failed { why }) = &self.outcome {
+                        if let Some(ScenarioOutcome::Failed { why }) = &self.outcome {
                             <p role="alert">{ t.fill(Key::ScenarioFailed, &[("why", why)]) }</p>
                         }
                         <ol>{ for self.moments.iter().map(|moment| self.picture(moment)) }</ol>

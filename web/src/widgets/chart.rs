@@ -6,7 +6,7 @@ use yew::prelude::*;
 use zebu_lab_model::charts::{Chart, Series, TimeAxis, Tone, round_step};
 
 /// So many presses of an arrow key cross any chart.
-const MOST_KEY_STEPS: u64 = 120;
+const MAX_KEY_STEPS: u64 = 120;
 
 /// `pick` gets the time that was clicked, tapped, dragged to or chosen with a key.
 pub fn view(chart: &Chart, pick: &Callback<u64>) -> Html {
@@ -63,7 +63,7 @@ fn row(series: &Series, axis: &TimeAxis, pick: &Callback<u64>) -> Html {
 /// For keyboards and screen readers.
 fn slider(chart: &Chart, pick: &Callback<u64>) -> Html {
     let (Range { start, end }, (cursor, label)) = (chart.axis.span.clone(), &chart.axis.cursor);
-    let step = round_step(end - start, MOST_KEY_STEPS);
+    let step = round_step(end - start, MAX_KEY_STEPS);
     let oninput = pick.reform(move |event: InputEvent| {
         let steps = event.target_unchecked_into::<HtmlInputElement>().value_as_number() as u64;
         end.min(start + steps * step)

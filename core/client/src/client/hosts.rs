@@ -127,7 +127,7 @@ impl fmt::Display for ConnectString {
 /// The shortest pause after a round in which no server could be used.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 /// The longest pause.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The order in which servers are tried. Every client shuffles its servers, so that clients spread over them. The
 /// servers of one round are tried without a pause. Between rounds there is a pause that doubles up to a second. Half of
@@ -175,7 +175,7 @@ impl Rotation {
             return Duration::ZERO;
         }
         let rounds = (self.tries / count - 1).min(10);
-        let pause = PAUSE_MIN.saturating_mul(1 << rounds).min(PAUSE_MAX);
+        let pause = PAUSE_MIN.saturating_mul(1 << rounds).min(MAX_PAUSE);
         let micros = u64::try_from(pause.as_micros()).unwrap_or(u64::MAX);
         Duration::from_micros(self.rng.between(micros / 2, micros))
     }
@@ -287,7 +287,7 @@ mod tests {
         for round in 0..8_u32 {
             assert_eq!(rotation.move_on(), Duration::ZERO, "within a round");
             let pause = rotation.move_on();
-            let most = (PAUSE_MIN * (1 << round.min(4))).min(PAUSE_MAX);
+            let most = (PAUSE_MIN * (1 << round.min(4))).min(MAX_PAUSE);
             assert!(pause >= most / 2 && pause <= most, "round {round}: {pause:?}");
             assert!(round > 3 || pause >= last, "it grows");
             last = pause;

@@ -1,7 +1,7 @@
 //! Turns the entries of all servers into incidents. Several servers tell about the same event, and any of them may be
 //! missing.
 
-use super::journal::MOST_SESSIONS;
+use super::journal::MAX_SESSIONS;
 use super::{AFTERMATH_MS, Entry, Event, Incident, Kind, Writes};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
@@ -16,7 +16,7 @@ const CAUSE_MS: i64 = 15_000;
 const PAUSE_MS: i64 = 30_000;
 
 /// The most incidents of one kind.
-const MOST_INCIDENTS: usize = 200;
+const MAX_INCIDENTS: usize = 200;
 
 /// The incidents, the newest first.
 pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
@@ -34,7 +34,7 @@ pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
     all.retain(|incident| {
         let count = counts.entry(std::mem::discriminant(&incident.kind)).or_insert(0);
         *count += 1;
-        *count <= MOST_INCIDENTS
+        *count <= MAX_INCIDENTS
     });
     all
 }
@@ -69,7 +69,7 @@ impl<'a> Sweep<'a> {
             Event::LearnerJoined(learner) => self.regain(*learner, entry),
             Event::SessionsExpired { sessions, count } => {
                 let incident = self.incident_of_expiry(entry);
-                let room = MOST_SESSIONS.saturating_sub(incident.sessions.len());
+                let room = MAX_SESSIONS.saturating_sub(incident.sessions.len());
                 incident.sessions.extend(sessions.iter().take(room).map(|session| (*session).into()));
                 incident.first_expiry_ms.get_or_insert(entry.at_ms);
                 incident.expired = incident.expired.saturating_add(*count);

@@ -6,10 +6,10 @@ use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_protocol::protocol_event::StandDown;
 
 /// The most entries of one kind.
-const MOST_ENTRIES: usize = 200;
+const MAX_ENTRIES: usize = 200;
 
 /// The most sessions that an entry names.
-pub(super) const MOST_SESSIONS: usize = 20;
+pub(super) const MAX_SESSIONS: usize = 20;
 
 /// Expiries and slow syncs within this many milliseconds share an entry.
 const SHARED_MS: i64 = 10_000;
@@ -91,7 +91,7 @@ impl Journal {
             return;
         }
 
-        if self.entries.iter().filter(|entry| is_alike(entry)).count() >= MOST_ENTRIES
+        if self.entries.iter().filter(|entry| is_alike(entry)).count() >= MAX_ENTRIES
             && let Some(oldest) = self.entries.iter().position(is_alike)
         {
             self.entries.remove(oldest);
@@ -106,7 +106,7 @@ impl Journal {
             Some((_, to_ms)) => *to_ms = at_ms,
             None => self.terms.push((at_ms, at_ms)),
         }
-        if self.terms.len() > MOST_ENTRIES {
+        if self.terms.len() > MAX_ENTRIES {
             self.terms.remove(0);
         }
     }
@@ -126,7 +126,7 @@ impl Event {
     fn absorbs(&mut self, later: &Event) -> bool {
         match (self, later) {
             (Event::SessionsExpired { sessions, count }, Event::SessionsExpired { sessions: more, count: added }) => {
-                sessions.extend(more.iter().take(MOST_SESSIONS.saturating_sub(sessions.len())));
+                sessions.extend(more.iter().take(MAX_SESSIONS.saturating_sub(sessions.len())));
                 *count += added;
             }
             (Event::SlowSync { took_ms }, Event::SlowSync { took_ms: later }) => *took_ms = *later.max(took_ms),

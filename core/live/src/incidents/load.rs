@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The periods of one day.
-const MOST_PERIODS: usize = 8640;
+const MAX_PERIODS: usize = 8640;
 
 /// Figures for periods of equal length. A figure is `None` if nothing was observed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,10 +70,10 @@ impl Load {
         }
         let index = usize::try_from(start.saturating_sub(self.from_ms) / Load::PERIOD_MS).ok()?;
 
-        let excess = index.saturating_sub(MOST_PERIODS - 1);
+        let excess = index.saturating_sub(MAX_PERIODS - 1);
         if excess > 0 {
             self.periods.drain(..excess.min(self.periods.len()));
-            self.from_ms = start - (MOST_PERIODS as i64 - 1) * Load::PERIOD_MS;
+            self.from_ms = start - (MAX_PERIODS as i64 - 1) * Load::PERIOD_MS;
         }
         self.periods.resize(self.periods.len().max(index - excess + 1), (None, None));
         self.periods.get_mut(index - excess)

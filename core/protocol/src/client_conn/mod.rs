@@ -43,7 +43,7 @@ use bytes::Bytes;
 use pipeline::Pipeline;
 
 /// The most requests that a client may send before the handshake is answered.
-const EARLY_MAX: usize = 64;
+const MAX_EARLY: usize = 64;
 
 /// What the driver has to do, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -210,8 +210,8 @@ impl ClientConn {
                 }
             },
             State::Connecting { early } => {
-                if early.len() >= EARLY_MAX {
-                    let why = format!("the client sent more than {EARLY_MAX} requests before its session was open");
+                if early.len() >= MAX_EARLY {
+                    let why = format!("the client sent more than {MAX_EARLY} requests before its session was open");
                     self.close(CloseReason::BadRequest(why), out);
                 } else {
                     early.push(frame);

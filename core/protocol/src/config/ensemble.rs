@@ -9,7 +9,7 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 /// The largest id that fits into the top byte of a session id. Configurations may contain larger ones.
-pub const LARGEST_ID: i64 = 255;
+pub const MAX_ID: i64 = 255;
 
 /// Whether a member is a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,9 +6,13 @@ mod membership;
 mod service;
 
 pub use access::{AccessRules, DigestAlgorithm, Secret};
-pub use ensemble::{Ensemble, LARGEST_ID, Member, MemberKind, TextError};
+pub use ensemble::{Ensemble, MAX_ID, Member, MemberKind, TextError};
 pub use membership::{Membership, Reconfig};
 pub use service::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
+
+// The old name.
+#[doc(hidden)]
+pub use self::MAX_ID as LARGEST_ID;
 
 use crate::id::ServerId;
 use alloc::sync::Arc;

@@ -11,7 +11,7 @@ use crate::rng::Rng;
 use serde::{Deserialize, Serialize};
 
 /// The most members whose disks are remembered.
-const KNOWN_DISKS_MAX: usize = 256;
+const MAX_KNOWN_DISKS: usize = 256;
 
 /// The recorded part of a lineage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,7 +66,7 @@ impl Identity {
 
     /// Remembers the disk of a member. Returns whether that is news.
     pub(crate) fn remember(&mut self, server: ServerId, disk: DiskId) -> bool {
-        let has_room = self.knows(server) || self.known.len() < KNOWN_DISKS_MAX;
+        let has_room = self.knows(server) || self.known.len() < MAX_KNOWN_DISKS;
         has_room && self.known.insert(server, disk) != Some(disk)
     }
 }

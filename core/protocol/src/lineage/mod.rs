@@ -28,22 +28,22 @@ use serde::{Deserialize, Serialize};
 pub use text::InvalidLineage;
 
 /// The most epochs in a lineage.
-const EPOCHS_MAX: usize = 256;
+const MAX_EPOCHS: usize = 256;
 
 /// The first epochs are always kept, because unrelated ensembles have these numbers in common.
 const FIRST_EPOCHS: usize = 16;
 
 /// The most znodes in a lineage.
-const ZNODES_MAX: usize = 4;
+const MAX_ZNODES: usize = 4;
 
 /// If the root has more children, finding the oldest ones would delay elections.
-const CHILDREN_MAX: usize = 10_000;
+const MAX_CHILDREN: usize = 10_000;
 
 /// A leader stores a restored backup at this counter. That state doesn't come from the transactions before it.
 pub const RESTORED_COUNTER: u32 = 0xffff_0000;
 
 /// The most disproved claims in a lineage.
-const DISPROVED_MAX: usize = 8;
+const MAX_DISPROVED: usize = 8;
 
 /// What a server knows about its history. The default is to know nothing. A driver stores it as text, with `Display` and
 /// `FromStr`.
@@ -82,7 +82,7 @@ pub(crate) struct EpochStart {
 pub struct OldestZnodes {
     /// The zxid of the state.
     pub(crate) at: Zxid,
-    /// Their `czxid` and `ctime`, in ascending order. If there are fewer than [`ZNODES_MAX`], these are all.
+    /// Their `czxid` and `ctime`, in ascending order. If there are fewer than [`MAX_ZNODES`], these are all.
     pub(crate) created: Vec<(Zxid, i64)>,
 }
 
@@ -194,7 +194,7 @@ impl Lineage {
         if !self.disproved.contains(&claim) {
             self.disproved.push(claim);
         }
-        if self.disproved.len() > DISPROVED_MAX {
+        if self.disproved.len() > MAX_DISPROVED {
             self.disproved.remove(0);
         }
     }
@@ -207,7 +207,7 @@ impl Lineage {
         }
         self.epochs.insert(epoch, start);
 
-        if self.epochs.len() > EPOCHS_MAX {
+        if self.epochs.len() > MAX_EPOCHS {
             let dropped = self.epochs.keys().nth(FIRST_EPOCHS).copied();
             self.epochs.retain(|epoch, _| Some(*epoch) != dropped);
         }
@@ -264,7 +264,7 @@ impl Lineage {
 impl OldestZnodes {
     pub(crate) fn of(tree: &Tree) -> OldestZnodes {
         let at = tree.applied();
-        let root = tree.get("/").filter(|root| root.children().len() <= CHILDREN_MAX);
+        let root = tree.get("/").filter(|root| root.children().len() <= MAX_CHILDREN);
         let Some(root) = root.filter(|_| at.counter() != RESTORED_COUNTER) else { return OldestZnodes::default() };
 
         let stats = root.children().iter().filter_map(|name| tree.stat(&format!("/{name}")));
@@ -272,14 +272,14 @@ impl OldestZnodes {
         // Every ensemble has the built-in znodes.
         created.retain(|(zxid, _)| *zxid > Zxid::ZERO);
         order::sort(&mut created);
-        created.truncate(ZNODES_MAX);
+        created.truncate(MAX_ZNODES);
         OldestZnodes { at, created }
     }
 
     /// Whether the oldest znode of a later state should be in this list. The lists must have no znode in common.
     fn lacks(&self, later: &OldestZnodes) -> Option<Conflict> {
         let (created, _) = *later.created.first().filter(|_| self.at <= later.at)?;
-        let is_listed = self.created.get(ZNODES_MAX - 1).is_none_or(|(newest, _)| created < *newest);
+        let is_listed = self.created.get(MAX_ZNODES - 1).is_none_or(|(newest, _)| created < *newest);
         (created <= self.at && is_listed).then_some(Conflict::Different(created))
     }
 }

@@ -1,7 +1,7 @@
 //! A lineage as one line of text: words of the form `key=number,number`, with hexadecimal numbers.
 
 use super::identity::{DiskId, Identity, Restore};
-use super::{EpochStart, Lineage, ZNODES_MAX};
+use super::{EpochStart, Lineage, MAX_ZNODES};
 use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
 use alloc::string::String;
@@ -49,7 +49,7 @@ impl Lineage {
                 self.add_epoch(epoch(number)?, EpochStart { stamp, previous, alone: alone != 0 });
             }
             ("tree", &[at]) => self.oldest.at = Zxid(at),
-            ("znode", &[zxid, time]) if self.oldest.created.len() < ZNODES_MAX => {
+            ("znode", &[zxid, time]) if self.oldest.created.len() < MAX_ZNODES => {
                 self.oldest.created.push((Zxid(zxid), time));
             }
             ("disproved", &[number, last]) => self.disprove((epoch(number)?, Zxid(last))),

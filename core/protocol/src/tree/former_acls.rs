@@ -7,7 +7,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 /// The most bytes of ACLs that are remembered.
-const BYTES_MAX: usize = 256 << 10;
+const MAX_BYTES: usize = 256 << 10;
 
 /// The latest ACLs that have left the table, unless everybody could read with them.
 #[derive(Clone, Debug, Default)]
@@ -35,7 +35,7 @@ impl FormerAcls {
 
         self.bytes += encoded_size(&list);
         self.lists.push_back((self.now, list));
-        while self.bytes > BYTES_MAX
+        while self.bytes > MAX_BYTES
             && let Some((ended, oldest)) = self.lists.pop_front()
         {
             self.bytes -= encoded_size(&oldest);

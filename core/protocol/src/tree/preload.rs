@@ -12,7 +12,7 @@ use core::hint::black_box;
 pub const PRELOAD_COUNT: usize = 16;
 
 /// Longer paths are not worth a second hash.
-const LONGEST_PATH: usize = 512;
+const MAX_PATH_LENGTH: usize = 512;
 
 /// The size of a line in the cache, in bytes.
 const LINE: usize = 64;
@@ -67,10 +67,10 @@ impl Tree {
 
     /// Loads the first few of the znodes whose paths are `prefix` and one of the names.
     pub(super) fn preload_children<'a>(&self, prefix: &str, mut names: impl Iterator<Item = &'a str>) {
-        let mut text = String::with_capacity(PRELOAD_COUNT * LONGEST_PATH);
+        let mut text = String::with_capacity(PRELOAD_COUNT * MAX_PATH_LENGTH);
         let ranges: [_; PRELOAD_COUNT] = core::array::from_fn(|_| {
             let start = text.len();
-            text.extend([prefix, names.next().filter(|name| prefix.len() + name.len() <= LONGEST_PATH)?]);
+            text.extend([prefix, names.next().filter(|name| prefix.len() + name.len() <= MAX_PATH_LENGTH)?]);
             Some(start..text.len())
         });
 
@@ -93,7 +93,7 @@ impl Tree {
 
 fn leading_path(record: &[u8]) -> Option<&[u8]> {
     let (length, rest) = record.split_first_chunk()?;
-    rest.get(..usize::try_from(u32::from_be_bytes(*length)).ok().filter(|length| *length <= LONGEST_PATH)?)
+    rest.get(..usize::try_from(u32::from_be_bytes(*length)).ok().filter(|length| *length <= MAX_PATH_LENGTH)?)
 }
 
 #[cfg(test)]

@@ -1,13 +1,17 @@
 //! Replays the log when a server starts.
 //!
 //! Transactions are applied to the tree as they are read, so a start needs memory for the tree but not for the whole
-//! log. Only the newest transactions, up to [`TAIL_MAX`], are kept outside the tree. The log doesn't say which
+//! log. Only the newest transactions, up to [`MAX_TAIL`], are kept outside the tree. The log doesn't say which
 //! transactions are committed, and the next leader may have the last ones removed, which is not possible in a tree.
 //! They are also useful for learners that lack only these.
 //!
 //! A leader may have had more than that in flight when it stopped. Then the tree contains transactions that are not
 //! committed. If the next leader doesn't have them, this server can't truncate its log and asks for the whole state
 //! instead. A reconfiguration in the tree counts as proposed until a leader says that it is committed.
+
+// The old name.
+#[doc(hidden)]
+pub use self::MAX_TAIL as TAIL_MAX;
 
 use super::{DigestCheck, DigestMismatch, Tree};
 use crate::id::Zxid;
@@ -26,7 +30,7 @@ pub struct Volume {
 }
 
 /// The most to keep outside the tree, except for a single transaction that is larger.
-pub const TAIL_MAX: Volume = Volume { count: 10_000, bytes: 16 << 20 };
+pub const MAX_TAIL: Volume = Volume { count: 10_000, bytes: 16 << 20 };
 
 impl Volume {
     /// Whether one more transaction of `bytes` would exceed `most`. The first one never does.
@@ -70,7 +74,7 @@ pub struct Replayed {
 impl Replay {
     /// Starts with the tree of a snapshot.
     pub fn new(tree: Tree) -> Replay {
-        Replay::with_tail(tree, TAIL_MAX)
+        Replay::with_tail(tree, MAX_TAIL)
     }
 
     /// Like [`Replay::new`], with a check that knows the digest in the snapshot's file.

@@ -277,12 +277,12 @@ pub(crate) fn decode_node(bytes: Bytes) -> Result<SnapshotNode, DecodeError> {
 pub struct BodyScanner {
     at: usize,
     most: usize,
-    step: Step,
+    step: BodyElement,
 }
 
 /// The element at the scanner's position.
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum BodyElement {
     /// The number of sessions.
     Sessions,
     /// The number of ACLs.
@@ -302,7 +302,7 @@ enum Step {
 impl BodyScanner {
     /// Starts at the first byte of a body. Bodies of more than `most` bytes are rejected.
     pub const fn new(most: usize) -> BodyScanner {
-        BodyScanner { at: 0, most, step: Step::Sessions }
+        BodyScanner { at: 0, most, step: BodyElement::Sessions }
     }
 
     /// Continues as far as possible. `buf` contains the part of the body that has arrived, from its first byte. Returns
@@ -332,34 +332,36 @@ impl BodyScanner {
             let at = self.at;
             // Fields are skipped by their lengths, so the position may be after the end of the data that has arrived.
             let Some(rest) = buf.get(at..) else { return self.within_limit(at) };
-            if only_lists && matches!(self.step, Step::Path) {
+            if only_lists && matches!(self.step, BodyElement::Path) {
                 return Ok(Some(at));
             }
             let next = match self.step {
-                Step::Sessions => {
-                    count(rest, at, "sessions")?.map(|n| (widen(n).saturating_mul(SESSION_SIZE) + 4, Step::Lists))
+                BodyElement::Sessions => count(rest, at, "sessions")?
+                    .map(|n| (widen(n).saturating_mul(SESSION_SIZE) + 4, BodyElement::Lists)),
+                BodyElement::Lists => count(rest, at, "acls")?.map(|n| (4, BodyElement::lists(n))),
+                BodyElement::List(lists) => match rest.get(8..) {
+                    None => None,
+                    Some(rest) => {
+                        nullable_count(rest, at + 8, "acl")?.map(|n| (12, BodyElement::entries(lists - 1, n)))
+                    }
+                },
+                BodyElement::Scheme(lists, entries) => match rest.get(4..) {
+                    None => None,
+                    Some(rest) => length(rest, at + 4, "scheme")?.map(|n| (8 + n, BodyElement::Id(lists, entries))),
+                },
+                BodyElement::Id(lists, entries) => {
+                    length(rest, at, "id")?.map(|n| (4 + n, BodyElement::entries(lists, entries - 1)))
                 }
-                Step::Lists => count(rest, at, "acls")?.map(|n| (4, Step::lists(n))),
-                Step::List(lists) => match rest.get(8..) {
-                    None => None,
-                    Some(rest) => nullable_count(rest, at + 8, "acl")?.map(|n| (12, Step::entries(lists - 1, n))),
-                },
-                Step::Scheme(lists, entries) => match rest.get(4..) {
-                    None => None,
-                    Some(rest) => length(rest, at + 4, "scheme")?.map(|n| (8 + n, Step::Id(lists, entries))),
-                },
-                Step::Id(lists, entries) => length(rest, at, "id")?.map(|n| (4 + n, Step::entries(lists, entries - 1))),
-                Step::Path => match length(rest, at, "znode's path")? {
+                BodyElement::Path => match length(rest, at, "znode's path")? {
                     Some(1) if rest.len() < 5 => None,
                     Some(1) if rest.get(4..5) == Some(END.as_bytes()) => {
                         self.within_limit(at + 5)?;
                         return Ok(Some(at + 5));
                     }
-                    path => path.map(|n| (4 + n, Step::Data)),
+                    path => path.map(|n| (4 + n, BodyElement::Data)),
                 },
-                Step::Data => {
-                    nullable_length(rest, at, "znode's data")?.map(|n| (4 + n + 8 + StatPersisted::SIZE, Step::Path))
-                }
+                BodyElement::Data => nullable_length(rest, at, "znode's data")?
+                    .map(|n| (4 + n + 8 + StatPersisted::SIZE, BodyElement::Path)),
             };
             match next {
                 Some((size, step)) => {
@@ -381,13 +383,13 @@ impl BodyScanner {
     }
 }
 
-impl Step {
-    const fn lists(left: u32) -> Step {
-        if left == 0 { Step::Path } else { Step::List(left) }
+impl BodyElement {
+    const fn lists(left: u32) -> BodyElement {
+        if left == 0 { BodyElement::Path } else { BodyElement::List(left) }
     }
 
-    const fn entries(lists: u32, left: u32) -> Step {
-        if left == 0 { Step::lists(lists) } else { Step::Scheme(lists, left) }
+    const fn entries(lists: u32, left: u32) -> BodyElement {
+        if left == 0 { BodyElement::lists(lists) } else { BodyElement::Scheme(lists, left) }
     }
 }
 

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 /// A leader commits nothing while its disk has more than this many bytes to write. Clients then wait for their answers,
 /// and each may only have a limited number of requests open.
-const UNWRITTEN_MAX: usize = 64 << 20;
+const MAX_UNWRITTEN: usize = 64 << 20;
 
 /// The approximate memory of a transaction in addition to its bytes.
 const OVERHEAD: usize = 64;
@@ -34,7 +34,7 @@ impl DiskLag {
     }
 
     pub(super) fn is_over_limit(&self) -> bool {
-        self.bytes > UNWRITTEN_MAX
+        self.bytes > MAX_UNWRITTEN
     }
 
     pub(super) fn has_waited_longer_than(&self, timeout: Duration, now: Instant) -> bool {

@@ -73,7 +73,7 @@ pub use state::{PeerEvent, PeerState, RoleOutcome, StateMachine, StepContext};
 use unreachable::Unreachable;
 
 /// The most connections to the quorum port that may wait until this server leads.
-const WAITING_MAX: usize = 64;
+const MAX_WAITING: usize = 64;
 
 /// The role a server plays.
 #[derive(Clone, Debug)]
@@ -250,7 +250,7 @@ impl Peer {
             Input::ElectionConnected { with } => self.on_election_connected(with, cx),
             Input::Accepted { conn } => {
                 // Drop the oldest connection, so that silent ones can't keep learners out.
-                if self.waiting.len() >= WAITING_MAX
+                if self.waiting.len() >= MAX_WAITING
                     && let Some((oldest, _)) = self.waiting.pop_first()
                 {
                     cx.drop_conn(oldest, DropReason::TooMany);

@@ -9,9 +9,9 @@ use zebu_config_file::text;
 use zebu_core::collections::BTreeSet;
 
 /// The largest file, in bytes.
-pub const LARGEST: usize = 1_000_000;
+pub const MAX_SIZE: usize = 1_000_000;
 
-const MOST_ENTRIES: usize = 5000;
+const MAX_ENTRIES: usize = 5000;
 
 /// A `zoo.cfg` without members has at least one of these.
 const USUAL_KEYS: [&str; 5] = ["tickTime", "dataDir", "clientPort", "secureClientPort", "dynamicConfigFile"];
@@ -25,11 +25,11 @@ pub(super) struct File<'a> {
 
 impl<'a> File<'a> {
     fn parse(name: &'a str, bytes: &[u8]) -> Result<File<'a>, ImportError> {
-        if bytes.len() > LARGEST {
+        if bytes.len() > MAX_SIZE {
             return Err(ImportError::TooLarge);
         }
         let mut entries = properties::parse(Path::new(name), bytes)?;
-        if entries.len() > MOST_ENTRIES {
+        if entries.len() > MAX_ENTRIES {
             return Err(ImportError::TooLarge);
         }
 

@@ -7,7 +7,7 @@ mod remarks;
 mod tests;
 
 pub use error::ImportError;
-pub use files::LARGEST;
+pub use files::MAX_SIZE;
 pub use remarks::Remark;
 
 use files::File;
@@ -18,9 +18,9 @@ use zebu_config_file::{dynamic, members, timeouts};
 use zebu_core::collections::BTreeSet;
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
-use zebu_core::sim::deployment::{DeployedServer, Deployment, MOST_SITES, Site, Timeouts};
+use zebu_core::sim::deployment::{DeployedServer, Deployment, MAX_SITES, Site, Timeouts};
 
-const SITE_NAMES: [&str; MOST_SITES as usize] = ["A", "B", "C", "D", "E", "F"];
+const SITE_NAMES: [&str; MAX_SITES as usize] = ["A", "B", "C", "D", "E", "F"];
 
 /// The clients that a site gets for each of its servers, as in the presets.
 pub const CLIENTS_PER_SERVER: u32 = 2;

@@ -108,7 +108,7 @@ fn other_files_and_those_past_a_limit_are_refused() {
     for text in ["", "# tickTime=1", "<html>", "{\"servers\": []}"] {
         assert_eq!(read(text), Err(ImportError::NotAConfiguration), "{text}");
     }
-    for text in ["#".repeat(LARGEST + 1), "a=1\n".repeat(5001)] {
+    for text in ["#".repeat(MAX_SIZE + 1), "a=1\n".repeat(5001)] {
         assert_eq!(read(&text), Err(ImportError::TooLarge));
     }
 

@@ -1,6 +1,6 @@
 //! What all compared protocols have in common: the trait that they implement, with its inputs, outputs and views.
 
-use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft_messages::Entry;
 use crate::sim::view::protocol::{Fact, ProtocolStep, RaftStep, Role, Stage, StepKind};
 use crate::sim::view::{DisplayState, LogCell};
@@ -83,7 +83,7 @@ pub(super) enum Input {
     /// The process starts from its disk.
     Start,
     /// A message arrives.
-    Message(ServerId, Message),
+    Message(ServerId, ModelMessage),
     /// A timer expires.
     Timer(Timer),
     /// A client sends a request.
@@ -98,9 +98,9 @@ pub(super) struct Output<'a> {
     pub stopped: Vec<Timer>,
     /// The disk is written. Messages of this step are sent when that is done.
     pub written: bool,
-    pub sent: Vec<(ServerId, Message)>,
+    pub sent: Vec<(ServerId, ModelMessage)>,
     /// Messages to itself, which are handled before the step ends.
-    pub own: Vec<Message>,
+    pub own: Vec<ModelMessage>,
     pub answers: Vec<(RequestId, Answer)>,
     pub steps: Vec<ProtocolStep>,
 }
@@ -111,7 +111,7 @@ impl<'a> Output<'a> {
         Output { me, rng, timers, stopped, written, sent, own, answers, steps }
     }
 
-    pub fn send(&mut self, to: ServerId, msg: Message) {
+    pub fn send(&mut self, to: ServerId, msg: ModelMessage) {
         if to == self.me { self.own.push(msg) } else { self.sent.push((to, msg)) }
     }
 
@@ -184,7 +184,7 @@ pub(super) enum CheckedState {
 pub(super) trait Machine {
     /// The process starts from its disk.
     fn start(&mut self, _: &mut Output<'_>) {}
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>);
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>);
     fn on_timer(&mut self, timer: Timer, out: &mut Output<'_>);
     /// A client makes a request.
     fn on_request(&mut self, id: RequestId, write: Write, out: &mut Output<'_>);

@@ -10,7 +10,7 @@ use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
 /// A message between servers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(super) enum Message {
+pub(super) enum ModelMessage {
     TwoPhase(TwoPhaseMsg),
     ThreePhase(ThreePhaseMsg),
     Paxos(PaxosMsg),
@@ -18,14 +18,14 @@ pub(super) enum Message {
     Raft(RaftMsg),
 }
 
-impl Message {
+impl ModelMessage {
     pub fn label(&self) -> MessageLabel {
         match self {
-            Message::TwoPhase(m) => m.label(),
-            Message::ThreePhase(m) => m.label(),
-            Message::Paxos(m) => m.label(),
-            Message::Zab(m) => m.label(),
-            Message::Raft(m) => m.label(),
+            ModelMessage::TwoPhase(m) => m.label(),
+            ModelMessage::ThreePhase(m) => m.label(),
+            ModelMessage::Paxos(m) => m.label(),
+            ModelMessage::Zab(m) => m.label(),
+            ModelMessage::Raft(m) => m.label(),
         }
     }
 }

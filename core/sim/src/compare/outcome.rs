@@ -9,7 +9,7 @@ use zebu_protocol::id::ServerId;
 
 /// The outcome for one request and one value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outcome {
+pub struct RequestOutcome {
     /// The client's last response, and whether it is an error; `None` while the request is pending, or if there was
     /// none.
     pub answer: Option<(String, bool)>,
@@ -21,12 +21,12 @@ pub struct Outcome {
     pub broken: Option<(String, String)>,
 }
 
-impl Outcome {
+impl RequestOutcome {
     /// The outcome for the last request of `client` and for `path`.
-    pub fn of(view: &WorldView, client: ClientId, path: &str) -> Outcome {
+    pub fn of(view: &WorldView, client: ClientId, path: &str) -> RequestOutcome {
         let last = view.clients.iter().find(|c| c.id == client).and_then(|c| c.transcript.iter().rfind(|t| !t.event));
         let up = || view.servers.iter().filter(|s| s.state != DisplayState::Down);
-        Outcome {
+        RequestOutcome {
             answer: last.and_then(|t| Some((t.answer.clone()?, t.failed))),
             waiting: up().filter(|s| waits(s)).map(|s| s.id).collect(),
             values: up().map(|s| (s.id, value(s, path))).collect(),

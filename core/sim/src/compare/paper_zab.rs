@@ -6,7 +6,7 @@
 //! The names are those of the paper: CEPOCH, NEWEPOCH, ACK-E, NEWLEADER, ACK-LD, COMMIT-LD.
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
-use crate::compare::messages::{Message, RequestId, Write, ZabMsg as Msg, ZabTxn, last_zxid};
+use crate::compare::messages::{ModelMessage, RequestId, Write, ZabMsg as Msg, ZabTxn, last_zxid};
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
 use crate::sim::view::{DisplayState, LogCell};
 use alloc::format;
@@ -119,7 +119,7 @@ impl PaperZab {
             _ => None,
         };
         for to in self.all.iter().filter(|s| **s != self.id) {
-            out.send(*to, Message::Zab(Msg::Alive(leader)));
+            out.send(*to, ModelMessage::Zab(Msg::Alive(leader)));
         }
         out.timer(Timer::Tick, TICK);
     }
@@ -143,7 +143,7 @@ impl PaperZab {
         if leader != self.id {
             out.step(StepKind::FollowsProspect, "", "", &[leader]);
             self.state = State::Following { leader, phase: PhaseName::Discovery };
-            return out.send(leader, Message::Zab(Msg::CEpoch(self.disk.promised)));
+            return out.send(leader, ModelMessage::Zab(Msg::CEpoch(self.disk.promised)));
         }
         out.step(StepKind::Prospect, last_zxid(&self.disk.history), "", &heard);
         let followers = BTreeMap::from([(self.id, self.disk.promised)]);
@@ -160,7 +160,7 @@ impl PaperZab {
         leadership.followers.insert(from, promised);
         leadership.members.remove(&from);
         if let Some(epoch) = leadership.epoch {
-            return out.send(from, Message::Zab(Msg::NewEpoch(epoch)));
+            return out.send(from, ModelMessage::Zab(Msg::NewEpoch(epoch)));
         }
         if leadership.followers.len() < quorum {
             return;
@@ -173,7 +173,7 @@ impl PaperZab {
         let by: Vec<ServerId> = leadership.followers.keys().copied().collect();
         out.step(StepKind::NewEpoch, epoch, "", &by);
         for to in by.into_iter().filter(|s| *s != self.id) {
-            out.send(to, Message::Zab(Msg::NewEpoch(epoch)));
+            out.send(to, ModelMessage::Zab(Msg::NewEpoch(epoch)));
         }
     }
 
@@ -195,7 +195,7 @@ impl PaperZab {
         }
         if leadership.fixed {
             leadership.members.insert(from);
-            return out.send(from, Message::Zab(Msg::NewLeader(epoch, self.disk.history.clone())));
+            return out.send(from, ModelMessage::Zab(Msg::NewLeader(epoch, self.disk.history.clone())));
         }
         // An earlier promise may have been made to another leader of this epoch, so it doesn't count.
         if !new {
@@ -218,7 +218,7 @@ impl PaperZab {
         self.disk.current = epoch;
         out.written = true;
         for to in &leadership.members {
-            out.send(*to, Message::Zab(Msg::NewLeader(epoch, self.disk.history.clone())));
+            out.send(*to, ModelMessage::Zab(Msg::NewLeader(epoch, self.disk.history.clone())));
         }
         out.timer(Timer::Phase, PHASE);
     }
@@ -233,7 +233,7 @@ impl PaperZab {
         leadership.acked.insert(from, upto);
         if leadership.established {
             let committed = self.disk.history.get(..self.delivered).map_or(Zxid::ZERO, last_zxid);
-            out.send(from, Message::Zab(Msg::CommitLeader(epoch, committed)));
+            out.send(from, ModelMessage::Zab(Msg::CommitLeader(epoch, committed)));
             return self.commit(out);
         }
         if leadership.acked.len() < quorum {
@@ -244,7 +244,7 @@ impl PaperZab {
         let upto = last_zxid(&self.disk.history);
         out.step(StepKind::Established, epoch, upto, &by);
         for to in by.into_iter().filter(|s| *s != self.id) {
-            out.send(to, Message::Zab(Msg::CommitLeader(epoch, upto)));
+            out.send(to, ModelMessage::Zab(Msg::CommitLeader(epoch, upto)));
         }
         self.deliver(upto, out);
         self.submit(out);
@@ -259,7 +259,7 @@ impl PaperZab {
         };
         for (request_id, write) in core::mem::take(&mut self.pending) {
             self.own_requests.insert(request_id);
-            out.send(leader, Message::Zab(Msg::Forward(request_id, write)));
+            out.send(leader, ModelMessage::Zab(Msg::Forward(request_id, write)));
         }
     }
 
@@ -270,7 +270,7 @@ impl PaperZab {
         let txn = ZabTxn { zxid: Zxid::new(epoch, leadership.counter), write, origin, request_id };
         out.step(StepKind::ProposesTxn, txn.zxid, &txn.write, &[]);
         for to in &leadership.members {
-            out.send(*to, Message::Zab(Msg::Propose(txn.clone())));
+            out.send(*to, ModelMessage::Zab(Msg::Propose(txn.clone())));
         }
         leadership.acked.insert(self.id, txn.zxid);
         self.disk.history.push(txn);
@@ -295,7 +295,7 @@ impl PaperZab {
         let members: Vec<ServerId> = leadership.members.iter().copied().collect();
         for zxid in ready {
             for to in &members {
-                out.send(*to, Message::Zab(Msg::Commit(zxid)));
+                out.send(*to, ModelMessage::Zab(Msg::Commit(zxid)));
             }
             self.deliver(zxid, out);
         }
@@ -322,8 +322,8 @@ impl Machine for PaperZab {
         self.send_heartbeats(out);
     }
 
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
-        let Message::Zab(msg) = message else { return };
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>) {
+        let ModelMessage::Zab(msg) = message else { return };
         self.ticks_silent.insert(from, 0);
         let follows = matches!(&self.state, State::Following { leader, .. } if *leader == from);
         let synchronised = follows && !matches!(&self.state, State::Following { phase: PhaseName::Discovery, .. });
@@ -351,7 +351,7 @@ impl Machine for PaperZab {
                 out.written |= new;
                 out.step(StepKind::AcksEpoch, epoch, last_zxid(&self.disk.history), &[from]);
                 let history = self.disk.history.clone();
-                out.send(from, Message::Zab(Msg::AckEpoch(epoch, new, self.disk.current, history)));
+                out.send(from, ModelMessage::Zab(Msg::AckEpoch(epoch, new, self.disk.current, history)));
             }
             Msg::AckEpoch(epoch, new, current, history) => self.on_history(from, epoch, new, current, history, out),
             Msg::NewLeader(epoch, history) if follows && epoch == self.disk.promised => {
@@ -362,7 +362,7 @@ impl Machine for PaperZab {
                 self.disk.history = history;
                 out.written = true;
                 self.state = State::Following { leader: from, phase: PhaseName::Synchronization };
-                out.send(from, Message::Zab(Msg::AckLeader(epoch, last_zxid(&self.disk.history))));
+                out.send(from, ModelMessage::Zab(Msg::AckLeader(epoch, last_zxid(&self.disk.history))));
             }
             Msg::AckLeader(epoch, upto) => self.leader_acked(from, epoch, upto, out),
             Msg::CommitLeader(epoch, upto) if synchronised && epoch == self.disk.current => {
@@ -375,7 +375,7 @@ impl Machine for PaperZab {
                 if zxid.follows(end) {
                     self.disk.history.push(txn);
                     out.written = true;
-                    out.send(from, Message::Zab(Msg::Ack(zxid)));
+                    out.send(from, ModelMessage::Zab(Msg::Ack(zxid)));
                 } else if zxid > end {
                     // A proposal was lost on a cut link: join again.
                     self.give_up(out);

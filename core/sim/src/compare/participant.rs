@@ -3,7 +3,7 @@
 
 use crate::compare::locks::{Rows, Waiter};
 use crate::compare::machine::{CheckedState, MachineView, Output, Timer};
-use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
 use crate::sim::view::{DisplayState, LogCell};
 use alloc::format;
@@ -79,7 +79,7 @@ impl Participant {
         self.participants.iter().copied().filter(|p| *p != self.id).collect()
     }
 
-    pub fn to_all(&self, msg: &Message, out: &mut Output<'_>) {
+    pub fn to_all(&self, msg: &ModelMessage, out: &mut Output<'_>) {
         for to in &self.participants {
             out.send(*to, msg.clone());
         }
@@ -98,7 +98,7 @@ impl Participant {
     }
 
     /// A participant locks the row and votes YES, or waits for the lock. Returns whether it has voted.
-    pub fn prepare(&mut self, w: Waiter, yes: Message, timeout: u64, out: &mut Output<'_>) -> bool {
+    pub fn prepare(&mut self, w: Waiter, yes: ModelMessage, timeout: u64, out: &mut Output<'_>) -> bool {
         if !self.rows.lock(w.id, &w.write.path) {
             out.step(StepKind::WaitsForLock, w.id, &w.write, &[]);
             out.timer(Timer::Lock(w.id), timeout);

@@ -5,7 +5,7 @@
 //! finish.
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
-use crate::compare::messages::{Message, PaxosMsg as Msg, RequestId, Write};
+use crate::compare::messages::{ModelMessage, PaxosMsg as Msg, RequestId, Write};
 use crate::sim::spec::Retry;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
 use crate::sim::view::{DisplayState, LogCell};
@@ -105,7 +105,7 @@ impl Paxos {
         let n = self.disk.number;
         out.step(StepKind::Prepares, n, "", &self.acceptors);
         for to in &self.acceptors {
-            out.send(*to, Message::Paxos(Msg::Prepare(n)));
+            out.send(*to, ModelMessage::Paxos(Msg::Prepare(n)));
         }
         out.timer(Timer::Majority, MAJORITY_TIMEOUT);
     }
@@ -136,7 +136,7 @@ impl Paxos {
         };
         attempt.proposing = Some(value.clone());
         for to in &self.acceptors {
-            out.send(*to, Message::Paxos(Msg::Accept(n, value.clone())));
+            out.send(*to, ModelMessage::Paxos(Msg::Accept(n, value.clone())));
         }
         out.timer(Timer::Majority, MAJORITY_TIMEOUT);
     }
@@ -152,7 +152,7 @@ impl Paxos {
         let by: Vec<ServerId> = attempt.accepted.iter().copied().collect();
         out.step(StepKind::IsChosen, self.disk.number, &value, &by);
         for to in self.proposers.iter().chain(&self.acceptors).filter(|s| **s != self.id) {
-            out.send(*to, Message::Paxos(Msg::Chosen(value.clone())));
+            out.send(*to, ModelMessage::Paxos(Msg::Chosen(value.clone())));
         }
         self.chosen(value, out);
     }
@@ -203,25 +203,25 @@ impl Paxos {
 }
 
 impl Machine for Paxos {
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
-        let Message::Paxos(msg) = message else { return };
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>) {
+        let ModelMessage::Paxos(msg) = message else { return };
         match msg {
             Msg::Prepare(n) => {
                 if n <= self.disk.promised {
                     out.step(StepKind::RefusesPrepare, n, "", &[from]);
-                    return out.send(from, Message::Paxos(Msg::Refuse(n, self.disk.promised)));
+                    return out.send(from, ModelMessage::Paxos(Msg::Refuse(n, self.disk.promised)));
                 }
                 self.disk.promised = n;
                 out.written = true;
                 let last = self.disk.accepted.last().cloned();
                 let carried = last.as_ref().map(|(k, v)| format!("({k}, {v})")).unwrap_or_default();
                 out.step(StepKind::Promises, n, carried, &[from]);
-                out.send(from, Message::Paxos(Msg::Promise(n, last)));
+                out.send(from, ModelMessage::Paxos(Msg::Promise(n, last)));
             }
             Msg::Accept(n, value) => {
                 if n < self.disk.promised {
                     out.step(StepKind::RefusesAccept, n, &value, &[from]);
-                    return out.send(from, Message::Paxos(Msg::Refuse(n, self.disk.promised)));
+                    return out.send(from, ModelMessage::Paxos(Msg::Refuse(n, self.disk.promised)));
                 }
                 self.disk.promised = n;
                 if self.disk.accepted.last().is_none_or(|(last, _)| *last != n) {
@@ -229,7 +229,7 @@ impl Machine for Paxos {
                     out.written = true;
                     out.step(StepKind::Accepts, n, &value, &[from]);
                 }
-                out.send(from, Message::Paxos(Msg::Accepted(n)));
+                out.send(from, ModelMessage::Paxos(Msg::Accepted(n)));
             }
             Msg::Promise(n, accepted) if n == self.disk.number => self.promised(from, accepted, out),
             Msg::Accepted(n) if n == self.disk.number => self.accepted(from, out),
@@ -242,7 +242,7 @@ impl Machine for Paxos {
             Msg::Promise(..) | Msg::Accepted(_) => {}
             Msg::Chosen(value) => self.learn(value, out),
             Msg::HandOver(value) => match &self.chosen {
-                Some(value) => out.send(from, Message::Paxos(Msg::Chosen(value.clone()))),
+                Some(value) => out.send(from, ModelMessage::Paxos(Msg::Chosen(value.clone()))),
                 None if self.own.is_none() => {
                     self.own = Some(value);
                     self.prepare(out);
@@ -275,7 +275,7 @@ impl Machine for Paxos {
             Some(leader) => {
                 self.handed_over = true;
                 out.step(StepKind::HandsOver, "", &write.data, &[leader]);
-                out.send(leader, Message::Paxos(Msg::HandOver(write.data)));
+                out.send(leader, ModelMessage::Paxos(Msg::HandOver(write.data)));
                 out.timer(Timer::Retry, HAND_OVER_TIMEOUT);
             }
             None => self.prepare(out),

@@ -8,7 +8,7 @@
 
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
-use crate::compare::messages::{Message, RequestId, ThreePhaseMsg as Msg, Write};
+use crate::compare::messages::{ModelMessage, RequestId, ThreePhaseMsg as Msg, Write};
 use crate::compare::participant::{Cause, Participant, answer, word};
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
@@ -83,7 +83,7 @@ impl ThreePhase {
             let late: Vec<ServerId> = taken.states.iter().filter(|(_, pre)| !**pre).map(|(s, _)| *s).collect();
             out.step(StepKind::PreCommits, id, "", &late);
             for to in late {
-                out.send(to, Message::ThreePhase(Msg::PreCommit(id)));
+                out.send(to, ModelMessage::ThreePhase(Msg::PreCommit(id)));
             }
             out.timer(Timer::Collect(id), STATES_TIMEOUT);
             return;
@@ -91,17 +91,17 @@ impl ThreePhase {
         out.step(if any { StepKind::SomePreCommitted } else { StepKind::NonePreCommitted }, id, "", &heard);
         self.decided(id, any, out);
         for to in self.participant.others() {
-            out.send(to, Message::ThreePhase(Msg::Decision(id, any)));
+            out.send(to, ModelMessage::ThreePhase(Msg::Decision(id, any)));
         }
         let coordinator = ServerId(id.epoch().0);
         if !self.participant.participants.contains(&coordinator) {
-            out.send(coordinator, Message::ThreePhase(Msg::Decision(id, any)));
+            out.send(coordinator, ModelMessage::ThreePhase(Msg::Decision(id, any)));
         }
     }
 
     fn prepare(&mut self, w: Waiter, out: &mut Output<'_>) {
         let id = w.id;
-        if self.participant.prepare(w, Message::ThreePhase(Msg::Vote(id, true)), LOCK_TIMEOUT, out) {
+        if self.participant.prepare(w, ModelMessage::ThreePhase(Msg::Vote(id, true)), LOCK_TIMEOUT, out) {
             self.wait_for_decision(id, out);
         }
     }
@@ -117,7 +117,7 @@ impl ThreePhase {
             out.stop(Timer::Votes(id));
             out.timer(Timer::Acks(id), ACKS_TIMEOUT);
             out.step(StepKind::PreCommits, id, "", &self.participant.participants);
-            self.participant.to_all(&Message::ThreePhase(Msg::PreCommit(id)), out);
+            self.participant.to_all(&ModelMessage::ThreePhase(Msg::PreCommit(id)), out);
         }
     }
 
@@ -158,7 +158,7 @@ impl ThreePhase {
                 answer(request_id, id, commit, out);
             }
             for to in self.participant.others() {
-                out.send(to, Message::ThreePhase(Msg::Decision(id, commit)));
+                out.send(to, ModelMessage::ThreePhase(Msg::Decision(id, commit)));
             }
         }
         for timer in [Timer::Collect(id), Timer::Votes(id), Timer::Acks(id)] {
@@ -193,13 +193,13 @@ impl Machine for ThreePhase {
         }
     }
 
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
-        let Message::ThreePhase(msg) = message else { return };
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>) {
+        let ModelMessage::ThreePhase(msg) = message else { return };
         let id = match msg {
             Msg::Prepare(id, _) | Msg::Vote(id, _) | Msg::PreCommit(id) | Msg::PreCommitted(id) => id,
             Msg::Decision(id, _) | Msg::AskState(id) | Msg::State(id, _) | Msg::Ask(id) => id,
         };
-        let reply = |m: Msg, out: &mut Output<'_>| out.send(from, Message::ThreePhase(m));
+        let reply = |m: Msg, out: &mut Output<'_>| out.send(from, ModelMessage::ThreePhase(m));
         if let Some(commit) = self.participant.decision(id) {
             match msg {
                 Msg::Prepare(..) => reply(Msg::Vote(id, false), out),
@@ -263,7 +263,7 @@ impl Machine for ThreePhase {
             Timer::Lock(id) => {
                 if let Some(coordinator) = self.participant.give_up(id, out) {
                     self.decided(id, false, out);
-                    out.send(coordinator, Message::ThreePhase(Msg::Vote(id, false)));
+                    out.send(coordinator, ModelMessage::ThreePhase(Msg::Vote(id, false)));
                 }
             }
             Timer::Decision(id) if self.participant.decision(id).is_none() => {
@@ -274,7 +274,7 @@ impl Machine for ThreePhase {
                     );
                     out.step(StepKind::AsksPeers, id, "", &asked);
                     for to in asked {
-                        out.send(to, Message::ThreePhase(Msg::Ask(id)));
+                        out.send(to, ModelMessage::ThreePhase(Msg::Ask(id)));
                     }
                     out.timer(Timer::Decision(id), DECISION_TIMEOUT);
                 } else {
@@ -284,7 +284,7 @@ impl Machine for ThreePhase {
                     let states = BTreeMap::from([(self.participant.id, own)]);
                     self.taken_over.insert(id, TakeOver { states, pre_committing: false });
                     for to in self.participant.others() {
-                        out.send(to, Message::ThreePhase(Msg::AskState(id)));
+                        out.send(to, ModelMessage::ThreePhase(Msg::AskState(id)));
                     }
                     out.timer(Timer::Collect(id), STATES_TIMEOUT);
                 }
@@ -297,7 +297,7 @@ impl Machine for ThreePhase {
     fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         let id = self.participant.begin(&write, VOTES_TIMEOUT, out);
         self.coordinated.insert(id, Coordination { request_id: Some(request_id), ..Coordination::default() });
-        self.participant.to_all(&Message::ThreePhase(Msg::Prepare(id, write)), out);
+        self.participant.to_all(&ModelMessage::ThreePhase(Msg::Prepare(id, write)), out);
     }
 
     fn crash(&mut self) {

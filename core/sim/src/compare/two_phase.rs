@@ -7,7 +7,7 @@
 
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
-use crate::compare::messages::{Message, RequestId, TwoPhaseMsg as Msg, Write};
+use crate::compare::messages::{ModelMessage, RequestId, TwoPhaseMsg as Msg, Write};
 use crate::compare::participant::{Cause, Participant, answer, word};
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
@@ -50,7 +50,7 @@ impl TwoPhase {
     fn prepare(&mut self, w: Waiter, out: &mut Output<'_>) {
         let id = w.id;
         self.participant.last.get_or_insert(id);
-        if self.participant.prepare(w, Message::TwoPhase(Msg::Vote(id, true)), LOCK_TIMEOUT, out) {
+        if self.participant.prepare(w, ModelMessage::TwoPhase(Msg::Vote(id, true)), LOCK_TIMEOUT, out) {
             out.timer(Timer::Decision(id), DECISION_TIMEOUT);
         }
     }
@@ -87,10 +87,10 @@ impl TwoPhase {
 
     fn send_decision(&mut self, id: Zxid, commit: bool, out: &mut Output<'_>) {
         for to in self.participant.others() {
-            out.send(to, Message::TwoPhase(Msg::Decision(id, commit)));
+            out.send(to, ModelMessage::TwoPhase(Msg::Decision(id, commit)));
         }
         if self.participant.participants.contains(&self.participant.id) {
-            out.send(self.participant.id, Message::TwoPhase(Msg::Done(id)));
+            out.send(self.participant.id, ModelMessage::TwoPhase(Msg::Done(id)));
         }
     }
 
@@ -146,9 +146,9 @@ impl Machine for TwoPhase {
         }
     }
 
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
-        let Message::TwoPhase(msg) = message else { return };
-        let mut reply = |m: Msg| out.send(from, Message::TwoPhase(m));
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>) {
+        let ModelMessage::TwoPhase(msg) = message else { return };
+        let mut reply = |m: Msg| out.send(from, ModelMessage::TwoPhase(m));
         match msg {
             Msg::Prepare(id, write) => match self.participant.decision(id) {
                 Some(_) => reply(Msg::Vote(id, false)),
@@ -159,7 +159,7 @@ impl Machine for TwoPhase {
             Msg::Decision(id, commit) => {
                 self.on_decision(from, id, commit, out);
                 if from.0 == id.epoch().0 {
-                    out.send(from, Message::TwoPhase(Msg::Done(id)));
+                    out.send(from, ModelMessage::TwoPhase(Msg::Done(id)));
                 }
             }
             Msg::Done(id) => {
@@ -179,7 +179,7 @@ impl Machine for TwoPhase {
                 // It has not voted: it may decide alone, and votes NO should it be asked.
                 None => {
                     self.decided(id, false, out);
-                    out.send(from, Message::TwoPhase(Msg::Decision(id, false)));
+                    out.send(from, ModelMessage::TwoPhase(Msg::Decision(id, false)));
                 }
             },
             Msg::Uncertain(id) => {
@@ -203,7 +203,7 @@ impl Machine for TwoPhase {
             Timer::Lock(id) => {
                 if let Some(coordinator) = self.participant.give_up(id, out) {
                     self.decided(id, false, out);
-                    out.send(coordinator, Message::TwoPhase(Msg::Vote(id, false)));
+                    out.send(coordinator, ModelMessage::TwoPhase(Msg::Vote(id, false)));
                 }
             }
             Timer::Decision(id) if self.participant.decision(id).is_none() => {
@@ -216,7 +216,7 @@ impl Machine for TwoPhase {
                     out.step(StepKind::AsksPeers, id, "", &asked);
                 }
                 for to in asked {
-                    out.send(to, Message::TwoPhase(Msg::Ask(id)));
+                    out.send(to, ModelMessage::TwoPhase(Msg::Ask(id)));
                 }
                 out.timer(Timer::Decision(id), DECISION_TIMEOUT * 2);
             }
@@ -227,7 +227,7 @@ impl Machine for TwoPhase {
     fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         let id = self.participant.begin(&write, VOTES_TIMEOUT, out);
         self.coordinated.insert(id, Coordination { request_id: Some(request_id), ..Coordination::default() });
-        self.participant.to_all(&Message::TwoPhase(Msg::Prepare(id, write)), out);
+        self.participant.to_all(&ModelMessage::TwoPhase(Msg::Prepare(id, write)), out);
     }
 
     fn crash(&mut self) {

@@ -3,7 +3,7 @@
 use crate::compare::invariants::Invariants;
 use crate::compare::machine::{Answer, Input, Output, Timer};
 use crate::compare::machines::Machines;
-use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::sim::command::ClientId;
 use crate::sim::spec::{Protocol, StartMode};
 use crate::sim::trace::{LossReason, TraceEvent, TraceRecord};
@@ -23,7 +23,7 @@ use zebu_protocol::time::Instant;
 /// The content of a message.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum Payload {
-    Protocol(Message),
+    Protocol(ModelMessage),
     Request(RequestId, Write),
     Reply(RequestId, Answer),
 }
@@ -66,7 +66,7 @@ pub(super) struct Actor {
 }
 
 /// The number of requests that are kept for the view of a client.
-const EXCHANGES_MAX: usize = 40;
+const MAX_EXCHANGES: usize = 40;
 
 /// A simulated ensemble of one of the compared protocols. A clone is a checkpoint.
 #[derive(Clone)]
@@ -350,7 +350,7 @@ impl World {
         let server = actor.home;
         actor.waiting = Some((request_id, line.clone()));
         actor.transcript.push(TranscriptEntry { line: line.clone(), answer: None, failed: false, event: false });
-        let old = actor.transcript.len().saturating_sub(EXCHANGES_MAX);
+        let old = actor.transcript.len().saturating_sub(MAX_EXCHANGES);
         actor.transcript.drain(..old);
         self.record(|| TraceEvent::Asked { client, server: Some(server), line });
         self.post(Place::Client(client), Place::Server(server), Payload::Request(request_id, write), self.now);

@@ -1,7 +1,7 @@
 //! One run of a deployment with planned faults.
 
 use super::timing::Timing;
-use super::trial::{Outcome, Trial};
+use super::trial::{Trial, TrialOutcome};
 use crate::scenario::{Run, RunAction, Setup};
 use crate::sim::deployment::{Deployment, DeploymentError};
 use crate::sim::timed_fault::{TimedFault, TimedFaultError};
@@ -63,7 +63,7 @@ impl Experiment {
     ///
     /// # Errors
     /// The deployment or a fault is invalid.
-    pub fn outcome(&self) -> Result<Outcome, ExperimentError> {
+    pub fn outcome(&self) -> Result<TrialOutcome, ExperimentError> {
         self.trial().map(Trial::run_to_end)
     }
 

@@ -5,7 +5,7 @@ use super::experiment::ExperimentError;
 use super::options::Options;
 use super::report::{Report, Row};
 use super::timing::Timing;
-use super::trial::{Outcome, Trial};
+use super::trial::{Trial, TrialOutcome};
 use crate::sim::deployment::Deployment;
 use crate::sim::timed_fault::TimedFault;
 use alloc::vec::Vec;
@@ -13,17 +13,17 @@ use core::fmt;
 use core::ops::RangeInclusive;
 
 /// The longest time that the timeouts may demand for one failure.
-const LONGEST_RUN_SECONDS: u64 = 1800;
+const MAX_RUN_SECONDS: u64 = 1800;
 
 /// The most writes in that time. The checks keep them all in memory.
-const MOST_WRITES: u64 = 200_000;
+const MAX_WRITES: u64 = 200_000;
 
 /// A report in progress.
 pub struct Exploration {
     report: Report,
     cases: Vec<Case>,
     /// The finished runs of the next row.
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<TrialOutcome>,
     trial: Option<Trial>,
 }
 
@@ -147,7 +147,7 @@ fn check_options(options: Options) -> Result<(), ExploreError> {
 
 fn check_length(deployment: &Deployment, faults: &[TimedFault]) -> Result<(), ExploreError> {
     let seconds = Timing::new(deployment, faults).end().div_ceil(1000);
-    let limit = LONGEST_RUN_SECONDS.min(MOST_WRITES / u64::from(deployment.load.writes_per_second));
+    let limit = MAX_RUN_SECONDS.min(MAX_WRITES / u64::from(deployment.load.writes_per_second));
     if seconds > limit { Err(ExploreError::TooLong { seconds, limit }) } else { Ok(()) }
 }
 

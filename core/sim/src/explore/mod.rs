@@ -1,6 +1,6 @@
 //! Answers what happens to a deployment if something fails.
 //!
-//! An [`Exploration`] tries each [`Case`] in several [`Experiment`]s. Their [`Outcome`]s make one [`Row`] of the
+//! An [`Exploration`] tries each [`Case`] in several [`Experiment`]s. Their [`TrialOutcome`]s make one [`Row`] of the
 //! [`Report`], and the rows lead to [`Conclusion`]s.
 
 mod case;
@@ -20,4 +20,8 @@ pub use experiment::{Experiment, ExperimentError};
 pub use exploration::{Exploration, ExploreError, Progress};
 pub use options::Options;
 pub use report::{Figure, Report, Row};
-pub use trial::{Outcome, Stop};
+pub use trial::{Stop, TrialOutcome};
+
+// The old name.
+#[doc(hidden)]
+pub use self::TrialOutcome as Outcome;

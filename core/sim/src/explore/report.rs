@@ -3,7 +3,7 @@
 use super::case::Case;
 use super::experiment::Experiment;
 use super::options::Options;
-use super::trial::{Outcome, Stop};
+use super::trial::{Stop, TrialOutcome};
 use crate::sim::check::Rule;
 use crate::sim::deployment::Deployment;
 use alloc::vec::Vec;
@@ -29,7 +29,7 @@ pub struct Row {
     /// What fails.
     pub case: Case,
     /// One for each run.
-    pub outcomes: Vec<Outcome>,
+    pub outcomes: Vec<TrialOutcome>,
 }
 
 /// One quantity over the runs of a row.
@@ -104,15 +104,15 @@ impl Row {
         self.worst_run_of(&|_| true)
     }
 
-    fn worst_run_of(&self, is_wanted: &dyn Fn(&Outcome) -> bool) -> usize {
-        let harm = |run: &Outcome| {
+    fn worst_run_of(&self, is_wanted: &dyn Fn(&TrialOutcome) -> bool) -> usize {
+        let harm = |run: &TrialOutcome| {
             (run.violation.is_some(), run.stop.is_some(), run.outage_us, run.sessions_lost, run.latency_us)
         };
         let wanted = self.outcomes.iter().enumerate().filter(|(_, run)| is_wanted(run));
         wanted.max_by_key(|(_, run)| harm(run)).map_or(0, |(index, _)| index)
     }
 
-    fn figure(&self, value: fn(&Outcome) -> u64) -> Figure {
+    fn figure(&self, value: fn(&TrialOutcome) -> u64) -> Figure {
         let mut values: Vec<u64> = self.outcomes.iter().map(value).collect();
         order::sort(&mut values);
         let Some(&worst) = values.last() else { return Figure::default() };

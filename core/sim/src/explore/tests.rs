@@ -50,7 +50,7 @@ fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
     let report = report(&Deployment { leader: Some(ServerId(5)), ..Preset::TwoSites.deployment() });
     assert_eq!(sentences(&report)[..2], ["Survives any one server.", "Does not survive the loss of site A."]);
 
-    let figures = |outcome: Outcome| Outcome { latency_us: None, ..outcome };
+    let figures = |outcome: TrialOutcome| TrialOutcome { latency_us: None, ..outcome };
     for row in &report.rows {
         let whole = report.worst_experiment(row).outcome().unwrap();
         assert_eq!(figures(whole), figures(row.outcomes[0]), "{}", row.case);

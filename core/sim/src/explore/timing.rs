@@ -7,7 +7,7 @@ use crate::sim::timed_fault::{Failure, TimedFault};
 const RECOVERY_STEPS: u64 = 16;
 
 /// No longer wait is planned for that, even with an `initLimit` of hours.
-const LONGEST_RECOVERY: u64 = 120_000;
+const MAX_RECOVERY_TIME: u64 = 120_000;
 
 /// A write waits for a slow disk or link at most this often.
 const DELAYS_PER_WRITE: u64 = 4;
@@ -43,7 +43,7 @@ impl Timing {
             tick,
             sync_limit: tick * u64::from(deployment.timeouts.sync_limit),
             session: deployment.granted_session_ms().into(),
-            failed_join: if lasting > 1 { init_limit.min(LONGEST_RECOVERY) } else { 0 },
+            failed_join: if lasting > 1 { init_limit.min(MAX_RECOVERY_TIME) } else { 0 },
             interval: 1000u64.div_ceil(deployment.load.writes_per_second.max(1).into()),
             step: longest_step(deployment),
             delay: faults.iter().map(|fault| delay_of(&fault.what)).sum(),
@@ -54,7 +54,7 @@ impl Timing {
 
     /// How long servers may take to serve again, once they have noticed a change.
     pub fn recovery(&self) -> u64 {
-        (RECOVERY_STEPS * self.step).min(LONGEST_RECOVERY)
+        (RECOVERY_STEPS * self.step).min(MAX_RECOVERY_TIME)
     }
 
     /// When the first fault begins. Without faults: when the load has begun for certain.

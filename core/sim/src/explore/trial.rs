@@ -12,7 +12,7 @@ const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
 /// What the clients experienced in one run, from its first fault on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Outcome {
+pub struct TrialOutcome {
     /// Why there are no writes in the end, if so.
     pub stop: Option<Stop>,
     /// The longest time without a confirmed write. If writes have stopped, it lasts until the end of the run.
@@ -40,7 +40,7 @@ pub enum Stop {
     NoClients,
 }
 
-impl Outcome {
+impl TrialOutcome {
     /// Whether writes are confirmed in the end, perhaps after an outage.
     pub fn keeps_taking_writes(&self) -> bool {
         self.stop.is_none()
@@ -60,14 +60,14 @@ impl Trial {
         Trial { world, timing, reached_ms: 0 }
     }
 
-    pub fn run_to_end(mut self) -> Outcome {
+    pub fn run_to_end(mut self) -> TrialOutcome {
         self.reached_ms = self.timing.end();
         self.world.run_until(instant(self.reached_ms));
         self.outcome()
     }
 
     /// Takes events from `budget` until the outcome is known. It is known early if the run has become steady.
-    pub fn advance(&mut self, budget: &mut u64, may_end_early: bool) -> Option<Outcome> {
+    pub fn advance(&mut self, budget: &mut u64, may_end_early: bool) -> Option<TrialOutcome> {
         let end = self.timing.end();
         loop {
             *budget = budget.checked_sub(1)?;
@@ -92,11 +92,11 @@ impl Trial {
             && self.world.is_everyone_connected()
     }
 
-    fn outcome(&self) -> Outcome {
+    fn outcome(&self) -> TrialOutcome {
         let first_change = self.timing.first_change();
         let total = |field: fn(&Sample) -> u32| self.samples_since(first_change).iter().map(field).sum();
         let latency_us = self.latency_us(self.timing.steady_part()).or(self.latency_us(self.timing.last_part()));
-        Outcome {
+        TrialOutcome {
             stop: latency_us.is_none().then(|| self.stop()),
             outage_us: self.longest_outage_us(first_change),
             sessions_lost: total(|sample| sample.expired_sessions),

@@ -14,7 +14,7 @@ use zebu_protocol::config::BrokenRule;
 use zebu_protocol::rng::Rng;
 
 /// After this many runs, no further random run begins.
-const MOST_RUNS: u32 = 5000;
+const MAX_RUNS: u32 = 5000;
 
 /// The first lost write is often not the simplest, so at least this many runs are tried.
 const FEWEST_RUNS: u32 = 300;
@@ -91,7 +91,7 @@ impl Search {
         }
 
         let is_short = self.best().is_some_and(|best| best.harm.is_some() && best.faults() <= FEW_FAULTS);
-        if self.tried >= if is_short { FEWEST_RUNS } else { MOST_RUNS } {
+        if self.tried >= if is_short { FEWEST_RUNS } else { MAX_RUNS } {
             return false;
         }
 

@@ -14,7 +14,7 @@ use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::Request;
 
 /// The number of exchanges that are kept for the view.
-const TRANSCRIPT_MAX: usize = 20;
+const MAX_TRANSCRIPT: usize = 20;
 
 /// One simulated client.
 #[derive(Clone, Debug, Serialize)]
@@ -110,7 +110,7 @@ impl Actor {
     }
 
     fn remember(&mut self, exchange: Exchange) {
-        while self.transcript.len() >= TRANSCRIPT_MAX {
+        while self.transcript.len() >= MAX_TRANSCRIPT {
             self.transcript.pop_front();
         }
         self.transcript.push_back(exchange);

@@ -398,7 +398,7 @@ impl World {
         let watches = |path: &str| state.watches.count(path);
         let most = if self.origin.is_some() {
             view.tree = data::views(&state.tree, &watches);
-            data::LISTED_MAX
+            data::MAX_LISTED
         } else {
             // The conditions of a scenario need everything.
             view.tree = data::views_upto(&state.tree, usize::MAX, &watches);

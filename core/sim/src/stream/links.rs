@@ -11,10 +11,10 @@ use zebu_stream::Item;
 const SAMPLES: usize = 9;
 
 /// The most unanswered pings that are remembered.
-const MOST_PINGS: usize = 256;
+const MAX_PINGS: usize = 256;
 
 /// The most links. A damaged stream may name any number of servers.
-const MOST_LINKS: usize = 1024;
+const MAX_LINKS: usize = 1024;
 
 /// A link seems cut if messages were sent for this long, and none has arrived.
 const CUT_AFTER: Duration = Duration::from_millis(1500);
@@ -42,7 +42,7 @@ impl Links {
     }
 
     fn change(&mut self, ends: (ServerId, ServerId), change: &dyn Fn(&mut Link)) {
-        if self.get(ends.0, ends.1).is_none() && self.0.len() < MOST_LINKS {
+        if self.get(ends.0, ends.1).is_none() && self.0.len() < MAX_LINKS {
             self.0.push(Link { ends, pings: Vec::new(), round_trips: Vec::new(), arrived: None, expected: None });
         }
         if let Some(link) = self.0.iter_mut().find(|link| link.ends == ends) {
@@ -102,7 +102,7 @@ impl Links {
 impl Link {
     fn sent(&mut self, at: Instant, kind: &str) {
         match kind {
-            "PING" if self.pings.len() < MOST_PINGS => self.pings.push(at),
+            "PING" if self.pings.len() < MAX_PINGS => self.pings.push(at),
             // Earlier pings belong to another connection, or may be ignored.
             "UPTODATE" => self.pings.clear(),
             _ => {}

@@ -18,13 +18,13 @@ use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
 use zebu_stream::LOG_ENTRIES;
 use zebu_stream::{Annex, Observation, Presence, Unread};
-use zebu_stream::{ExtendedStep, Item, Message, ServerState, Step, Summary, Traffic};
+use zebu_stream::{ExtendedStep, Item, ServerMessage, ServerState, ServerStep, Summary, Traffic};
 
 /// The most bytes of applied transactions in each log.
 const LOG_BYTES: usize = 16 << 20;
 
 /// The most servers, and the most clients.
-const MOST: usize = 32;
+const MAX_COUNT: usize = 32;
 
 /// One server.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ impl Mirror {
     fn server_or_new(&mut self, id: ServerId) -> Option<&mut MirroredServer> {
         let index = self.servers.iter().take_while(|server| server.id < id).count();
         if self.server(id).is_none() {
-            if id.0 < 0 || self.servers.len() >= MOST {
+            if id.0 < 0 || self.servers.len() >= MAX_COUNT {
                 return None;
             }
             self.servers.insert(index, MirroredServer::new(id));
@@ -141,11 +141,11 @@ impl Mirror {
                 server.kind = *kind;
             }
         }
-        (self.settings.members, self.settings.quorum) = (members, quorum.min(MOST));
+        (self.settings.members, self.settings.quorum) = (members, quorum.min(MAX_COUNT));
     }
 
     /// Takes note of a step.
-    pub fn apply(&mut self, step: &Step) {
+    pub fn apply(&mut self, step: &ServerStep) {
         self.now = self.now.max(step.at);
         for item in &step.items {
             match item {
@@ -157,7 +157,7 @@ impl Mirror {
                 Item::Links { cut, .. } => self.cut = cut.clone(),
                 Item::Client(client) => match self.clients.iter().position(|known| known.id == client.id) {
                     Some(index) => self.clients[index] = (**client).clone(),
-                    None if self.clients.len() < MOST => self.clients.push((**client).clone()),
+                    None if self.clients.len() < MAX_COUNT => self.clients.push((**client).clone()),
                     None => {}
                 },
                 Item::Sent(message) if self.server(message.peer).is_some_and(|peer| peer.would_report(message)) => {
@@ -173,7 +173,7 @@ impl Mirror {
     }
 
     /// Steps that bring an empty mirror to this state. They replace the older part of a capture.
-    pub fn as_steps(&self) -> Vec<Step> {
+    pub fn as_steps(&self) -> Vec<ServerStep> {
         let mut steps = Vec::new();
         for server in &self.servers {
             let Some((_, summary)) = &server.summary else { continue };
@@ -199,13 +199,13 @@ impl Mirror {
                     items.push(item);
                 }
             }
-            steps.push(Step { at: self.now, server: server.id, items });
+            steps.push(ServerStep { at: self.now, server: server.id, items });
         }
         let mut items = vec![Item::Links { cut: self.cut.clone(), command: String::new() }];
         for client in &self.clients {
             items.push(Item::Client(Box::new(client.clone())));
         }
-        steps.push(Step { at: self.now, server: ServerId::NONE, items });
+        steps.push(ServerStep { at: self.now, server: ServerId::NONE, items });
         steps
     }
 
@@ -223,7 +223,7 @@ impl Mirror {
                 Presence::Unknown(why) => Observation::Unread(why),
                 Presence::Streamed | Presence::Sampled | Presence::Down => server.observation.clone()?,
             };
-            let step = Step { at: self.now, server: server.id, items: Vec::new() };
+            let step = ServerStep { at: self.now, server: server.id, items: Vec::new() };
             Some(step.with(Some(self.extended_settings.clone())).annexed(Some(Annex::Observation(observation))))
         });
         reported.chain(observed)
@@ -287,7 +287,7 @@ impl MirroredServer {
     }
 
     /// Whether the arrival of this message would be in its stream.
-    fn would_report(&self, message: &Message) -> bool {
+    fn would_report(&self, message: &ServerMessage) -> bool {
         self.is_running && !self.is_paused && (!self.is_summarising || message.kind == "VOTE")
     }
 

@@ -17,6 +17,10 @@ mod view;
 pub use mirror::{Mirror, MirroredServer};
 #[doc(inline)]
 pub use zebu_stream::{
-    Annex, Decoder, ExtendedStep, Flights, FormatError, Header, InFlight, Item, LOG_ENTRIES, Message, Observation,
-    Presence, Record, Sample, ServerState, Source, Step, Summary, Traffic, Unread, VERSION, begin,
+    Annex, Decoder, ExtendedStep, Flights, FormatError, Header, InFlight, Item, LOG_ENTRIES, Observation, Presence,
+    Record, Sample, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic, Unread, VERSION, begin,
 };
+
+// The old names.
+#[doc(hidden)]
+pub use self::{ServerMessage as Message, ServerStep as Step};

@@ -13,7 +13,7 @@ use zebu_stream::{Observation, Presence, Unread};
 const LOSSES_COUNT_FOR: Duration = Duration::from_secs(5);
 
 /// The longest latency that a deployment may have.
-const LONGEST_US: u64 = 60_000_000;
+const MAX_DURATION_US: u64 = 60_000_000;
 
 type Pair = (ServerId, ServerId);
 
@@ -188,5 +188,5 @@ fn status(server: &MirroredServer) -> Option<&Status> {
 }
 
 fn latency(us: u64) -> u32 {
-    us.clamp(1, LONGEST_US) as u32
+    us.clamp(1, MAX_DURATION_US) as u32
 }

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
     use crate::sim::WorldSpec;
     use crate::sim::origin::Settings;
-    use crate::stream::{Annex, Item, ServerState as State, Step, Summary};
+    use crate::stream::{Annex, Item, ServerState as State, ServerStep, Summary};
     use alloc::boxed::Box;
     use alloc::vec;
     use alloc::vec::Vec;
@@ -91,7 +91,7 @@ mod tests {
 
     fn step(mirror: &mut Mirror, second: u64, server: i64, items: Vec<Item>, seen: Option<Observation>) {
         let config = WorldSpec { servers: 3, ..WorldSpec::default() }.config(ServerId(1));
-        let step = Step { at: Instant(second * 1_000_000), server: ServerId(server), items };
+        let step = ServerStep { at: Instant(second * 1_000_000), server: ServerId(server), items };
         let settings = Some(Settings::of(&config, &config.ensemble));
         mirror.apply_extended(&step.with(settings).annexed(seen.map(Annex::Observation)));
     }

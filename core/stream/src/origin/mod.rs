@@ -12,10 +12,10 @@ use zebu_protocol::tree::SnapshotError;
 use zebu_protocol::wire::txn::Txn;
 
 /// The largest `tickTime`, `initLimit` and `syncLimit`.
-const SETTING_MAX: u32 = 1_000_000;
+const MAX_SETTING: u32 = 1_000_000;
 
 /// The largest number of servers in a world.
-pub const SERVERS_MAX: usize = 11;
+pub const MAX_SERVERS: usize = 11;
 
 /// The state of a real ensemble.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,10 +75,10 @@ impl fmt::Display for OriginError {
         match self {
             OriginError::NoVoter => f.write_str("the ensemble has no voting server; add one"),
             OriginError::TooManyServers(count) => {
-                write!(f, "the ensemble has {count} servers, but at most {SERVERS_MAX} can be simulated")
+                write!(f, "the ensemble has {count} servers, but at most {MAX_SERVERS} can be simulated")
             }
             OriginError::DuplicateId(id) => write!(f, "server {id} is listed twice; list each server once"),
-            OriginError::Setting(key) => write!(f, "{key} must be from 1 to {SETTING_MAX}"),
+            OriginError::Setting(key) => write!(f, "{key} must be from 1 to {MAX_SETTING}"),
             OriginError::Epoch(id) => write!(f, "server {id}: an epoch or zxid is out of range"),
             OriginError::Snapshot(id, error) => write!(f, "server {id}: {error}"),
             OriginError::Transaction(id, zxid) => write!(f, "server {id}: transaction {zxid} can't be read"),
@@ -97,7 +97,7 @@ impl Origin {
 
     #[doc(hidden)]
     pub fn validate(&self) -> Result<(), OriginError> {
-        if self.servers.len() > SERVERS_MAX {
+        if self.servers.len() > MAX_SERVERS {
             return Err(OriginError::TooManyServers(self.servers.len()));
         }
         if self.servers.iter().all(|server| server.kind == MemberKind::Observer) {
@@ -105,7 +105,7 @@ impl Origin {
         }
         for (key, value) in [("tickTime", self.tick_ms), ("initLimit", self.init_limit), ("syncLimit", self.sync_limit)]
         {
-            if !(1..=SETTING_MAX).contains(&value) {
+            if !(1..=MAX_SETTING).contains(&value) {
                 return Err(OriginError::Setting(key));
             }
         }

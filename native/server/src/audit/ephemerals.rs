@@ -13,10 +13,10 @@ use zebu_protocol::server::Recovered;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
 
 /// With more sessions waiting for a slow audit log, the server waits too.
-const MOST_WAITING: usize = 4096;
+const MAX_WAITING: usize = 4096;
 
 #[derive(Debug)]
-enum Message {
+enum AuditRequest {
     Ended(SessionId, Vec<Arc<str>>),
     Stop,
 }
@@ -24,7 +24,7 @@ enum Message {
 /// Takes the sessions that have ended.
 #[derive(Clone, Debug)]
 pub struct EphemeralAudit {
-    sender: SyncSender<Message>,
+    sender: SyncSender<AuditRequest>,
     /// The last transaction from before the start. Some of those are applied again.
     known: Zxid,
 }
@@ -39,7 +39,7 @@ impl EphemeralAudit {
     pub fn deleted(&self, session: SessionId, paths: Vec<Arc<str>>) {
         if !paths.is_empty() {
             // The thread is stopped only after the last transaction.
-            let _ = self.sender.send(Message::Ended(session, paths));
+            let _ = self.sender.send(AuditRequest::Ended(session, paths));
         }
     }
 }
@@ -54,9 +54,9 @@ pub struct EphemeralWriter {
 impl EphemeralWriter {
     pub fn start(log: Arc<AuditLog>, recovered: &Recovered) -> io::Result<EphemeralWriter> {
         let known = recovered.entries.last().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
-        let (sender, receiver) = sync_channel(MOST_WAITING);
+        let (sender, receiver) = sync_channel(MAX_WAITING);
         let thread = std::thread::Builder::new().name("zebu-audit".into()).spawn(move || {
-            while let Ok(Message::Ended(session, paths)) = receiver.recv() {
+            while let Ok(AuditRequest::Ended(session, paths)) = receiver.recv() {
                 write(&log, session, &paths);
             }
         })?;
@@ -67,7 +67,7 @@ impl EphemeralWriter {
 impl Drop for EphemeralWriter {
     fn drop(&mut self) {
         // Both fail only after a panic of the thread, which has already been logged.
-        let _ = self.audit.sender.send(Message::Stop);
+        let _ = self.audit.sender.send(AuditRequest::Stop);
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }

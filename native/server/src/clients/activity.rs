@@ -21,13 +21,13 @@ const LINGER: Duration = Duration::from_secs(15);
 const WINDOW: Duration = Duration::from_secs(5);
 
 /// The most clients or paths that a window counts at a time.
-const MOST_COUNTED: usize = 1024;
+const MAX_COUNTED: usize = 1024;
 
 /// The most clients or paths in an answer.
-const MOST_LISTED: usize = 30;
+const MAX_LISTED: usize = 30;
 
 /// Longer paths count by their start.
-const LONGEST_PATH: usize = 256;
+const MAX_PATH_LENGTH: usize = 256;
 
 /// The counts of one server.
 #[derive(Debug, Default)]
@@ -170,10 +170,10 @@ impl<K: Hash + Ord> Top<K> {
             return known.add(counts);
         }
 
-        if self.0.len() >= MOST_COUNTED {
+        if self.0.len() >= MAX_COUNTED {
             let mut ranked: Vec<(K, Counts)> = self.0.drain().collect();
-            ranked.select_nth_unstable_by_key(MOST_COUNTED / 2, |(_, counts)| counts.total());
-            self.0.extend(ranked.drain(MOST_COUNTED / 2..));
+            ranked.select_nth_unstable_by_key(MAX_COUNTED / 2, |(_, counts)| counts.total());
+            self.0.extend(ranked.drain(MAX_COUNTED / 2..));
         }
         self.0.insert(key.to_owned(), counts);
     }
@@ -184,7 +184,7 @@ impl<K: Hash + Ord> Top<K> {
         ranked.sort_by(|(one, its), (other, others)| others.total().cmp(&its.total()).then(one.cmp(other)));
 
         let busy = |(key, Counts { reads, writes }): (K, Counts)| Busy { of: key.into(), reads, writes };
-        ranked.into_iter().take(MOST_LISTED).map(busy).collect()
+        ranked.into_iter().take(MAX_LISTED).map(busy).collect()
     }
 }
 
@@ -206,7 +206,7 @@ fn counted_path(request: &Request) -> Option<String> {
         _ => return None,
     };
 
-    let start = |path: &str| path[..path.floor_char_boundary(LONGEST_PATH)].to_owned();
+    let start = |path: &str| path[..path.floor_char_boundary(MAX_PATH_LENGTH)].to_owned();
     Some(match path::split(full) {
         Some((parent, _)) if is_sequential => child(&start(parent), "*"),
         _ => start(full),
@@ -245,7 +245,7 @@ mod tests {
         assert_eq!((activity.counted_ms, activity.reads, activity.writes), (5000, 20_000, 2000));
         assert_eq!(activity.clients[0], Busy { of: SessionId(1).into(), reads: 0, writes: 2000 });
         assert_eq!(activity.paths[0], Busy { of: "/queue/*".into(), reads: 0, writes: 2000 });
-        assert!(counter.windows.lock().as_ref().unwrap().previous.paths.0.len() <= MOST_COUNTED);
+        assert!(counter.windows.lock().as_ref().unwrap().previous.paths.0.len() <= MAX_COUNTED);
     }
 
     #[test]

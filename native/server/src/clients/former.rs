@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use zebu_protocol::id::SessionId;
 
 /// The most connections that are remembered.
-const MOST: usize = 4096;
+const MAX_COUNT: usize = 4096;
 
 /// The latest connections that have ended, oldest first.
 #[derive(Debug, Default)]
@@ -14,7 +14,7 @@ pub struct FormerConns(VecDeque<(SessionId, SocketAddr)>);
 impl FormerConns {
     /// Remembers one, and forgets the oldest if necessary.
     pub fn add(&mut self, session: SessionId, remote: SocketAddr) {
-        if self.0.len() == MOST {
+        if self.0.len() == MAX_COUNT {
             self.0.pop_front();
         }
         self.0.push_back((session, remote));

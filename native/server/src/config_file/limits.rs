@@ -82,12 +82,12 @@ pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, Config
 
 /// `jute.maxbuffer`. Operators set it to Java's largest number to mean "no limit".
 pub fn max_buffer(keys: &mut Keys<'_>) -> Result<usize, ConfigError> {
-    const MOST: usize = 1 << 30;
+    const MAX_COUNT: usize = 1 << 30;
     let bytes = keys.number("jute.maxbuffer", 1024..=i64::from(i32::MAX))?.map_or(MAX_FRAME, |bytes| bytes as usize);
-    if let Some(entry) = keys.find("jute.maxbuffer").filter(|_| bytes > MOST) {
-        keys.note(entry, format_args!("Zebu accepts requests of up to 1 GiB; using {MOST} instead"));
+    if let Some(entry) = keys.find("jute.maxbuffer").filter(|_| bytes > MAX_COUNT) {
+        keys.note(entry, format_args!("Zebu accepts requests of up to 1 GiB; using {MAX_COUNT} instead"));
     }
-    Ok(bytes.min(MOST))
+    Ok(bytes.min(MAX_COUNT))
 }
 
 fn tokens(keys: &mut Keys<'_>) -> Result<TokenRules, ConfigError> {

@@ -10,7 +10,7 @@ use zebu_config_file::server_line::port;
 use zebu_protocol::id::ServerId;
 
 pub use zebu_config_file::server_line::{ServerLine, bracketed};
-pub use zebu_protocol::config::LARGEST_ID;
+pub use zebu_protocol::config::MAX_ID;
 
 /// The entries that the TLS address in this server's own line stands for.
 ///
@@ -77,7 +77,7 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
         })
     })?;
     let first = text.lines().next().unwrap_or_default().trim();
-    let id = first.parse::<i64>().ok().filter(|id| (0..=LARGEST_ID).contains(id)).ok_or_else(|| {
+    let id = first.parse::<i64>().ok().filter(|id| (0..=MAX_ID).contains(id)).ok_or_else(|| {
         let shown: String = first.chars().take(40).collect();
         wrong(format!("the first line is {shown:?}, but must be this server's id, one of {ids}"))
     })?;

@@ -45,7 +45,7 @@ pub use jaas::{login, users_in};
 pub use java::{JavaArgs, JavaSettings};
 pub use kerberos::KerberosCfg;
 pub use limits::{ClientLimits, TokenRules};
-pub use members::{LARGEST_ID, ServerLine, bracketed};
+pub use members::{MAX_ID, ServerLine, bracketed};
 pub use membership::{MembershipFiles, lines, reachable_lines};
 pub use observation::{Admin, Prometheus, RestorePolicy};
 pub use operation::AuditTarget;

@@ -18,7 +18,7 @@ use zebu_protocol::processor;
 const SHORTEST_SECRET: usize = 32;
 
 /// Ends the reading of a wrong file, such as `/dev/urandom`.
-const LARGEST_FILE: usize = 16 << 10;
+const MAX_FILE_BYTES: usize = 16 << 10;
 
 /// Why a file of secrets can't be used. No message quotes the file.
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +27,7 @@ pub enum SecretFileError {
     #[error("it can't be read: {0}")]
     Unreadable(#[from] io::Error),
     /// It is too large to be the right file.
-    #[error("it has more than {LARGEST_FILE} bytes; check the path")]
+    #[error("it has more than {MAX_FILE_BYTES} bytes; check the path")]
     TooLarge,
     /// It has only blank lines and comments.
     #[error("it contains no secret; `openssl rand -hex 32` makes one")]
@@ -63,7 +63,7 @@ impl SessionSecrets {
     /// The file can't be read, or has other content.
     pub fn load(file: &Path) -> Result<SessionSecrets, SecretFileError> {
         let mut bytes = Vec::new();
-        if File::open(file)?.take(LARGEST_FILE as u64 + 1).read_to_end(&mut bytes)? > LARGEST_FILE {
+        if File::open(file)?.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes)? > MAX_FILE_BYTES {
             return Err(SecretFileError::TooLarge);
         }
 

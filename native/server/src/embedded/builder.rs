@@ -8,7 +8,7 @@ use std::io::Write as _;
 use std::{fs, io};
 
 /// Each server takes threads and connections of this one process.
-const MOST_SERVERS: usize = 15;
+const MAX_SERVERS: usize = 15;
 
 /// Tests connect from one address, and several AdminServers can't share the default port.
 const DEFAULTS: [(&str, &str); 8] = [
@@ -68,8 +68,8 @@ impl EnsembleBuilder {
     /// Starts all servers, and returns when they serve clients.
     pub fn start(self) -> Result<Ensemble, Error> {
         let size = self.voters.saturating_add(self.observers);
-        if self.voters == 0 || size > MOST_SERVERS {
-            return Err(Error::Size { most: MOST_SERVERS });
+        if self.voters == 0 || size > MAX_SERVERS {
+            return Err(Error::Size { most: MAX_SERVERS });
         }
         if let Some(key) = self.settings.keys().find(|key| RESERVED.contains(&&key[..]) || key.starts_with("server.")) {
             return Err(Error::ReservedSetting(key.clone()));

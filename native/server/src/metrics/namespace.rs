@@ -1,7 +1,7 @@
 //! The namespace of a path, by which reads and writes are counted.
 
 /// The longest counted name.
-const NAME_MAX: usize = 256;
+const MAX_NAME: usize = 256;
 
 /// The first name of a path. `None` for the root, and for names that are too long or would break the lines of `mntr`.
 pub fn namespace(path: &str) -> Option<&str> {
@@ -9,7 +9,7 @@ pub fn namespace(path: &str) -> Option<&str> {
     let name = name.get(..name.bytes().position(|byte| byte == b'/').unwrap_or(name.len()))?;
     // Most names are printable ASCII, which is much faster to check.
     let is_printable = || name.bytes().all(|byte| matches!(byte, b' '..=b'~')) || !name.chars().any(char::is_control);
-    ((1..=NAME_MAX).contains(&name.len()) && is_printable()).then_some(name)
+    ((1..=MAX_NAME).contains(&name.len()) && is_printable()).then_some(name)
 }
 
 #[cfg(test)]
@@ -23,7 +23,7 @@ mod tests {
         {
             assert_eq!(namespace(path), name, "{path:?}");
         }
-        let (fits, too_long) = (format!("/{}", "n".repeat(NAME_MAX)), format!("/{}/x", "n".repeat(NAME_MAX + 1)));
+        let (fits, too_long) = (format!("/{}", "n".repeat(MAX_NAME)), format!("/{}/x", "n".repeat(MAX_NAME + 1)));
         assert_eq!(namespace(&fits), fits.strip_prefix('/'));
         assert_eq!((namespace(&too_long), namespace("/x\nzk_server_state\tleader")), (None, None));
     }

@@ -2,7 +2,7 @@
 
 use super::namespace::namespace;
 use super::report::Report;
-use super::summary::KEYS_MAX;
+use super::summary::MAX_KEYS;
 use std::collections::BTreeMap;
 use zebu_protocol::tree::Tree;
 
@@ -39,7 +39,7 @@ impl QuotaRefusals {
     /// Counts writes that the quota on `path` refused.
     pub fn add(&mut self, path: &str, count: u64) {
         let Some(key) = namespace(path) else { return };
-        if self.0.len() < KEYS_MAX || self.0.contains_key(key) {
+        if self.0.len() < MAX_KEYS || self.0.contains_key(key) {
             *self.0.entry(key.into()).or_default() += count;
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The most keys in a set of distributions. The keys come from clients, and each takes a few kilobytes.
-pub(super) const KEYS_MAX: usize = 256;
+pub(super) const MAX_KEYS: usize = 256;
 
 /// The unit of the values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -157,7 +157,7 @@ impl Keyed {
 
     fn entry(&mut self, key: &str) -> Option<&mut Summary> {
         if !self.by_key.contains_key(key) {
-            if self.by_key.len() >= KEYS_MAX {
+            if self.by_key.len() >= MAX_KEYS {
                 return None;
             }
             self.by_key.insert(key.into(), self.like.clone());
@@ -217,12 +217,12 @@ mod tests {
     #[test]
     fn keys_are_bounded() {
         let mut keyed = Keyed::new(Summary::plain());
-        (0..2 * KEYS_MAX).for_each(|n| keyed.add(&n.to_string(), 1));
+        (0..2 * MAX_KEYS).for_each(|n| keyed.add(&n.to_string(), 1));
         keyed.add("0", 5);
-        assert_eq!(keyed.iter().count(), KEYS_MAX);
+        assert_eq!(keyed.iter().count(), MAX_KEYS);
         assert_eq!(keyed.iter().next().map(|(key, s)| (key, s.sum())), Some(("0", 6.0)));
         let mut other = Keyed::new(Summary::plain());
         other.merge(&keyed);
-        assert_eq!(other.iter().count(), KEYS_MAX);
+        assert_eq!(other.iter().count(), MAX_KEYS);
     }
 }

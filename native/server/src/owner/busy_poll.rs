@@ -12,13 +12,13 @@ use std::time::{Duration, Instant};
 use zebu_protocol::wire::notification::ServerState;
 
 /// How long the thread polls before it sleeps. It doesn't poll at all if its waits are longer than this on average.
-const LONGEST_POLL: Duration = Duration::from_micros(300);
+const MAX_POLL: Duration = Duration::from_micros(300);
 
 /// About how many waits the average covers.
 const AVERAGED_WAITS: u32 = 32;
 
 /// Longer waits count as this long, so that the average recovers soon after a quiet period.
-const LONGEST_WAIT: Duration = Duration::from_millis(5);
+const MAX_WAIT: Duration = Duration::from_millis(5);
 
 /// With more uncommitted transactions than this, a wake-up serves several writes, and polling only takes time from other
 /// threads.
@@ -32,11 +32,11 @@ const DISPLACED: Duration = Duration::from_micros(500);
 const SAVED_BY_POLL: Duration = Duration::from_micros(15);
 
 /// The most saved time that later delays are set against. A single delay is no sign of a busy machine.
-const MOST_SAVED: Duration = Duration::from_millis(10);
+const MAX_SAVED: Duration = Duration::from_millis(10);
 
 /// Each pause is twice as long as the one before, within these limits.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const MAX_PAUSE: Duration = Duration::from_secs(10);
 
 /// Decides when the owner thread polls.
 ///
@@ -57,7 +57,7 @@ pub struct BusyPoll {
 impl BusyPoll {
     /// Begins as after a quiet period.
     pub fn new(is_enabled: bool) -> BusyPoll {
-        let (usual_wait, saved, next_pause) = (LONGEST_WAIT, MOST_SAVED, SHORTEST_PAUSE);
+        let (usual_wait, saved, next_pause) = (MAX_WAIT, MAX_SAVED, SHORTEST_PAUSE);
         BusyPoll { is_enabled, usual_wait, saved, paused_until: None, next_pause }
     }
 
@@ -65,7 +65,7 @@ impl BusyPoll {
     /// observer, since no commit waits for it.
     pub fn end_batch(&mut self, state: ServerState, mut uncommitted: impl Iterator) {
         if state == ServerState::Observing || uncommitted.nth(FEW_TRANSACTIONS).is_some() {
-            self.waited(LONGEST_WAIT);
+            self.waited(MAX_WAIT);
         }
     }
 
@@ -96,7 +96,7 @@ impl BusyPoll {
             std::thread::yield_now();
             read_sockets().await;
             let (has_message, now) = (!mailbox.is_empty(), Instant::now());
-            if has_message || now - begun >= LONGEST_POLL {
+            if has_message || now - begun >= MAX_POLL {
                 self.polled(now - looked, now);
                 return;
             }
@@ -105,18 +105,18 @@ impl BusyPoll {
     }
 
     fn should_poll(&self, now: Instant) -> bool {
-        self.usual_wait < LONGEST_POLL && self.paused_until.is_none_or(|until| until <= now)
+        self.usual_wait < MAX_POLL && self.paused_until.is_none_or(|until| until <= now)
     }
 
     fn waited(&mut self, wait: Duration) {
-        self.usual_wait = (self.usual_wait * (AVERAGED_WAITS - 1) + wait.min(LONGEST_WAIT)) / AVERAGED_WAITS;
+        self.usual_wait = (self.usual_wait * (AVERAGED_WAITS - 1) + wait.min(MAX_WAIT)) / AVERAGED_WAITS;
     }
 
     /// Records a poll. `away` is the time between its last two looks.
     fn polled(&mut self, away: Duration, now: Instant) {
         if away < DISPLACED {
-            self.saved = MOST_SAVED.min(self.saved + SAVED_BY_POLL);
-            if self.saved == MOST_SAVED {
+            self.saved = MAX_SAVED.min(self.saved + SAVED_BY_POLL);
+            if self.saved == MAX_SAVED {
                 self.next_pause = SHORTEST_PAUSE;
             }
             return;
@@ -124,7 +124,7 @@ impl BusyPoll {
         self.saved = self.saved.saturating_sub(away);
         if self.saved.is_zero() {
             self.paused_until = Some(now + self.next_pause);
-            self.next_pause = LONGEST_PAUSE.min(2 * self.next_pause);
+            self.next_pause = MAX_PAUSE.min(2 * self.next_pause);
         }
     }
 }
@@ -204,7 +204,7 @@ mod tests {
 
         let now = start + Duration::from_secs(100);
         (0..1000).for_each(|_| poll.polled(SHORT, now));
-        poll.polled(MOST_SAVED, now);
+        poll.polled(MAX_SAVED, now);
         assert!(!poll.should_poll(now) && poll.should_poll(now + SHORTEST_PAUSE));
     }
 
@@ -258,7 +258,7 @@ mod tests {
 
     #[tokio::test]
     async fn after_a_poll_without_a_message_the_thread_sleeps_until_the_deadline() {
-        let (mut poll, deadline) = (polling(), Instant::now() + 10 * LONGEST_WAIT);
+        let (mut poll, deadline) = (polling(), Instant::now() + 10 * MAX_WAIT);
         poll.ready(&Mailbox::<()>::new(), Some(deadline), &mut Timer::default()).await;
         assert!(Instant::now() >= deadline && poll.usual_wait > SHORT);
     }

@@ -14,7 +14,7 @@ use tracing::error;
 
 /// The pause after the first failure. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
-const LONGEST_PAUSE: Duration = Duration::from_secs(600);
+const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 /// The owner thread's view of snapshots.
 #[derive(Debug, Default)]
@@ -72,7 +72,7 @@ impl SnapshotSchedule {
             Some(Ok(result)) => result.map_err(|error| SnapshotFailure::File(Arc::new(error))),
         };
 
-        let pause = self.failed.map_or(FIRST_PAUSE, |(_, pause)| LONGEST_PAUSE.min(2 * pause));
+        let pause = self.failed.map_or(FIRST_PAUSE, |(_, pause)| MAX_PAUSE.min(2 * pause));
         match &result {
             Ok(written) => context.last_snapshot.written(written.zxid),
             Err(SnapshotFailure::File(failure)) => error!(

@@ -50,7 +50,7 @@ pub fn raise_descriptor_limit() -> io::Result<()> {
     #[cfg(unix)]
     {
         let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
-        // macOS begins with 256 and reports no upper limit, but only guarantees `OPEN_MAX`.
+        // macOS begins with 256 and reports no upper limit, but only guarantees `MAX_OPEN`.
         let most = if cfg!(target_os = "macos") { hard.min(10_240) } else { hard };
         if soft < most && soft != RLIM_INFINITY {
             setrlimit(Resource::RLIMIT_NOFILE, most, hard)?;

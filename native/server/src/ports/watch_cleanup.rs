@@ -20,7 +20,7 @@ const STEP: usize = 2048;
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// After this time the owner thread removes the rest. Otherwise clients could leave watches faster than they go.
-const LONGEST: Duration = Duration::from_secs(10);
+const MAX_DURATION: Duration = Duration::from_secs(10);
 
 /// Tells the owner thread that a connection has ended, once few of its watches are left.
 pub fn connection_ended(context: &Arc<ServerContext>, conn: ClientConnId) {
@@ -31,8 +31,8 @@ pub fn connection_ended(context: &Arc<ServerContext>, conn: ClientConnId) {
 
     let context = context.clone();
     tokio::spawn(async move {
-        if timeout(LONGEST, remove_in_steps(&context.tree, conn)).await.is_err() {
-            debug!("a closed connection still has watches after {LONGEST:?}, removing them at once");
+        if timeout(MAX_DURATION, remove_in_steps(&context.tree, conn)).await.is_err() {
+            debug!("a closed connection still has watches after {MAX_DURATION:?}, removing them at once");
         }
         context.owner.push(gone);
     });

@@ -10,7 +10,7 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 /// The most files. Each start of a server adds one, however small.
-const FILES_MAX: usize = 500;
+const MAX_FILES: usize = 500;
 
 /// The space that is left free on a disk that also holds the server's data, because a full data disk stops the server.
 const KEEP_FREE_MIB: u64 = 512;
@@ -73,7 +73,7 @@ impl Folder {
     /// Makes room for `bytes` more. That always suffices, because at most two files are being written, and each stays
     /// below half of the limit.
     pub fn reserve(&mut self, bytes: u64) -> Result<(), RecordError> {
-        while (self.size + bytes > self.cfg.max_size || self.finished.len() >= FILES_MAX)
+        while (self.size + bytes > self.cfg.max_size || self.finished.len() >= MAX_FILES)
             && let Some((path, size)) = self.finished.pop_front()
         {
             files::remove(&path)?;

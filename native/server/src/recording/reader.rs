@@ -8,10 +8,10 @@ use std::io::{BufRead as _, BufReader, Read};
 use zebu_protocol::server::{Server, Unshared};
 
 /// The longest first line, in bytes.
-const LINE_MAX: u64 = 200;
+const MAX_LINE: u64 = 200;
 
 /// The deepest nesting of values. Real ones are far below it, and it protects the stack.
-const DEPTH_MAX: usize = 64;
+const MAX_DEPTH: usize = 64;
 
 /// An open file. Its parts must be read in order: head, checkpoint, entries.
 pub struct Reader<R: Read> {
@@ -25,7 +25,7 @@ impl<R: Read> Reader<R> {
     pub fn new(file: R) -> Result<Reader<R>, ReadError> {
         let mut file = BufReader::new(file);
         let mut line = Vec::new();
-        file.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)?;
+        file.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)?;
         let line = String::from_utf8_lossy(&line);
         if !line.ends_with('\n') && (line.starts_with(MAGIC) || MAGIC.starts_with(&*line)) {
             return Err(ReadError::Truncated);
@@ -63,7 +63,7 @@ impl<R: Read> Reader<R> {
     fn value<T: serde::de::DeserializeOwned>(&mut self) -> Result<T, ReadError> {
         // Without `dyn`, the decoder of the whole state would be compiled for each `R`.
         let mut decoder = rmp_serde::Deserializer::new(&mut self.values as &mut dyn Read);
-        decoder.set_max_depth(DEPTH_MAX);
+        decoder.set_max_depth(MAX_DEPTH);
         Ok(T::deserialize(&mut decoder)?)
     }
 }

@@ -20,7 +20,7 @@ const WRITE_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The pause after an error. It doubles while errors continue, because resuming takes time from the owner thread.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(300);
+const MAX_PAUSE: Duration = Duration::from_secs(300);
 
 /// What the thread needs.
 pub struct Writer {
@@ -40,7 +40,7 @@ impl Writer {
         loop {
             let begun = Instant::now();
             let Err(error) = self.record(first.take(), origin) else { break };
-            if begun.elapsed() > PAUSE_MAX {
+            if begun.elapsed() > MAX_PAUSE {
                 pause = PAUSE_MIN;
             }
             let (dir, seconds) = (self.cfg.dir.display(), pause.as_secs());
@@ -52,7 +52,7 @@ impl Writer {
                 break;
             }
             origin = Origin::Gap(error.to_string());
-            pause = PAUSE_MAX.min(2 * pause);
+            pause = MAX_PAUSE.min(2 * pause);
         }
         self.queue.written();
     }

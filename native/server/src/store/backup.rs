@@ -20,7 +20,7 @@ use zebu_protocol::tree::{SnapshotError, Tree, acl, digest, path};
 const SKIPPED_EPOCHS: i64 = 1000;
 
 /// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
-const AGE_EPOCHS_MAX: i64 = 1 << 22;
+const MAX_AGE_EPOCHS: i64 = 1 << 22;
 
 /// Whether the file is compressed and unpacks to more than `most` bytes. Nothing is kept in memory.
 ///
@@ -134,7 +134,7 @@ impl Backup {
     /// which epochs an earlier restore of this backup has used, so only the clock can keep them apart.
     pub fn accepted_epoch_at(&self, now_ms: i64) -> Epoch {
         let minutes = if self.modified_ms == 0 { 0 } else { now_ms.saturating_sub(self.modified_ms) / 60_000 };
-        Epoch((self.accepted_epoch().0 + minutes.clamp(0, AGE_EPOCHS_MAX)).min(Epoch::LAST.0 - SKIPPED_EPOCHS))
+        Epoch((self.accepted_epoch().0 + minutes.clamp(0, MAX_AGE_EPOCHS)).min(Epoch::LAST.0 - SKIPPED_EPOCHS))
     }
 
     /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
@@ -178,7 +178,7 @@ mod tests {
         writer.node("", None, acl::OPEN, &StatPersisted { mtime: 600_000, ..StatPersisted::default() });
         let backup = open(&writer.finish(None)).expect("valid");
         let epochs = [0, 600_000, 900_000, i64::MAX].map(|now| backup.accepted_epoch_at(now).0);
-        assert_eq!(epochs, [1000, 1000, 1005, 1000 + AGE_EPOCHS_MAX]);
+        assert_eq!(epochs, [1000, 1000, 1005, 1000 + MAX_AGE_EPOCHS]);
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 const BLOCK: usize = 32 << 10;
 
 /// The largest uncompressed block that is accepted when reading.
-const BLOCK_MAX: usize = 1 << 20;
+const MAX_BLOCK: usize = 1 << 20;
 
 /// Compresses the bytes that are written to it.
 pub enum Compressor<W: Write> {
@@ -190,7 +190,7 @@ impl<R: Read> SnappyReader<R> {
             _ => return Err(wrong("the file ends inside a block's header")),
         }
         let length = usize::try_from(u32::from_be_bytes(head)).unwrap_or(usize::MAX);
-        if length > raw::max_compress_len(BLOCK_MAX) {
+        if length > raw::max_compress_len(MAX_BLOCK) {
             return Err(wrong(format!("invalid block of {length} bytes")));
         }
         let mut packed = vec![0; length];
@@ -199,7 +199,7 @@ impl<R: Read> SnappyReader<R> {
         }
         // The block states its uncompressed size.
         let size = raw::decompress_len(&packed).map_err(wrong)?;
-        if size > BLOCK_MAX {
+        if size > MAX_BLOCK {
             return Err(wrong(format!("invalid block of {size} uncompressed bytes")));
         }
         self.block = io::Cursor::new(self.decoder.decompress_vec(&packed).map_err(wrong)?);

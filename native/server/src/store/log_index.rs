@@ -22,7 +22,7 @@ use zebu_protocol::id::{Epoch, Zxid};
 pub const NAME: &str = "zebu.logs";
 
 /// How many transactions are listed at most. The oldest are dropped.
-const LISTED_MAX: usize = 1024;
+const MAX_LISTED: usize = 1024;
 
 /// The content of `zebu.logs`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl LogIndex {
     /// Lists a durable transaction.
     pub fn insert(&mut self, zxid: Zxid) {
         // A snapshot may be named after the start of an epoch, which is no transaction.
-        if zxid.counter() > 0 && self.zxids.insert(zxid) && self.zxids.len() > LISTED_MAX {
+        if zxid.counter() > 0 && self.zxids.insert(zxid) && self.zxids.len() > MAX_LISTED {
             self.zxids.pop_first();
         }
     }

@@ -23,7 +23,7 @@ const UNFINISHED: &str = "replaced.tmp";
 const TRIM_STEP: usize = 16 << 10;
 
 /// How many of the newest logs are trimmed. The leader waits meanwhile, and the zeros of closed files are only holes.
-const TRIMMED_MAX: usize = 16;
+const MAX_TRIMMED: usize = 16;
 
 /// The files of one folder that are set aside.
 struct Part<'a> {
@@ -70,7 +70,7 @@ fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> R
         name = format!("{first_name}.{number}");
     }
 
-    for log in logs.files.iter().rev().take(TRIMMED_MAX) {
+    for log in logs.files.iter().rev().take(MAX_TRIMMED) {
         if let Err(error) = trim(log) {
             warn!("{}: can't remove the unused end of the file: {error}; keeping all of it", log.display());
         }

@@ -28,7 +28,7 @@ const WRITE_SIZE: usize = 1 << 20;
 const CANDIDATES: usize = 100;
 
 /// The largest uncompressed size of a compressed snapshot.
-const UNPACKED_MAX: u64 = 8 << 30;
+const MAX_UNPACKED: u64 = 8 << 30;
 
 /// There are snapshots, but none can be used.
 #[derive(Debug, thiserror::Error)]
@@ -157,7 +157,7 @@ impl SnapshotFile {
         let file = BufReader::with_capacity(AT_ONCE, file);
         let input: Box<dyn Read + Send + '_> = match self.compression {
             Compression::None => Box::new(file),
-            Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(UNPACKED_MAX)),
+            Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(MAX_UNPACKED)),
         };
         Ok(Parts { input, reader: SnapshotReader::new(), piece: vec![0; AT_ONCE], path: &self.path })
     }
@@ -333,7 +333,7 @@ fn tail(path: &Path, compression: Compression) -> io::Result<Vec<u8>> {
         file.read_to_end(&mut tail)?;
         return Ok(tail);
     }
-    let mut reader = decompress(BufReader::new(file), compression).take(UNPACKED_MAX);
+    let mut reader = decompress(BufReader::new(file), compression).take(MAX_UNPACKED);
     let mut part = vec![0; 64 << 10];
     loop {
         let count = match reader.read(&mut part) {

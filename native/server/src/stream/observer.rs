@@ -19,7 +19,7 @@ use zebu_protocol::status::{Status, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::peer::{Forwarded, PeerMsg};
 use zebu_protocol::zab::Role;
-use zebu_stream::{Annex, Item, LOG_ENTRIES, Message, ServerState, Settings, Step, Summary};
+use zebu_stream::{Annex, Item, LOG_ENTRIES, ServerMessage, ServerState, ServerStep, Settings, Summary};
 
 /// The time between two reports of the traffic. They also show the reader that the server is alive.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
@@ -112,7 +112,7 @@ impl Observer {
     pub fn input(&mut self, input: &Input) {
         match (self.conns.sender(input), input) {
             (Some(from), Input::Notification { notification, .. }) => {
-                self.items.push(Item::Received(Message::of_vote(from, notification)));
+                self.items.push(Item::Received(ServerMessage::of_vote(from, notification)));
             }
             (Some(from), Input::Packet { msg, .. }) => self.packet(from, msg, Item::Received),
             _ => {}
@@ -182,7 +182,9 @@ impl Observer {
 
     fn effect(&mut self, effect: &Effect, now: Instant) {
         match effect {
-            Effect::Notify { to, notification } => self.items.push(Item::Sent(Message::of_vote(*to, notification))),
+            Effect::Notify { to, notification } => {
+                self.items.push(Item::Sent(ServerMessage::of_vote(*to, notification)))
+            }
             Effect::Send { conn, msg } => {
                 let Some(to) = self.conns.get(*conn) else { return };
                 if !matches!(msg, PeerMsg::Ping { .. } | PeerMsg::Pong { .. }) {
@@ -251,7 +253,7 @@ impl Observer {
         }
     }
 
-    fn packet(&mut self, peer: ServerId, packet: &PeerMsg, item: fn(Message) -> Item) {
+    fn packet(&mut self, peer: ServerId, packet: &PeerMsg, item: fn(ServerMessage) -> Item) {
         let joins = matches!(
             packet,
             PeerMsg::FollowerInfo { .. }
@@ -276,7 +278,7 @@ impl Observer {
             PeerMsg::Request(Forwarded { body, .. }) => *body = Bytes::new(),
             _ => {}
         }
-        let mut message = Message::of_packet(peer, &packet);
+        let mut message = ServerMessage::of_packet(peer, &packet);
         message.label.truncate(message.label.floor_char_boundary(80));
         self.items.push(item(message));
     }
@@ -305,7 +307,7 @@ impl Observer {
         let has_state = items.iter().any(|item| matches!(item, Item::State(_)));
         let settings = has_state.then(|| Settings::of(&state.config, &state.members.committed));
         let annex = (has_state && self.has_all_ephemerals).then_some(Annex::AllEphemerals);
-        Step { at: now, server: id, items }.with(settings).annexed(annex).encode(out);
+        ServerStep { at: now, server: id, items }.with(settings).annexed(annex).encode(out);
     }
 
     /// Adds the znodes, and the log up to `upto`.

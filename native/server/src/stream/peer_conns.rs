@@ -7,7 +7,7 @@ use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::{Peer, Role};
 
 /// The end of a connection is not always reported, so the oldest ones are forgotten.
-const MOST: usize = 4096;
+const MAX_COUNT: usize = 4096;
 
 /// The servers of the quorum connections.
 #[derive(Debug, Default)]
@@ -44,7 +44,7 @@ impl PeerConns {
             }
             _ => return None,
         };
-        if self.0.len() >= MOST {
+        if self.0.len() >= MAX_COUNT {
             self.0.pop_first();
         }
         self.0.insert(conn, server);

@@ -19,7 +19,7 @@ use zebu_protocol::input::Input;
 use zebu_protocol::server::{ReadStore, Server};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::path;
-use zebu_stream::{Item, Step};
+use zebu_stream::{Item, ServerStep};
 
 use zebu_protocol::wire::record::Acl;
 
@@ -239,7 +239,7 @@ impl Reader {
         match &mut self.observer {
             Some(_) if queued > MAX_QUEUED => {
                 self.observer = None;
-                Step { at: now, server: server.peer().state().config.id, items: vec![Item::Gap] }
+                ServerStep { at: now, server: server.peer().state().config.id, items: vec![Item::Gap] }
                     .encode(&mut self.unsent);
             }
             Some(observer) => observer.report(server, now, &mut self.unsent),

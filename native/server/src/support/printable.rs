@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// Of a longer text, only the start and the end are shown. In bytes, with the escapes.
-const LONGEST: usize = 4096;
+const MAX_LENGTH: usize = 4096;
 
 /// Whether a character can control a terminal, end a line or change the direction of writing.
 fn is_code(c: char) -> bool {
@@ -12,13 +12,13 @@ fn is_code(c: char) -> bool {
 
 /// The text as part of one line: escaped, and without its middle if it is long.
 pub fn printable(text: &str) -> Cow<'_, str> {
-    if fitting(text.chars(), LONGEST) == text.len() {
+    if fitting(text.chars(), MAX_LENGTH) == text.len() {
         return escaped(text);
     }
 
     // A message often has its cause at the end.
-    let start = fitting(text.chars(), LONGEST / 4);
-    let end = text.len() - fitting(text.chars().rev(), LONGEST / 4);
+    let start = fitting(text.chars(), MAX_LENGTH / 4);
+    let end = text.len() - fitting(text.chars().rev(), MAX_LENGTH / 4);
     format!("{}…({} bytes left out)…{}", escaped(&text[..start]), end - start, escaped(&text[end..])).into()
 }
 
@@ -76,11 +76,11 @@ mod tests {
 
     #[test]
     fn a_long_text_keeps_its_start_and_its_end() {
-        assert_eq!(printable(&"a".repeat(LONGEST)).len(), LONGEST);
-        for middle in ["a".repeat(LONGEST), "木".repeat(LONGEST), "\x1b".repeat(LONGEST / 5)] {
+        assert_eq!(printable(&"a".repeat(MAX_LENGTH)).len(), MAX_LENGTH);
+        for middle in ["a".repeat(MAX_LENGTH), "木".repeat(MAX_LENGTH), "\x1b".repeat(MAX_LENGTH / 5)] {
             let text = format!("start{middle}end");
             let shown = printable(&text);
-            assert!(shown.len() < LONGEST && shown.starts_with("start") && shown.ends_with("end"), "{shown}");
+            assert!(shown.len() < MAX_LENGTH && shown.starts_with("start") && shown.ends_with("end"), "{shown}");
         }
     }
 

@@ -1,6 +1,6 @@
 //! Makes a backup from the files of a data directory.
 
-use super::outcome::Outcome;
+use super::outcome::WrittenFile;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -58,7 +58,7 @@ pub fn find(source: &Path, log_dir: Option<&Path>, java: &JavaArgs) -> Result<Fo
 }
 
 /// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
-pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> Result<Outcome, DirectoryError> {
+pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
     let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)?;
     warnings.extend(doubts(folders)?);
 
@@ -70,7 +70,7 @@ pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> 
 
     // The new file's digest only confirms the copy, not its source.
     backup.consistency = consistency;
-    Ok(Outcome { file: file.into(), backup, last, next, warnings })
+    Ok(WrittenFile { file: file.into(), backup, last, next, warnings })
 }
 
 /// Creates a file that only its owner can read: a backup contains all znodes, whatever their ACLs are.

@@ -16,7 +16,7 @@ use zebu_server::tls::ClientTls;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The longest response with JSON that is read.
-const JSON_MAX: usize = 64 << 10;
+const MAX_JSON: usize = 64 << 10;
 
 /// The address of an AdminServer.
 #[derive(Clone, Debug)]
@@ -130,7 +130,7 @@ impl AdminClient {
         if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
             return Err(DownloadError::Denied(timeout(self.patience, reason(response)).await?));
         }
-        let body = timeout(self.patience, to_bytes(response.into_body(), JSON_MAX)).await?;
+        let body = timeout(self.patience, to_bytes(response.into_body(), MAX_JSON)).await?;
         let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();
         match fields["error"].as_str() {
             Some(error) => Err(DownloadError::Refused(error.into())),

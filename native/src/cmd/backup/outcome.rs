@@ -12,7 +12,7 @@ use zebu_core::wire::txn::{Txn, TxnBody};
 use zebu_server::store::backup::Backup;
 
 /// A file that was written.
-pub struct Outcome {
+pub struct WrittenFile {
     /// Its path.
     pub file: PathBuf,
     /// Its content.
@@ -26,7 +26,7 @@ pub struct Outcome {
 }
 
 /// Prints which file was written and what it contains, or the error. Returns the exit code.
-pub fn print(command: &str, result: Result<Outcome, impl Display>, json: bool) -> ExitCode {
+pub fn print(command: &str, result: Result<WrittenFile, impl Display>, json: bool) -> ExitCode {
     let outcome = match result {
         Ok(outcome) => outcome,
         Err(error) => {
@@ -42,10 +42,10 @@ pub fn print(command: &str, result: Result<Outcome, impl Display>, json: bool) -
     ExitCode::SUCCESS
 }
 
-impl Outcome {
+impl WrittenFile {
     /// A file for which no log was read.
-    pub fn new(file: PathBuf, backup: Backup) -> Outcome {
-        Outcome { file, backup, last: None, next: None, warnings: Vec::new() }
+    pub fn new(file: PathBuf, backup: Backup) -> WrittenFile {
+        WrittenFile { file, backup, last: None, next: None, warnings: Vec::new() }
     }
 
     fn text(&self) -> String {

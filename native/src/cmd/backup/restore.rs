@@ -1,7 +1,7 @@
 //! `zebu restore`: writes a backup into the empty data directory of a stopped server.
 
 use super::directory::{self, DirectoryError};
-use super::outcome::{self, Outcome};
+use super::outcome::{self, WrittenFile};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -71,7 +71,7 @@ pub fn run(args: &Args) -> ExitCode {
     outcome::print("restore", restore(args), args.json)
 }
 
-fn restore(args: &Args) -> Result<Outcome, RestoreError> {
+fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
     let source = if args.file.is_dir() { open_directory(args, &cfg)? } else { open_file(args)? };
@@ -93,11 +93,11 @@ fn restore(args: &Args) -> Result<Outcome, RestoreError> {
     // Members that were left out of the restore must not take the data for an old copy of theirs.
     lineage::write(&dirs.snapshots, &Lineage::of_restore(cfg.id, zxid, backup.accepted_epoch(), entropy::seed()))?;
     snapshots::write(&dirs.snapshots, &tree, cfg.storage.compression)?;
-    Ok(Outcome { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
+    Ok(WrittenFile { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
 }
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
-fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<Outcome, RestoreError> {
+fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<WrittenFile, RestoreError> {
     let folders = directory::find(&args.file, args.log_dir.as_deref(), &args.java)?;
     let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
     let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
@@ -108,7 +108,7 @@ fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<Outcome, RestoreError> {
     Ok(saved?)
 }
 
-fn open_file(args: &Args) -> Result<Outcome, RestoreError> {
+fn open_file(args: &Args) -> Result<WrittenFile, RestoreError> {
     if args.log_dir.is_some() {
         return Err(RestoreError::LogsForFile(args.file.clone()));
     }
@@ -116,7 +116,7 @@ fn open_file(args: &Args) -> Result<Outcome, RestoreError> {
 
     let warning = later_transactions(&args.file, &backup)
         .unwrap_or_else(|error| Some(format!("{error}; if newer logs are there, they were not restored")));
-    Ok(Outcome { warnings: warning.into_iter().collect(), ..Outcome::new(args.file.clone(), backup) })
+    Ok(WrittenFile { warnings: warning.into_iter().collect(), ..WrittenFile::new(args.file.clone(), backup) })
 }
 
 /// A warning if the backup is a snapshot in a data directory whose history goes further.

@@ -2,7 +2,7 @@
 
 use super::directory::{self, DirectoryError};
 use super::download::{AdminClient, AdminUrl, DownloadError};
-use super::outcome::{self, Outcome};
+use super::outcome::{self, WrittenFile};
 use super::time;
 use crate::client::auth_file::{self, AuthFileError};
 use crate::cmd::cli::access::TlsAccess;
@@ -107,7 +107,7 @@ pub fn run(args: &Args) -> ExitCode {
     outcome::print("backup", save(args), args.json)
 }
 
-fn save(args: &Args) -> Result<Outcome, SaveError> {
+fn save(args: &Args) -> Result<WrittenFile, SaveError> {
     match args.file.symlink_metadata() {
         Ok(found) if !found.is_file() => return Err(SaveError::NotAFile(args.file.clone())),
         Ok(_) if !args.overwrite => return Err(SaveError::Exists(args.file.clone())),
@@ -118,7 +118,7 @@ fn save(args: &Args) -> Result<Outcome, SaveError> {
     // The name is random, so that two runs never write to the same file.
     let mut partial = args.file.clone();
     partial.as_mut_os_string().push(format!(".{:x}.tmp", entropy::seed()));
-    let Some(source) = &args.from else { return Ok(Outcome::new(args.file.clone(), download(args, &partial)?)) };
+    let Some(source) = &args.from else { return Ok(WrittenFile::new(args.file.clone(), download(args, &partial)?)) };
 
     let saved = from_directory(args, source, &partial);
     let removed = files::remove(&partial);
@@ -127,7 +127,7 @@ fn save(args: &Args) -> Result<Outcome, SaveError> {
     Ok(outcome)
 }
 
-fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<Outcome, SaveError> {
+fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenFile, SaveError> {
     let folders = directory::find(source, args.log_dir.as_deref(), &args.java)?;
     if [&folders.snapshots, &folders.logs].iter().any(|dir| files::is_same(dir, files::folder_of(&args.file))) {
         return Err(SaveError::InSource(args.file.clone()));
@@ -143,7 +143,7 @@ fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<Outcome,
     }
 
     files::rename(partial, &args.file)?;
-    Ok(Outcome { file: args.file.clone(), ..outcome })
+    Ok(WrittenFile { file: args.file.clone(), ..outcome })
 }
 
 fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {

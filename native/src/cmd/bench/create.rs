@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use zebu_core::wire::client::Request;
 
 /// The most deletes in flight of a client.
-const DELETES_MAX: usize = 100;
+const MAX_DELETES: usize = 100;
 
 /// Create znodes synchronously and delete them asynchronously.
 #[derive(Debug, clap::Args)]
@@ -99,7 +99,7 @@ impl Workload for Options {
         };
         let mut pool = Pool::new()?;
         pool.open(target, self.connections)?;
-        let pace = Pace::Closed(1 + DELETES_MAX);
+        let pace = Pace::Closed(1 + MAX_DELETES);
         if self.warm_up > 0 {
             let end = Instant::now() + Duration::from_secs(self.warm_up);
             run(&mut pool, self.connections, &mut creates, pace, Some(end), progress)?;

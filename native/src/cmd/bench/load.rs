@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use zebu_core::wire::client::xid;
 
 /// The most requests in flight on a connection of an open loop. Further requests wait, and their latency grows.
-const OPEN_MAX: usize = 1000;
+const MAX_OPEN: usize = 1000;
 
 /// The kinds of requests that are measured separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -237,7 +237,7 @@ impl Pipeline {
     fn has_room(&self, pace: Pace) -> bool {
         match pace {
             Pace::Closed(depth) => self.under_way.len() < depth,
-            Pace::Open(_) => self.under_way.len() < OPEN_MAX,
+            Pace::Open(_) => self.under_way.len() < MAX_OPEN,
         }
     }
 }

@@ -19,7 +19,7 @@ use zebu_server::tls::ClientTls;
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The largest response that is accepted.
-const FRAME_MAX: usize = 64 << 20;
+const MAX_FRAME: usize = 64 << 20;
 
 /// An ensemble with its servers, and their processes if known.
 #[derive(Clone, Debug)]
@@ -175,7 +175,7 @@ pub fn error_name(code: i32) -> String {
 fn next_frame(stream: &mut BlockingStream, host: &Host) -> Result<Bytes, BenchError> {
     let broke = |why: String| BenchError::Broke { host: host.to_string(), why };
     loop {
-        if let Some(frame) = split_frame(&mut stream.incoming, FRAME_MAX).map_err(|error| broke(error.to_string()))? {
+        if let Some(frame) = split_frame(&mut stream.incoming, MAX_FRAME).map_err(|error| broke(error.to_string()))? {
             return Ok(frame);
         }
         match stream.receive() {

@@ -17,7 +17,7 @@ use zebu_core::wire::op::{CreateMode, OpCode};
 use zebu_core::wire::record::{Acl, Stat};
 
 /// The longest TTL: 40 bits of milliseconds.
-const TTL_MAX: i64 = 0xff_ffff_ffff;
+const MAX_TTL: i64 = 0xff_ffff_ffff;
 
 /// Default number of deletions in one transaction.
 const BATCH: usize = 1000;
@@ -224,8 +224,8 @@ impl Session {
             let kind = if ephemeral { "Ephemeral" } else { "Container" };
             return Err(wrong(format!("TTLs cannot be used with {kind} znodes")));
         }
-        if let Some(ttl) = ttl.filter(|ttl| !(1..=TTL_MAX).contains(ttl)) {
-            return Err(wrong(format!("invalid TTL {ttl}: expected 1 to {TTL_MAX} ms")));
+        if let Some(ttl) = ttl.filter(|ttl| !(1..=MAX_TTL).contains(ttl)) {
+            return Err(wrong(format!("invalid TTL {ttl}: expected 1 to {MAX_TTL} ms")));
         }
         check_path(path, sequential)?;
         let mode = match (ephemeral, sequential, container, ttl) {

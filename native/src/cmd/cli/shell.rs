@@ -23,7 +23,7 @@ use zebu_core::client::ClientEvent;
 use zebu_server::platform::user;
 
 /// How many commands the history file keeps.
-const HISTORY_MAX: usize = 1000;
+const MAX_HISTORY: usize = 1000;
 /// How many commands `history` shows.
 const HISTORY_SHOWN: usize = 11;
 /// How deep `redo` may nest.
@@ -275,7 +275,7 @@ impl Shell {
     /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
     pub fn interactive(&mut self, runtime: &Runtime) -> bool {
         let config = Config::builder().completion_type(CompletionType::List).auto_add_history(false);
-        let config = config.max_history_size(HISTORY_MAX).map(|config| config.build()).unwrap_or_default();
+        let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
         let mut editor: Editor<Helper, FileHistory> = match Editor::with_config(config) {
             Ok(editor) => editor,
             Err(error) => {

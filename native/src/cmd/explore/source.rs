@@ -11,7 +11,7 @@ use zebu_config_file::properties;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_scenario_file::import::{Import, ImportError};
-use zebu_scenario_file::{LARGEST, setup};
+use zebu_scenario_file::{MAX_SIZE, setup};
 use zebu_server::support::files::FileError;
 
 /// The characters of a file's name that become the name of its deployment.
@@ -45,9 +45,9 @@ pub fn read(path: &Path) -> Result<Import, Error> {
 fn contents(path: &Path) -> Result<Vec<u8>, Error> {
     let mut bytes = Vec::new();
     File::open(path)
-        .and_then(|file| file.take(LARGEST as u64 + 1).read_to_end(&mut bytes))
+        .and_then(|file| file.take(MAX_SIZE as u64 + 1).read_to_end(&mut bytes))
         .map_err(FileError::new("can't read", path))?;
-    if bytes.len() > LARGEST { Err(Error::TooLarge) } else { Ok(bytes) }
+    if bytes.len() > MAX_SIZE { Err(Error::TooLarge) } else { Ok(bytes) }
 }
 
 fn of_json(text: &str) -> Result<Deployment, Error> {

@@ -13,7 +13,7 @@ const HEADINGS: [[&str; COLUMNS]; 2] = [
 ];
 
 /// With pairs, there can be thousands of unmet requirements.
-const MOST_UNMET: usize = 10;
+const MAX_UNMET: usize = 10;
 
 pub struct Style<'a> {
     pub lab: &'a str,
@@ -172,12 +172,12 @@ fn result(title: &str, verdict: &Verdict, lab: &str) -> Vec<String> {
     }
 
     let mut lines = vec![format!("FAILED: {title}")];
-    for unmet in verdict.unmet.iter().take(MOST_UNMET) {
+    for unmet in verdict.unmet.iter().take(MAX_UNMET) {
         lines.push(format!("  {}", unmet.reason));
         lines.extend(unmet.run.as_ref().map(|run| format!("    {}", link(lab, run))));
     }
-    if verdict.unmet.len() > MOST_UNMET {
-        lines.push(format!("  and {} more; --json lists all", verdict.unmet.len() - MOST_UNMET));
+    if verdict.unmet.len() > MAX_UNMET {
+        lines.push(format!("  and {} more; --json lists all", verdict.unmet.len() - MAX_UNMET));
     }
     lines
 }

@@ -25,7 +25,7 @@ use zebu_server::support::files::{self, ReadAhead};
 
 /// A log doesn't say what is committed. This many transactions at its end are left to the simulated leader to decide.
 /// As many before them are kept for servers that lag behind.
-const TAIL_MAX: usize = 250;
+const MAX_TAIL: usize = 250;
 
 /// The largest size of each of these two parts, unless it is a single transaction.
 const TAIL_BYTES: usize = 2 << 20;
@@ -170,7 +170,7 @@ impl<T> Tail<T> {
 
     /// Removes the oldest transaction if there are too many.
     fn pop_excess(&mut self) -> Option<(T, bytes::Bytes)> {
-        if self.entries.len() <= if self.bytes > TAIL_BYTES { 1 } else { TAIL_MAX } {
+        if self.entries.len() <= if self.bytes > TAIL_BYTES { 1 } else { MAX_TAIL } {
             return None;
         }
         self.entries.pop_front().inspect(|(_, entry)| self.bytes -= entry.len())

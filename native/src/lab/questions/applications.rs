@@ -13,15 +13,15 @@ use zebu_live::locks::{self, Contender, Locks};
 use zebu_live::unknown::{Gathered, Known, Unknown};
 
 /// The most clients or paths that are listed.
-const MOST_LISTED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// The most contenders whose names are read, and the bytes of a name.
-const MOST_NAMES: usize = 40;
+const MAX_NAMES: usize = 40;
 const NAME_BYTES: usize = 80;
 
 /// A rate needs counts of at least this time, and takes none that are older than that one.
 const SHORTEST_COUNT: Duration = Duration::from_millis(900);
-const LONGEST_COUNT: Duration = Duration::from_secs(10);
+const MAX_COUNTING_TIME: Duration = Duration::from_secs(10);
 
 /// The packets of each session at some recent times, for servers that count nothing else.
 #[derive(Default)]
@@ -87,7 +87,7 @@ impl Questions {
         contenders.iter_mut().for_each(|contender| addresses.complete(&mut contender.client));
 
         contenders.sort_by_key(|contender| !contender.holds);
-        contenders.truncate(MOST_NAMES);
+        contenders.truncate(MAX_NAMES);
         self.add_names(contenders).await;
         Ok(locks)
     }
@@ -129,7 +129,8 @@ impl Questions {
             counts.push_back((now, conns.iter().map(|conn| (conn.session, conn.received)).collect()));
         }
         // A large server is asked rarely, so two counts stay unless nobody has asked for a long time.
-        while counts.front().is_some_and(|(at, _)| now - *at > LONGEST_COUNT * if counts.len() > 2 { 1 } else { 6 }) {
+        while counts.front().is_some_and(|(at, _)| now - *at > MAX_COUNTING_TIME * if counts.len() > 2 { 1 } else { 6 })
+        {
             counts.pop_front();
         }
 
@@ -172,6 +173,6 @@ fn busiest<T, K: Ord>(rates: Vec<Rate<T>>, key: impl Fn(&T) -> K) -> Vec<Rate<T>
 
     let mut ranked: Vec<Rate<T>> = sums.into_values().collect();
     ranked.sort_by(|one, other| other.total().total_cmp(&one.total()));
-    ranked.truncate(MOST_LISTED);
+    ranked.truncate(MAX_LISTED);
     ranked
 }

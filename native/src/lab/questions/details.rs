@@ -8,7 +8,7 @@ use zebu_live::unknown::{Gathered, Known, Unknown};
 use zebu_live::znodes::{Details, History, WatchKind, Watcher, Watchers};
 
 /// The most watchers that are listed.
-const MOST_WATCHERS: usize = 50;
+const MAX_WATCHERS: usize = 50;
 
 impl Questions {
     pub(super) async fn details(&self, server: Option<ServerId>, path: String) -> Known<Details> {
@@ -66,7 +66,7 @@ impl Questions {
                 Err(why) => all.gaps.push((server, why)),
             }
         }
-        all.entries.truncate(MOST_WATCHERS);
+        all.entries.truncate(MAX_WATCHERS);
         (all, count)
     }
 
@@ -78,7 +78,7 @@ impl Questions {
         let sessions = self.reports.watchers(remote, path).await?;
         let watcher =
             |session: &SessionId| Watcher { client: (*session).into(), kind: WatchKind::Data, path: path.into() };
-        Ok(Watchers { watchers: sessions.iter().take(MOST_WATCHERS).map(watcher).collect(), watches: sessions.len() })
+        Ok(Watchers { watchers: sessions.iter().take(MAX_WATCHERS).map(watcher).collect(), watches: sessions.len() })
     }
 }
 

@@ -21,7 +21,7 @@ use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::is_within;
 
 /// The most expired sessions whose addresses are looked up.
-const MOST_EXPIRED: usize = 200;
+const MAX_EXPIRED: usize = 200;
 
 /// Answers questions. Clones share what they remember.
 #[derive(Clone)]
@@ -84,7 +84,7 @@ impl Questions {
     async fn chronicle(&self) -> Chronicle {
         let mut chronicle = self.servers.chronicle();
         let sessions = chronicle.incidents.iter().flat_map(|incident| &incident.sessions).map(|client| client.session);
-        let sessions: Vec<SessionId> = sessions.take(MOST_EXPIRED).collect();
+        let sessions: Vec<SessionId> = sessions.take(MAX_EXPIRED).collect();
 
         // A server that is read later may know an address that the others lack.
         let readable: Vec<ServerId> =

@@ -17,10 +17,10 @@ use zebu_live::znodes::{Data, Found, Listing, Znode, child, page};
 use zebu_server::stream::Filter;
 
 /// A client can only read whole values. Longer ones are not read just for their start.
-const LONGEST_PREVIEWED: i32 = 16 << 10;
+const MAX_PREVIEWED_LENGTH: i32 = 16 << 10;
 
 /// The lists of children that are remembered.
-const MOST_LISTS: usize = 16;
+const MAX_LISTS: usize = 16;
 
 /// A client's search ends after this time. It reads so many znodes at once.
 const SEARCH_TIME: Duration = Duration::from_secs(3);
@@ -119,7 +119,7 @@ impl Reader {
         let names: Arc<[String]> = list(session.clone(), path.into()).await?.unwrap_or_default().into();
         let mut lists = self.names.0.lock();
         lists.retain(|((_, known, _), _)| known != path);
-        lists.truncate(MOST_LISTS - 1);
+        lists.truncate(MAX_LISTS - 1);
         lists.push_front((key, names.clone()));
         Ok(names)
     }
@@ -153,7 +153,7 @@ async fn read(session: Handle, path: String, data_bytes: usize) -> Known<Option<
         Err(ZkError::NoNode) => return Ok(None),
         Ok(_) | Err(_) => return Ok(znode(Stat::default(), None)),
     };
-    if stat.data_length > LONGEST_PREVIEWED && data_bytes < LONGEST_PREVIEWED as usize / 4 {
+    if stat.data_length > MAX_PREVIEWED_LENGTH && data_bytes < MAX_PREVIEWED_LENGTH as usize / 4 {
         return Ok(znode(stat, Some(Data::default())));
     }
 

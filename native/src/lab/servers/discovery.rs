@@ -4,7 +4,8 @@
 
 use super::Servers;
 use super::access::IDENTITY_TIMEOUT;
-use super::remote::{Port, Remote, Seen};
+use super::remote::{Port, Remote};
+use super::seen::Seen;
 use super::source::Source;
 use crate::client::Options;
 use crate::client::identity::{self, Identity};

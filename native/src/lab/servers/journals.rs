@@ -7,7 +7,7 @@ use zebu_live::incidents::{Event, Journal, Load};
 use zebu_server::support::clock::wall_millis;
 
 /// The most processes of one server whose journals are kept.
-const MOST_PROCESSES: usize = 20;
+const MAX_PROCESSES: usize = 20;
 
 /// A smaller difference between two clocks may be the delay of the answer.
 const SAME_CLOCK_MS: i64 = 1000;
@@ -57,7 +57,7 @@ impl Journals {
 
         let ahead_ms = now_ms.saturating_sub(journal.witness.to_ms);
         self.own.push_back((journal, if ahead_ms.saturating_abs() < SAME_CLOCK_MS { 0 } else { ahead_ms }));
-        if self.own.len() > MOST_PROCESSES {
+        if self.own.len() > MAX_PROCESSES {
             self.own.pop_front();
         }
     }

@@ -31,7 +31,7 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_live::incidents::Chronicle;
 
 /// The most servers that are watched. A configuration could name any number.
-const MOST_SERVERS: usize = 32;
+const MAX_SERVERS: usize = 32;
 
 /// All servers. Clones refer to the same ones.
 #[derive(Clone)]
@@ -97,7 +97,7 @@ impl Servers {
     /// The server with this id. From now on it is sampled. `None` if there are too many.
     fn remote(&self, id: ServerId) -> Option<Arc<Remote>> {
         let mut state = self.state.lock();
-        if !state.remotes.contains_key(&id) && state.remotes.len() < MOST_SERVERS {
+        if !state.remotes.contains_key(&id) && state.remotes.len() < MAX_SERVERS {
             let remote = Arc::new(Remote::new(id, self.access.clone()));
             state.remotes.insert(id, remote.clone());
             tokio::spawn(sampler::run(self.clone(), remote.clone()));

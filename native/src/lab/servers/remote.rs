@@ -22,7 +22,7 @@ pub const PATIENCE: Duration = Duration::from_secs(8);
 const SESSION_IDLE: Duration = Duration::from_secs(15);
 
 /// The most requests to one AdminServer at a time.
-const MOST_REQUESTS: usize = 4;
+const MAX_REQUESTS: usize = 4;
 
 /// One server.
 pub struct Remote {
@@ -66,7 +66,7 @@ pub enum Report {
 
 impl Remote {
     pub(super) fn new(id: ServerId, access: Arc<Access>) -> Remote {
-        let (journals, requests) = (Mutex::new(Journals::new(id)), Semaphore::new(MOST_REQUESTS));
+        let (journals, requests) = (Mutex::new(Journals::new(id)), Semaphore::new(MAX_REQUESTS));
         Remote {
             id,
             access,

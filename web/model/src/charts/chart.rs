@@ -6,7 +6,7 @@ use std::ops::Range;
 const ROUND_STEPS: [u64; 17] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 86_400];
 
 /// As many labels as a phone has room for.
-const MOST_TICKS: u64 = 7;
+const MAX_TICKS: u64 = 7;
 
 /// The height of the smallest value above zero, in percent, so that it differs from none.
 const LOWEST: f64 = 6.0;
@@ -57,7 +57,7 @@ impl TimeAxis {
     /// Ticks are at multiples of a round step, so the times of a clock should be local ones.
     pub fn new(span: Range<u64>, cursor: u64, label: &dyn Fn(u64) -> String) -> TimeAxis {
         let span = span.start..span.end.max(span.start + 1);
-        let step = round_step(span.end - span.start, MOST_TICKS);
+        let step = round_step(span.end - span.start, MAX_TICKS);
         let ticks = (span.start.div_ceil(step)..=span.end / step).map(|index| (index * step, label(index * step)));
         TimeAxis { ticks: ticks.collect(), cursor: (cursor, label(cursor)), span }
     }

@@ -7,7 +7,7 @@ use std::ops::Range;
 use zebu_core::sim::load::{Measurements, Sample};
 use zebu_core::time::Instant;
 
-const MOST_COLUMNS: u64 = 240;
+const MAX_COLUMNS: u64 = 240;
 const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
 
 /// With so many connects in one sample, they get a series of their own.
@@ -123,7 +123,7 @@ impl Run<'_> {
         value: &dyn Fn(&[Sample], u64) -> Option<f64>,
         words: &dyn Fn(u64) -> String,
     ) -> Series {
-        let width = round_step(self.end, MOST_COLUMNS);
+        let width = round_step(self.end, MAX_COLUMNS);
         let began = self.measurements.map_or(0, |measurements| measurements.began().millis());
         let mut columns = Vec::new();
         for (index, samples) in (0..).zip(self.samples().chunks((width / SAMPLE_MS) as usize)) {

@@ -15,15 +15,15 @@ const CLOSE: f64 = 0.6;
 
 /// What to show `seconds` later. The result is `target` itself once everything has arrived.
 pub fn advance(shown: &Rc<Group>, target: &Rc<Group>, seconds: f64) -> Rc<Group> {
-    Step { share: seconds / (seconds + INERTIA), fade: seconds / FADE }.group(shown, target)
+    Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE }.group(shown, target)
 }
 
-struct Step {
+struct Advance {
     share: f64,
     fade: f64,
 }
 
-impl Step {
+impl Advance {
     fn group(&self, shown: &Rc<Group>, target: &Rc<Group>) -> Rc<Group> {
         if Rc::ptr_eq(shown, target) || shown == target {
             return target.clone();

@@ -19,7 +19,7 @@ use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
 
 /// The most changes that can be undone.
-const MOST_UNDONE: usize = 100;
+const MAX_UNDONE: usize = 100;
 
 /// How many moves ahead an important event is looked for.
 const LOOK_AHEAD: u64 = 2000;
@@ -261,7 +261,7 @@ impl Editor {
     fn commit(&mut self, draft: Draft, typing: Option<Field>) {
         let before = self.draft.replace(draft).filter(|_| typing.is_none() || typing != self.typing);
         self.earlier.extend(before.map(|before| (before, self.selected)));
-        if self.earlier.len() > MOST_UNDONE {
+        if self.earlier.len() > MAX_UNDONE {
             self.earlier.remove(0);
         }
 

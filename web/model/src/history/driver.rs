@@ -24,7 +24,7 @@ pub struct Moved {
 
 /// How a scenario ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum ScenarioOutcome {
     /// As expected, with this digest of its trace.
     Met {
         /// Equal to the native run's.
@@ -43,7 +43,7 @@ pub enum Outcome {
 #[derive(Clone)]
 pub struct Driver {
     player: Mover,
-    outcome: Option<Outcome>,
+    outcome: Option<ScenarioOutcome>,
     begins: bool,
     is_past_end: bool,
     is_interrupted: bool,
@@ -132,7 +132,7 @@ impl Driver {
     }
 
     /// How the scenario ended; `None` while it runs.
-    pub fn outcome(&self) -> Option<&Outcome> {
+    pub fn outcome(&self) -> Option<&ScenarioOutcome> {
         self.outcome.as_ref()
     }
 
@@ -163,7 +163,7 @@ impl Driver {
     pub fn advance(&mut self) -> Option<Moved> {
         let moved = self.move_world()?;
         if let (Some(referee), Mover::Scenario(player)) = (&mut self.referee, &self.player) {
-            referee.after_event(player.world(), matches!(self.outcome, Some(Outcome::Met { .. })));
+            referee.after_event(player.world(), matches!(self.outcome, Some(ScenarioOutcome::Met { .. })));
         }
         Some(moved)
     }
@@ -192,11 +192,13 @@ impl Driver {
                         self.begins = starts_step;
                         return Some(Moved { quiet: true, starts_step });
                     }
-                    Ok(Progress::Finished) | Err(_) if self.is_interrupted => self.outcome = Some(Outcome::Interrupted),
-                    Ok(Progress::Finished) => {
-                        self.outcome = Some(Outcome::Met { trace_digest: player.trace_digest() });
+                    Ok(Progress::Finished) | Err(_) if self.is_interrupted => {
+                        self.outcome = Some(ScenarioOutcome::Interrupted)
                     }
-                    Err(e) => self.outcome = Some(Outcome::Failed { why: e.to_string() }),
+                    Ok(Progress::Finished) => {
+                        self.outcome = Some(ScenarioOutcome::Met { trace_digest: player.trace_digest() });
+                    }
+                    Err(e) => self.outcome = Some(ScenarioOutcome::Failed { why: e.to_string() }),
                 }
                 self.begins = false;
                 return Some(Moved { quiet: true, starts_step: false });

@@ -20,7 +20,7 @@ pub enum End {
 
 /// A message, except heartbeats.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Message {
+pub struct SentMessage {
     /// Its number in the world.
     pub id: u64,
     /// From.
@@ -37,7 +37,7 @@ pub struct Message {
     pub end: Option<End>,
 }
 
-impl Message {
+impl SentMessage {
     /// When it was handled.
     pub fn delivered(&self) -> Option<u64> {
         match self.end {
@@ -126,7 +126,7 @@ impl Light {
     }
 
     /// Whether a message is a cause (if its arrival is one) or an effect (if its sending is one).
-    pub fn message(&self, m: &Message) -> Option<Side> {
+    pub fn message(&self, m: &SentMessage) -> Option<Side> {
         let arrived = m.delivered().and_then(|moment| self.at(m.to, moment));
         match (arrived, self.at(m.from, m.sent)) {
             (Some(Side::Cause | Side::Here), Some(_)) => Some(Side::Cause),
@@ -150,7 +150,7 @@ const LOOKED_AT: usize = 4000;
 /// The index.
 #[derive(Clone, Debug, Default)]
 pub struct Flow {
-    messages: Vec<Message>,
+    messages: Vec<SentMessage>,
     /// Places in `messages` of those under way.
     open: BTreeMap<u64, usize>,
     counts: Vec<(u64, Counts)>,
@@ -174,7 +174,7 @@ impl Flow {
                     let label = self.name(label);
                     self.open.insert(*id, self.messages.len());
                     let (from, to) = (*from, *to);
-                    self.messages.push(Message { id: *id, from, to, kind, label, sent: moment, end: None });
+                    self.messages.push(SentMessage { id: *id, from, to, kind, label, sent: moment, end: None });
                 }
             }
             TraceEvent::Delivered { id, .. } => {
@@ -235,7 +235,7 @@ impl Flow {
 
     /// About how many bytes it takes.
     pub fn bytes(&self) -> usize {
-        let (message, count) = (size_of::<Message>() + 40, size_of::<(u64, Counts)>());
+        let (message, count) = (size_of::<SentMessage>() + 40, size_of::<(u64, Counts)>());
         self.messages.len() * message + self.counts.len() * count + self.writes.len() * (size_of::<Write>() + 32)
     }
 
@@ -259,7 +259,7 @@ impl Flow {
     }
 
     /// Messages in the order of their sending, of those that left up to a moment.
-    pub fn upto(&self, moment: u64) -> &[Message] {
+    pub fn upto(&self, moment: u64) -> &[SentMessage] {
         self.messages.get(..self.messages.partition_point(|m| m.sent <= moment)).unwrap_or_default()
     }
 
@@ -281,7 +281,8 @@ impl Flow {
         let mut light = Light { here: Some((place, moment)), ..Light::default() };
         light.past.insert(place, moment);
         light.future.insert(place, moment);
-        let mut arrived: Vec<(u64, &Message)> = window.iter().filter_map(|m| m.delivered().map(|at| (at, m))).collect();
+        let mut arrived: Vec<(u64, &SentMessage)> =
+            window.iter().filter_map(|m| m.delivered().map(|at| (at, m))).collect();
         order::sort_by_key(&mut arrived, |(at, m)| (std::cmp::Reverse(*at), std::cmp::Reverse(m.sent)));
         for (at, m) in &arrived {
             if light.past.get(&m.to).is_some_and(|limit| at <= limit) {

@@ -3,7 +3,7 @@
 use crate::lessons::storyboard::{Lesson, ShowError};
 use crate::texts::{Key, Texts};
 use zebu_scenario_file::setup::setting_out_of_range;
-use zebu_scenario_file::{LARGEST, Mistake, Problem, ScenarioFile};
+use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
 
 /// The most warnings in one message.
 const SHOWN_WARNINGS: usize = 3;
@@ -58,7 +58,7 @@ pub fn open(text: &str) -> Result<(Lesson, ScenarioFile), FileError> {
 }
 
 fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
-    if text.len() > LARGEST {
+    if text.len() > MAX_SIZE {
         return Err(Problem::of_file(Mistake::TooLarge));
     }
 
@@ -84,7 +84,7 @@ mod tests {
         let message = |text: &str| read(text).unwrap_err().describe(&Texts::load(crate::texts::Lang::Zh));
         assert!(message(&unknown).starts_with("第 1 行，第 1 步，do.explode：这里不能写“explode”。请从中选择：run"));
         assert!(message(&many).contains("world.servers") && message(&many).contains("1–9"));
-        assert!(message(&" ".repeat(LARGEST + 1)).contains("2 MB"));
+        assert!(message(&" ".repeat(MAX_SIZE + 1)).contains("2 MB"));
     }
 
     #[test]

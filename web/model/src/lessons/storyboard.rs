@@ -10,7 +10,7 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::tree::path;
 
 /// The most characters of a file that a message repeats.
-const LONGEST_QUOTE: usize = 40;
+const MAX_QUOTE_LENGTH: usize = 40;
 
 /// A run with its pictures.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,7 +118,7 @@ impl Show {
 
 impl ShowError {
     fn new(key: Key, found: &Value) -> ShowError {
-        ShowError { key, values: vec![("found", found.to_string().chars().take(LONGEST_QUOTE).collect())] }
+        ShowError { key, values: vec![("found", found.to_string().chars().take(MAX_QUOTE_LENGTH).collect())] }
     }
 
     fn with(mut self, name: &'static str, value: String) -> ShowError {

@@ -168,12 +168,13 @@ fn next_record(decoder: &mut Decoder, pieces: &mut Chunks<'_, u8>) -> Result<Opt
 mod tests {
     use super::*;
     use zebu_core::id::ServerId;
-    use zebu_core::stream::Step;
+    use zebu_core::stream::ServerStep;
 
     fn file(steps: u64) -> Vec<u8> {
         let mut out = stream::begin();
-        (0..steps)
-            .for_each(|at| Step { at: Instant(at), server: ServerId(1), items: vec![Item::Gap] }.encode(&mut out));
+        (0..steps).for_each(|at| {
+            ServerStep { at: Instant(at), server: ServerId(1), items: vec![Item::Gap] }.encode(&mut out)
+        });
         out
     }
 
@@ -181,7 +182,8 @@ mod tests {
     fn recordings_are_full_when_those_that_begin_together_have_begun() {
         let mut bytes = stream::begin();
         for (second, id) in [(0, 2), (1, 2), (2, 1), (3, 2), (600, 3)] {
-            Step { at: Instant(second * 1_000_000), server: ServerId(id), items: vec![Item::Gap] }.encode(&mut bytes);
+            ServerStep { at: Instant(second * 1_000_000), server: ServerId(id), items: vec![Item::Gap] }
+                .encode(&mut bytes);
         }
         let mut capture = Capture::default();
         capture.read(&bytes.into()).unwrap();

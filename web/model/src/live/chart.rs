@@ -6,7 +6,7 @@ use std::ops::Range;
 use zebu_live::incidents::{Chronicle, Incident, Kind, Load, Writes};
 
 /// The most columns of a series.
-const MOST_COLUMNS: i64 = 240;
+const MAX_COLUMNS: i64 = 240;
 
 /// A part of the past, with a marked moment. Times are milliseconds since 1970.
 pub struct Past<'a> {
@@ -75,7 +75,7 @@ impl Past<'_> {
         figure: &dyn Fn(Range<i64>, Period) -> Option<f64>,
         words: &dyn Fn(f64) -> String,
     ) -> Series {
-        let width = ((self.span.end - self.span.start) / Load::PERIOD_MS / MOST_COLUMNS + 1) * Load::PERIOD_MS;
+        let width = ((self.span.end - self.span.start) / Load::PERIOD_MS / MAX_COLUMNS + 1) * Load::PERIOD_MS;
         let began = self.chronicle.witnesses.iter().map(|witness| witness.from_ms).min().unwrap_or(0);
 
         let mut columns: Vec<(Range<u64>, f64)> = Vec::new();
@@ -118,7 +118,7 @@ impl Past<'_> {
         count: &dyn Fn(&Incident) -> usize,
     ) -> Series {
         let found: Vec<&Incident> = self.shown().filter(|incident| count(incident) > 0).collect();
-        let least = (self.span.end - self.span.start) / MOST_COLUMNS + 1;
+        let least = (self.span.end - self.span.start) / MAX_COLUMNS + 1;
         let column = |incident: &&Incident| {
             let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.is_outage());
             let time = expiry.map_or_else(|| self.time_of(incident), |at_ms| at_ms..at_ms);

@@ -15,7 +15,7 @@ use zebu_core::sim::label::Labels;
 use zebu_core::sim::spec::Span;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::{Flight, Place, WorldView};
-use zebu_core::stream::{Flights, InFlight, Item, Message, Mirror, Presence};
+use zebu_core::stream::{Flights, InFlight, Item, Mirror, Presence, ServerMessage};
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
 
@@ -71,14 +71,14 @@ impl CapturedWorld {
             Item::Gap => about_stream(Key::LiveEvGap),
             Item::Event(what) => TraceEvent::Note { server, what: what.clone() },
             Item::Serving(epoch) => TraceEvent::Serving { server, epoch: *epoch },
-            Item::Sent(Message { peer, kind, label, .. }) => TraceEvent::Sent {
+            Item::Sent(ServerMessage { peer, kind, label, .. }) => TraceEvent::Sent {
                 id: message?,
                 from: here,
                 to: Place::Server(*peer),
                 kind: kind.clone(),
                 label: label.clone(),
             },
-            Item::Received(Message { peer, kind, label, .. }) => TraceEvent::Delivered {
+            Item::Received(ServerMessage { peer, kind, label, .. }) => TraceEvent::Delivered {
                 id: message?,
                 from: Place::Server(*peer),
                 to: here,
@@ -112,7 +112,8 @@ impl CapturedWorld {
     fn flight(&self, InFlight { id, from, sent, message }: &InFlight) -> Option<Flight> {
         let lost = self.mirror.cut.contains(&(*from, message.peer));
         let due = if lost { *sent + LOST_AFTER } else { self.capture.borrow().arrival(*id)? };
-        let Message { peer, kind, label, epoch, reply, heartbeat } = (due >= self.now()).then(|| message.clone())?;
+        let ServerMessage { peer, kind, label, epoch, reply, heartbeat } =
+            (due >= self.now()).then(|| message.clone())?;
         let (from, to) = (Place::Server(*from), Place::Server(peer));
         Some(Flight { id: *id, from, to, kind, label, epoch, reply, heartbeat, sent: *sent, due, lost })
     }

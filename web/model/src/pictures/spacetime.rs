@@ -5,7 +5,7 @@ use crate::action::view_options::Pick;
 use crate::geometry::{Point, crosses};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
-use crate::history::messages::{End, Flow, Light, Message, Side, place_of, readable};
+use crate::history::messages::{End, Flow, Light, SentMessage, Side, place_of, readable};
 use crate::pictures::epoch::epoch_class;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
@@ -177,7 +177,7 @@ impl Diagram {
         let messages = messages.get(messages.len().saturating_sub(MOMENTS * 4)..).unwrap_or_default();
 
         // The moments at which something is to be seen, the newest of them.
-        let ends = |m: &Message| match m.end {
+        let ends = |m: &SentMessage| match m.end {
             Some(End::Delivered(at) | End::Lost(at)) if at <= now => Some(at),
             _ => None,
         };

@@ -1,7 +1,7 @@
 //! What the built-in puzzles have besides their files. Their hints and reasons are in `static/texts/*/puzzles.json`.
 
 use super::facts::{A, B, copies, count, has_new_leader, has_on_disk, holds_lock, in_stage, is_confirmed, runs};
-use Step::{Ask, Cut, Kill, PauseClient, Repair, Restart, Until};
+use SolutionStep::{Ask, Cut, Kill, PauseClient, Repair, Restart, Until};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
@@ -19,7 +19,7 @@ pub(super) type LastRequests = BTreeMap<ClientId, Rc<WorldView>>;
 pub struct Puzzle {
     pub name: &'static str,
     /// The solution with the fewest known moves.
-    pub solution: &'static [Step],
+    pub solution: &'static [SolutionStep],
     /// What the menus of clients offer.
     pub(super) requests: &'static [(ClientId, &'static str)],
     /// Where the goal is about data, other writes could fake it.
@@ -34,7 +34,7 @@ pub struct Puzzle {
 
 /// A step of a solution.
 #[derive(Clone, Copy)]
-pub enum Step {
+pub enum SolutionStep {
     /// Press "Next event" until this holds.
     Until(fn(&WorldView) -> bool),
     Kill(i64),
@@ -64,7 +64,7 @@ impl Puzzle {
     }
 }
 
-impl Step {
+impl SolutionStep {
     pub fn command(self) -> Option<Command> {
         Some(match self {
             Until(_) => return None,
@@ -78,7 +78,7 @@ impl Step {
     }
 }
 
-const fn puzzle(name: &'static str, solution: &'static [Step]) -> Puzzle {
+const fn puzzle(name: &'static str, solution: &'static [SolutionStep]) -> Puzzle {
     Puzzle {
         name,
         solution,

@@ -6,10 +6,10 @@ use zebu_core::sim::deployment::{Deployment, DeploymentError, Preset};
 use zebu_scenario_file::{base64url, from_base64url};
 
 /// The most deployments on the page.
-pub const MOST_DEPLOYMENTS: usize = 2;
+pub const MAX_DEPLOYMENTS: usize = 2;
 
 /// More than the largest valid deployment needs.
-const LONGEST_PART: usize = 100_000;
+const MAX_PART_LENGTH: usize = 100_000;
 
 /// Why an address has no deployments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum LinkError {
 /// The valid deployments in the parts of an address. There may be none.
 pub(super) fn read_all(parts: &str) -> Result<Vec<Deployment>, LinkError> {
     let parts = parts.split('/').filter(|part| !part.is_empty());
-    if parts.clone().count() > MOST_DEPLOYMENTS {
+    if parts.clone().count() > MAX_DEPLOYMENTS {
         return Err(LinkError::Damaged);
     }
     parts.map(read).collect()
@@ -40,7 +40,7 @@ fn read(part: &str) -> Result<Deployment, LinkError> {
     if let Some(preset) = Preset::named(part) {
         return Ok(preset.deployment());
     }
-    if part.len() > LONGEST_PART {
+    if part.len() > MAX_PART_LENGTH {
         return Err(LinkError::Damaged);
     }
 

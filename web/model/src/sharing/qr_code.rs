@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 /// The most squares along a side. The last row of a room is about eight times as far away as the picture is high. There
 /// a phone's camera has about 160 pixels for a code as high as the picture, and needs three for each square.
-const MOST_SQUARES: usize = 49;
+const MAX_SQUARES: usize = 49;
 
 /// A code to be drawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub struct Code {
 pub fn code(address: &str) -> Option<Code> {
     let code = QrCode::with_error_correction_level(address, EcLevel::L).ok()?;
     let size = code.width();
-    if size > MOST_SQUARES {
+    if size > MAX_SQUARES {
         return None;
     }
     let mut path = String::new();

@@ -1,7 +1,7 @@
 //! The links of `zebu sim` and `zebu scenario` open one step before the failure.
 
 use crate::action::{Action, TimeAction};
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::state::State;
 use crate::texts::Lang;
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ fn a_scenario_opens_one_step_before_it_fails_from_a_link_and_from_a_file() {
             let mut state = open(action);
             assert_eq!(state.timeline().driver().outcome(), None);
             state.reduce(Action::Step);
-            let has_failed = matches!(state.timeline().driver().outcome(), Some(Outcome::Failed { .. }));
+            let has_failed = matches!(state.timeline().driver().outcome(), Some(ScenarioOutcome::Failed { .. }));
             assert_eq!((has_failed, violations(&state).is_empty()), (broken.is_none(), broken.is_none()));
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! All of this is read from the timeline, so it also holds after a jump in time, on a branch, and in a link.
 
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::state::State;
 
 impl State {
@@ -48,7 +48,7 @@ impl State {
     }
 
     fn has_failed(&self) -> bool {
-        matches!(self.timeline.driver().outcome(), Some(Outcome::Failed { .. }))
+        matches!(self.timeline.driver().outcome(), Some(ScenarioOutcome::Failed { .. }))
     }
 
     /// An address can give a lesson another seed.
@@ -175,7 +175,7 @@ mod tests {
         let mut state = State::at_start_of("leader-crash", Lang::En);
         state.act(Action::Command(Command::HealAll));
         state.act(Action::RunToEnd);
-        assert_eq!(state.timeline.driver().outcome(), Some(&Outcome::Interrupted));
+        assert_eq!(state.timeline.driver().outcome(), Some(&ScenarioOutcome::Interrupted));
 
         for action in [Action::BackToLesson, Action::RunToEnd, KILL] {
             state.act(action);

@@ -1,6 +1,6 @@
 //! What a lesson says at this moment, in the reader's language.
 
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::history::playback::pace::seconds_of_lesson;
 use crate::state::question::{Answer, Challenge, Question, current_answer, current_challenge, current_question};
 use crate::state::{Onward, State};
@@ -61,9 +61,9 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
     };
     let outcome = state.timeline().driver().outcome().filter(|_| !state.player().is_ending());
     let is_interrupted = state.is_interrupted();
-    let is_met = matches!(outcome, Some(Outcome::Met { .. }));
+    let is_met = matches!(outcome, Some(ScenarioOutcome::Met { .. }));
     let failure = match outcome {
-        Some(Outcome::Failed { why }) if !is_interrupted => Some(why.clone()),
+        Some(ScenarioOutcome::Failed { why }) if !is_interrupted => Some(why.clone()),
         _ => None,
     };
     let question = current_question(state);

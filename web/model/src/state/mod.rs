@@ -54,7 +54,7 @@ use zebu_core::scenario::Setup;
 use zebu_core::shrink::Search;
 
 use crate::action::view_options::ViewOptions;
-use crate::history::driver::{Driver, Outcome};
+use crate::history::driver::{Driver, ScenarioOutcome};
 use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Player;
 use crate::history::timeline::Timeline;
@@ -234,7 +234,7 @@ impl State {
     /// The digest of the scenario's trace, once it has been played to its end.
     pub fn trace_digest(&self) -> Option<u64> {
         match self.timeline.driver().outcome() {
-            Some(Outcome::Met { trace_digest }) => Some(*trace_digest),
+            Some(ScenarioOutcome::Met { trace_digest }) => Some(*trace_digest),
             _ => None,
         }
     }

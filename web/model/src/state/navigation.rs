@@ -3,7 +3,7 @@
 use crate::action::Dialog;
 use crate::course::outline::{self, Path};
 use crate::course::page::Page;
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::lessons::scenarios;
 use crate::route::{Route, RunAddress, Settings, Source};
 use crate::sharing::links;
@@ -126,7 +126,7 @@ impl State {
 
     /// The same, once it has been played to its end.
     pub fn finished_lesson(&self) -> Option<&str> {
-        self.course_lesson().filter(|_| matches!(self.timeline.driver().outcome(), Some(Outcome::Met { .. })))
+        self.course_lesson().filter(|_| matches!(self.timeline.driver().outcome(), Some(ScenarioOutcome::Met { .. })))
     }
 
     /// The chosen path, while the lesson on the stage is on it.

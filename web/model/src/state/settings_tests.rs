@@ -1,7 +1,7 @@
 //! New runs have a real server's settings, and released links keep their results.
 
 use crate::action::Action;
-use crate::history::driver::Outcome;
+use crate::history::driver::ScenarioOutcome;
 use crate::lessons::scenarios;
 use crate::sharing::links;
 use crate::state::State;
@@ -58,7 +58,7 @@ fn the_steps_of_released_lessons_lead_to_the_same_states() {
             driver.advance();
             moves += 1;
         }
-        assert!(matches!(driver.outcome(), Some(Outcome::Met { .. })), "{name}");
+        assert!(matches!(driver.outcome(), Some(ScenarioOutcome::Met { .. })), "{name}");
         assert_eq!(format!("{name} {moves} {:016x}", driver.world().view().digest()), line);
     }
 }

@@ -29,7 +29,7 @@ fn an_embed_without_options_plays_a_lesson_by_itself() {
             break;
         }
     }
-    assert!(matches!(state.timeline().driver().outcome(), Some(Outcome::Met { .. })));
+    assert!(matches!(state.timeline().driver().outcome(), Some(ScenarioOutcome::Met { .. })));
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_recorded_run_opens_again_and_ends_in_the_same_state() {
     let text = state.recorded().unwrap();
     state.reduce(Action::OpenFile(text));
     state.reduce(Action::RunToEnd);
-    assert!(matches!(state.timeline().driver().outcome(), Some(Outcome::Met { .. })));
+    assert!(matches!(state.timeline().driver().outcome(), Some(ScenarioOutcome::Met { .. })));
     assert_eq!(state.timeline().world().digest(), digest);
     state.reduce(Action::OpenFile("{\"no\": 1}".into()));
     assert!(state.notice.is_some(), "a message and the lab as it was");
@@ -82,7 +82,7 @@ fn a_search_opens_a_scenario_that_loses_a_write() {
 
     state.arrive();
     while state.finish_passage() {}
-    assert!(matches!(state.timeline().driver().outcome(), Some(crate::history::driver::Outcome::Met { .. })));
+    assert!(matches!(state.timeline().driver().outcome(), Some(crate::history::driver::ScenarioOutcome::Met { .. })));
     assert!(state.passage().unwrap().note().unwrap().en.contains("client B can't find it"));
 }
 

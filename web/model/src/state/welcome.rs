@@ -30,10 +30,10 @@ const TIMEOUT_PACE: usize = 13;
 
 /// Simulated microseconds after which a write is overdue, and after which a recovery is no longer expected.
 const OVERDUE: u64 = 150_000;
-const LONGEST_RECOVERY: u64 = 15_000_000;
+const MAX_RECOVERY_TIME: u64 = 15_000_000;
 
 /// More events than the first election or a write takes.
-const MOST_EVENTS: usize = 2_000;
+const MAX_EVENTS: usize = 2_000;
 
 /// The state of the first screen.
 #[derive(Default)]
@@ -90,7 +90,7 @@ impl State {
 
     /// Runs until there is a leader and only heartbeats are left.
     fn settle(&mut self) {
-        for _ in 0..MOST_EVENTS {
+        for _ in 0..MAX_EVENTS {
             self.timeline.step();
             if self.timeline.world().leader().is_some() && !self.timeline.is_busy() {
                 self.refresh();
@@ -141,7 +141,7 @@ impl State {
         let now = self.view.at.0;
         let is_overdue = is_away || (is_pending && now > welcome.written_at.0 + OVERDUE);
         let pace = match situation {
-            _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + LONGEST_RECOVERY) => USUAL_PACE,
+            _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + MAX_RECOVERY_TIME) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,

@@ -12,7 +12,7 @@ use zebu_lab_model::sharing::links::{Reach, reach};
 use zebu_lab_model::texts::Key;
 
 /// The most characters of a title in the name of its file.
-const LONGEST_NAME: usize = 60;
+const MAX_NAME_LENGTH: usize = 60;
 
 /// Asks before a command removes what was recorded after it.
 pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
@@ -38,7 +38,7 @@ pub fn replace(controls: &Controls, removed: &[Passage]) -> Html {
 pub fn share(controls: &Controls, draft: &Draft, file: &str, link: Option<&str>) -> Html {
     let texts = &controls.texts;
     let title = controls.words_or(&draft.title, Key::EditorUntitled);
-    let name: String = title.replace(' ', "-").chars().take(LONGEST_NAME).collect();
+    let name: String = title.replace(' ', "-").chars().take(MAX_NAME_LENGTH).collect();
     let file = file.to_owned();
     let onclick = move |_| browser::files::save_text(&format!("{name}.json"), &file, "application/json");
 

@@ -12,7 +12,7 @@ use zebu_lab_model::lessons::storyboard::view_named;
 use zebu_lab_model::texts::Key;
 
 /// More choices don't fit on a phone together with the picture.
-const MOST_CHOICES: usize = 4;
+const MAX_CHOICES: usize = 4;
 
 /// The start and all passages. `now` is the moment on the screen.
 pub fn list(controls: &Controls, draft: &Draft, selected: Option<usize>, now: u64) -> Html {
@@ -107,7 +107,7 @@ fn question_form(controls: &Controls, question: &Question) -> Html {
             { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
             { controls.field(Key::EditorBecause, Field::Because, &question.because) }
             <div class="editor-row">
-                if question.choices.len() < MOST_CHOICES { { controls.change(Key::EditorAddChoice, Change::AddChoice) } }
+                if question.choices.len() < MAX_CHOICES { { controls.change(Key::EditorAddChoice, Change::AddChoice) } }
                 { controls.change(Key::EditorDeleteQuestion, Change::DeleteQuestion) }
             </div>
         </div>

@@ -1,7 +1,7 @@
 //! One deployment on the page: where it comes from, its picture and its settings.
 
 use super::controls::{Controls, block, words};
-use super::message::Message;
+use super::message::ExploreMessage;
 use super::sites;
 use crate::browser::files;
 use crate::widgets::dialog::Frame;
@@ -14,7 +14,7 @@ use zebu_lab_model::explore::designer::field::{
 };
 use zebu_lab_model::explore::designer::import;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_scenario_file::import::LARGEST;
+use zebu_scenario_file::import::MAX_SIZE;
 
 pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     let Controls { texts, deployment, state, .. } = controls;
@@ -38,22 +38,22 @@ fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
     let texts = controls.texts;
     let mut parts = vec![
         block("design-name", vec![controls.input(texts.t(Key::DesignerName), Field::Name)]),
-        controls.button("btn", texts.t(Key::DesignerSave), Message::Save),
+        controls.button("btn", texts.t(Key::DesignerSave), ExploreMessage::Save),
     ];
-    parts.extend(is_alone.then(|| controls.button("btn", texts.t(Key::DesignerCompare), Message::Compare)));
-    parts.push(controls.button("btn primary", texts.t(Key::DesignerRun), Message::Run));
-    parts.extend((!is_alone).then(|| controls.close_button(texts.t(Key::DesignerRemove), Message::Remove)));
+    parts.extend(is_alone.then(|| controls.button("btn", texts.t(Key::DesignerCompare), ExploreMessage::Compare)));
+    parts.push(controls.button("btn primary", texts.t(Key::DesignerRun), ExploreMessage::Run));
+    parts.extend((!is_alone).then(|| controls.close_button(texts.t(Key::DesignerRemove), ExploreMessage::Remove)));
     block("design-row", parts)
 }
 
 fn sources(controls: &Controls<'_>) -> Html {
     let texts = controls.texts;
-    let mut parts = vec![controls.button("btn design-own", texts.t(Key::DesignerImport), Message::OpenImport)];
+    let mut parts = vec![controls.button("btn design-own", texts.t(Key::DesignerImport), ExploreMessage::OpenImport)];
     for preset in Preset::ALL {
         let name = texts.named(&format!("deployment.preset.{}", preset.name()));
-        parts.push(controls.button("btn", name, Message::Preset(*preset)));
+        parts.push(controls.button("btn", name, ExploreMessage::Preset(*preset)));
     }
-    parts.push(controls.button("btn ghost", texts.t(Key::DesignerSiteAdd), Message::Edit(Edit::AddSite)));
+    parts.push(controls.button("btn ghost", texts.t(Key::DesignerSiteAdd), ExploreMessage::Edit(Edit::AddSite)));
     block("design-row design-sources", parts)
 }
 
@@ -87,7 +87,7 @@ fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
         of_voter("weight", ServerField::Weight),
         of_voter("group", ServerField::Group),
         controls.setting("sync_us", own(ServerField::Sync)),
-        controls.button("btn", texts.t(Key::DesignerServerRemove), Message::Edit(Edit::RemoveServer(index))),
+        controls.button("btn", texts.t(Key::DesignerServerRemove), ExploreMessage::Edit(Edit::RemoveServer(index))),
     ]
 }
 
@@ -156,14 +156,14 @@ fn choices(texts: &Texts, values: &[&str]) -> Vec<(String, String)> {
 /// The dialog that takes a text or files.
 pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -> Html {
     let Controls { texts, send, .. } = controls;
-    let typed = |event: InputEvent| Message::Type(event.target_unchecked_into::<HtmlTextAreaElement>().value());
-    let done = send.reform(Message::ReadFiles);
-    let onchange = move |event: Event| files::read_chosen(&event, LARGEST, done.clone());
+    let typed = |event: InputEvent| ExploreMessage::Type(event.target_unchecked_into::<HtmlTextAreaElement>().value());
+    let done = send.reform(ExploreMessage::ReadFiles);
+    let onchange = move |event: Event| files::read_chosen(&event, MAX_SIZE, done.clone());
 
     let choose = texts.t(Key::DesignerImportChoose);
     let buttons = vec![
         html! { <label class="btn open-file">{ choose }<input type="file" multiple=true {onchange}/></label> },
-        controls.button("btn primary", texts.t(Key::DesignerImportRead), Message::ReadText),
+        controls.button("btn primary", texts.t(Key::DesignerImportRead), ExploreMessage::ReadText),
     ];
     html! {
         <Frame class="design-import" title={texts.t(Key::DesignerImport)}>

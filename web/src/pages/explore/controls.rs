@@ -1,7 +1,7 @@
 //! The buttons and fields of one deployment.
 
 use super::drag::Drag;
-use super::message::Message;
+use super::message::ExploreMessage;
 use crate::browser::files;
 use crate::widgets::{icons, options};
 use web_sys::HtmlInputElement;
@@ -10,7 +10,7 @@ use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::designer::edit::Edit;
 use zebu_lab_model::explore::designer::field::Field;
 use zebu_lab_model::texts::{Texts, deployments};
-use zebu_scenario_file::import::{LARGEST, Remark};
+use zebu_scenario_file::import::{MAX_SIZE, Remark};
 
 /// What the page knows about a deployment beside its address.
 #[derive(Default)]
@@ -27,24 +27,24 @@ pub(super) struct Controls<'a> {
     pub texts: &'a Texts,
     pub deployment: &'a Deployment,
     pub state: &'a CardState,
-    pub send: Callback<Message>,
+    pub send: Callback<ExploreMessage>,
 }
 
 impl Controls<'_> {
-    pub fn on<E: 'static>(&self, message: Message) -> Callback<E> {
+    pub fn on<E: 'static>(&self, message: ExploreMessage) -> Callback<E> {
         self.send.reform(move |_| message.clone())
     }
 
     pub fn on_drop(&self) -> Callback<DragEvent> {
-        let done = self.send.reform(Message::ReadFiles);
-        Callback::from(move |event: DragEvent| files::read_dropped(&event, LARGEST, done.clone()))
+        let done = self.send.reform(ExploreMessage::ReadFiles);
+        Callback::from(move |event: DragEvent| files::read_dropped(&event, MAX_SIZE, done.clone()))
     }
 
-    pub fn button(&self, class: &'static str, label: String, message: Message) -> Html {
+    pub fn button(&self, class: &'static str, label: String, message: ExploreMessage) -> Html {
         html! { <button type="button" {class} onclick={self.on(message)}>{ label }</button> }
     }
 
-    pub fn close_button(&self, label: String, message: Message) -> Html {
+    pub fn close_button(&self, label: String, message: ExploreMessage) -> Html {
         html! {
             <button type="button" class="btn ghost icon-only" aria-label={label.clone()} title={label}
                 onclick={self.on(message)}>{ icons::close() }</button>
@@ -79,7 +79,7 @@ impl Controls<'_> {
     fn on_change(&self, field: Field) -> Callback<Event> {
         // A list has a `value` too.
         let value = |event: Event| event.target_unchecked_into::<HtmlInputElement>().value();
-        self.send.reform(move |event| Message::Edit(Edit::Set(field, value(event))))
+        self.send.reform(move |event| ExploreMessage::Edit(Edit::Set(field, value(event))))
     }
 }
 

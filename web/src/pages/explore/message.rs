@@ -6,7 +6,7 @@ use zebu_lab_model::explore::designer::edit::{Edit, Piece};
 use zebu_lab_model::explore::designer::import::File;
 
 #[derive(Clone)]
-pub(super) enum Message {
+pub(super) enum ExploreMessage {
     Edit(Edit),
     Preset(Preset),
     /// Opens or closes the settings of the server at this position.

@@ -12,7 +12,7 @@ use crate::browser::{self, appearance};
 use crate::pages::explore::card::{card, import_dialog};
 use crate::pages::explore::controls::{CardState, Controls, block, words};
 use crate::pages::explore::drag::Drag;
-use crate::pages::explore::message::Message;
+use crate::pages::explore::message::ExploreMessage;
 use crate::pages::explore::report::Reports;
 use crate::pages::explore::sites::piece_name;
 use crate::widgets::context::Lab;
@@ -30,7 +30,7 @@ use zebu_lab_model::explore::designer::edit::{Edit, Piece};
 use zebu_lab_model::explore::designer::import::{File, Importer};
 use zebu_lab_model::explore::designer::refusal::Refusal;
 use zebu_lab_model::explore::questions::QUESTIONS;
-use zebu_lab_model::route::deployments::MOST_DEPLOYMENTS;
+use zebu_lab_model::route::deployments::MAX_DEPLOYMENTS;
 use zebu_lab_model::route::{Route, RouteError};
 use zebu_lab_model::texts::{self, Key, Lang, Texts};
 use zebu_scenario_file::import::ImportError;
@@ -43,7 +43,7 @@ pub struct ExplorePage {
     lab: Lab,
     /// One or two.
     deployments: Rc<Vec<Deployment>>,
-    cards: [CardState; MOST_DEPLOYMENTS],
+    cards: [CardState; MAX_DEPLOYMENTS],
     import: Option<Import>,
     refusal: Option<Refusal>,
     shows_link: bool,
@@ -71,7 +71,7 @@ pub struct Input(Source);
 
 enum Source {
     Page(Box<Action>),
-    Card(usize, Message),
+    Card(usize, ExploreMessage),
 }
 
 impl Component for ExplorePage {
@@ -116,7 +116,7 @@ impl Component for ExplorePage {
             Source::Page(action) => self.act(&action),
             Source::Card(card, _) if card >= self.deployments.len() => return false,
             // Drawing again would reset a field in which somebody is typing.
-            Source::Card(card, Message::DragTo(..) | Message::Release | Message::Hold(None))
+            Source::Card(card, ExploreMessage::DragTo(..) | ExploreMessage::Release | ExploreMessage::Hold(None))
                 if self.cards[card].drag.is_none() =>
             {
                 return false;
@@ -200,41 +200,45 @@ impl ExplorePage {
         }
     }
 
-    fn handle(&mut self, card: usize, message: Message) -> Result<(), Refusal> {
+    fn handle(&mut self, card: usize, message: ExploreMessage) -> Result<(), Refusal> {
         let (state, deployment) = (&mut self.cards[card], self.deployments[card].clone());
         match message {
-            Message::Edit(edit) => self.edit(card, &edit)?,
-            Message::Preset(preset) => {
+            ExploreMessage::Edit(edit) => self.edit(card, &edit)?,
+            ExploreMessage::Preset(preset) => {
                 *state = CardState::default();
                 self.put(card, Some(preset.deployment()));
             }
-            Message::Select(index) => state.selected = (state.selected != Some(index)).then_some(index),
+            ExploreMessage::Select(index) => state.selected = (state.selected != Some(index)).then_some(index),
 
-            Message::Step(piece, to) => self.step(card, piece, to)?,
-            Message::Hold(drag) => state.drag = drag,
-            Message::DragTo(x, y) => state.drag.iter_mut().for_each(|drag| drag.follow(x, y)),
-            Message::Release => {
+            ExploreMessage::Step(piece, to) => self.step(card, piece, to)?,
+            ExploreMessage::Hold(drag) => state.drag = drag,
+            ExploreMessage::DragTo(x, y) => state.drag.iter_mut().for_each(|drag| drag.follow(x, y)),
+            ExploreMessage::Release => {
                 if let Some(edit) = state.drag.take().and_then(Drag::end) {
                     self.edit(card, &edit)?;
                 }
             }
 
-            Message::OpenImport => (self.import, self.refusal) = (Some(Import { card, ..Import::default() }), None),
-            Message::Type(text) => self.open_import(card).text = text,
-            Message::ReadText => {
+            ExploreMessage::OpenImport => {
+                (self.import, self.refusal) = (Some(Import { card, ..Import::default() }), None)
+            }
+            ExploreMessage::Type(text) => self.open_import(card).text = text,
+            ExploreMessage::ReadText => {
                 let bytes = self.open_import(card).text.clone().into_bytes();
                 self.read(card, vec![File { name: "zoo.cfg".into(), bytes }])?;
             }
-            Message::ReadFiles(files) => self.read(card, files.ok_or(Refusal::UnreadableFile)?)?,
+            ExploreMessage::ReadFiles(files) => self.read(card, files.ok_or(Refusal::UnreadableFile)?)?,
 
-            Message::Compare => self.put(1, Some(deployment)),
-            Message::Remove if self.deployments.len() == 1 => {}
-            Message::Remove => {
+            ExploreMessage::Compare => self.put(1, Some(deployment)),
+            ExploreMessage::Remove if self.deployments.len() == 1 => {}
+            ExploreMessage::Remove => {
                 self.cards = Default::default();
                 self.put(card, None);
             }
-            Message::Save => save(&deployment),
-            Message::Run => browser::go(&Route::experiment(Experiment { deployment, seed: 1, faults: Vec::new() })),
+            ExploreMessage::Save => save(&deployment),
+            ExploreMessage::Run => {
+                browser::go(&Route::experiment(Experiment { deployment, seed: 1, faults: Vec::new() }))
+            }
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use super::controls::{Controls, block, words};
 use super::drag::Drag;
-use super::message::Message;
+use super::message::ExploreMessage;
 use crate::widgets::icons;
 use yew::prelude::*;
 use zebu_lab_model::explore::designer::edit::{Edit, Piece};
@@ -10,14 +10,14 @@ use zebu_lab_model::explore::designer::field::Field;
 use zebu_lab_model::texts::Key;
 
 /// More clients than this have no dot of their own.
-const MOST_DOTS: u32 = 12;
+const MAX_DOTS: u32 = 12;
 
 pub(super) fn picture(controls: &Controls<'_>) -> Html {
     let count = controls.deployment.sites.len();
-    let onpointermove = controls.send.reform(|at: PointerEvent| Message::DragTo(at.client_x(), at.client_y()));
+    let onpointermove = controls.send.reform(|at: PointerEvent| ExploreMessage::DragTo(at.client_x(), at.client_y()));
     html! {
         <div class="design-picture" style={format!("--sites:{count}")} {onpointermove}
-            onpointerup={controls.on(Message::Release)} onpointercancel={controls.on(Message::Hold(None))}>
+            onpointerup={controls.on(ExploreMessage::Release)} onpointercancel={controls.on(ExploreMessage::Hold(None))}>
             { block("design-sites", (0..count).map(|index| site(controls, index)).collect()) }
             { round_trips(controls) }
         </div>
@@ -39,11 +39,12 @@ fn site(controls: &Controls<'_>, index: usize) -> Html {
 
     let mut head = vec![controls.input(texts.t(Key::DesignerSiteName), Field::SiteName(index))];
     if deployment.sites.len() > 1 {
-        head.push(controls.close_button(named(Key::DesignerSiteRemove), Message::Edit(Edit::RemoveSite(index))));
+        head.push(controls.close_button(named(Key::DesignerSiteRemove), ExploreMessage::Edit(Edit::RemoveSite(index))));
     }
 
     let members = (0..deployment.servers.len()).filter(|member| deployment.servers[*member].site == *name);
-    let add = controls.button("btn ghost", texts.t(Key::DesignerServerAdd), Message::Edit(Edit::AddServer(index)));
+    let add =
+        controls.button("btn ghost", texts.t(Key::DesignerServerAdd), ExploreMessage::Edit(Edit::AddServer(index)));
     let is_target = state.drag.as_ref().is_some_and(|drag| drag.over == Some(index));
     html! {
         <div class={if is_target { "design-site is-target" } else { "design-site" }} role="group"
@@ -80,7 +81,7 @@ fn server(controls: &Controls<'_>, index: usize, site: usize) -> Html {
 
 fn clients(controls: &Controls<'_>, site: usize) -> Html {
     let (texts, count) = (controls.texts, controls.deployment.sites[site].clients);
-    let dots = (0..count.min(MOST_DOTS)).map(|_| words("design-dot", String::new())).collect();
+    let dots = (0..count.min(MAX_DOTS)).map(|_| words("design-dot", String::new())).collect();
     let parts = vec![
         movable(controls, Piece::Clients(site), site, "design-dots", texts.t(Key::DesignerClientsMove), dots),
         controls.input(texts.t(Key::DesignerClientsCount), Field::Clients(site)),
@@ -100,7 +101,7 @@ fn movable(
 ) -> Html {
     let Controls { state, send, .. } = controls;
     let count = controls.deployment.sites.len();
-    let onpointerdown = send.reform(move |event| Message::Hold(Drag::begin(piece, &event)));
+    let onpointerdown = send.reform(move |event| ExploreMessage::Hold(Drag::begin(piece, &event)));
     let send = send.clone();
     let onkeydown = move |event: KeyboardEvent| {
         let to = match event.key().as_str() {
@@ -111,11 +112,11 @@ fn movable(
             _ => return,
         };
         event.prevent_default();
-        send.emit(Message::Step(piece, to % count));
+        send.emit(ExploreMessage::Step(piece, to % count));
     };
 
     let (onclick, is_open) = match piece {
-        Piece::Server(index) => (Some(controls.on(Message::Select(index))), Some(state.selected == Some(index))),
+        Piece::Server(index) => (Some(controls.on(ExploreMessage::Select(index))), Some(state.selected == Some(index))),
         Piece::Clients(_) => (None, None),
     };
     let offset = state.drag.as_ref().filter(|drag| drag.piece == piece).and_then(|drag| drag.offset);

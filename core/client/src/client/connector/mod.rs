@@ -156,7 +156,7 @@ pub enum ConnectorOutput {
 const GOOD_AFTER: Duration = Duration::from_secs(1);
 /// The time between two questions whether another server has a quorum: at first, and at most.
 const PROBE_MIN: Duration = Duration::from_millis(100);
-const PROBE_MAX: Duration = Duration::from_secs(60);
+const MAX_PROBE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
@@ -514,7 +514,7 @@ impl Connector {
         // Skips the current server. After a whole round without success, the next one is slower.
         probes.ahead = probes.ahead % (count - 1) + 1;
         if probes.ahead == 1 {
-            probes.wait = (probes.wait * 2).min(PROBE_MAX);
+            probes.wait = (probes.wait * 2).min(MAX_PROBE);
         }
         probes.next = now + probes.wait;
     }

@@ -127,7 +127,7 @@ impl From<DecodeError> for ClientError {
 }
 
 /// The longest time between two pings, whatever the timeout, so that a dead connection is noticed.
-const PING_EVERY_MAX: Duration = Duration::from_secs(10);
+const MAX_PING_EVERY: Duration = Duration::from_secs(10);
 
 /// A pending request.
 #[derive(Clone, Debug, Serialize)]
@@ -564,7 +564,7 @@ impl Client {
     }
 
     fn ping_at(&self) -> Instant {
-        self.sent + (self.timeout / 3).min(PING_EVERY_MAX)
+        self.sent + (self.timeout / 3).min(MAX_PING_EVERY)
     }
 
     /// When the client gives up a silent server.

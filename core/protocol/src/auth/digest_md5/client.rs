@@ -1,7 +1,7 @@
 //! The client's side: answers the server's challenge, and checks that the server knows the password too.
 
 use super::directives::{Directives, quoted};
-use super::{COUNT, Failure, Secrets, Service, TOKEN_MAX, same};
+use super::{COUNT, Failure, MAX_TOKEN, Secrets, Service, same};
 use crate::config::Secret;
 use alloc::format;
 use alloc::string::String;
@@ -13,12 +13,12 @@ pub struct Client {
     user: String,
     password: Secret,
     cnonce: String,
-    step: Step,
+    step: ClientPhase,
     service: Service,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Step {
+enum ClientPhase {
     /// Waiting for the challenge.
     Begin,
     /// The response is sent. The server must answer with this proof.
@@ -30,7 +30,13 @@ enum Step {
 impl Client {
     /// An exchange for `user`. `cnonce` is a random text.
     pub fn new(user: impl Into<String>, password: Secret, cnonce: impl Into<String>) -> Client {
-        Client { user: user.into(), password, cnonce: cnonce.into(), step: Step::Begin, service: Service::Clients }
+        Client {
+            user: user.into(),
+            password,
+            cnonce: cnonce.into(),
+            step: ClientPhase::Begin,
+            service: Service::Clients,
+        }
     }
 
     /// The same exchange for another service than that for clients.
@@ -45,15 +51,15 @@ impl Client {
     /// # Errors
     /// If the server asks for something unsupported, or doesn't know the password.
     pub fn respond(&mut self, token: &[u8]) -> Result<Option<Bytes>, Failure> {
-        if token.len() > TOKEN_MAX {
+        if token.len() > MAX_TOKEN {
             return Err(Failure::TooLong(token.len()));
         }
         let said = Directives::parse(token, true)?;
-        match core::mem::replace(&mut self.step, Step::Ended) {
-            Step::Begin => self.answer(&said).map(Some),
-            Step::Answered { rspauth } if same(said.need("rspauth")?, rspauth.as_bytes()) => Ok(None),
-            Step::Answered { .. } => Err(Failure::Impostor),
-            Step::Ended => Err(Failure::OutOfTurn),
+        match core::mem::replace(&mut self.step, ClientPhase::Ended) {
+            ClientPhase::Begin => self.answer(&said).map(Some),
+            ClientPhase::Answered { rspauth } if same(said.need("rspauth")?, rspauth.as_bytes()) => Ok(None),
+            ClientPhase::Answered { .. } => Err(Failure::Impostor),
+            ClientPhase::Ended => Err(Failure::OutOfTurn),
         }
     }
 
@@ -83,7 +89,7 @@ impl Client {
             quoted(&uri),
             secrets.response(),
         );
-        self.step = Step::Answered { rspauth: secrets.rspauth() };
+        self.step = ClientPhase::Answered { rspauth: secrets.rspauth() };
         Ok(answer.into())
     }
 }

@@ -58,7 +58,7 @@ impl Service {
 }
 
 /// The longest accepted token (RFC 2831 §2.1.2).
-const TOKEN_MAX: usize = 4096;
+const MAX_TOKEN: usize = 4096;
 
 /// The nonce count. Each nonce is used only once.
 const COUNT: &str = "00000001";
@@ -89,7 +89,7 @@ pub enum Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::TooLong(size) => write!(f, "the token has {size} bytes, but the limit is {TOKEN_MAX}"),
+            Failure::TooLong(size) => write!(f, "the token has {size} bytes, but the limit is {MAX_TOKEN}"),
             Failure::OutOfTurn => f.write_str("unexpected token; only DIGEST-MD5 is supported"),
             Failure::Malformed => f.write_str("the token is not in DIGEST-MD5 format"),
             Failure::Missing(name) => write!(f, "the token has no \"{name}\" field"),

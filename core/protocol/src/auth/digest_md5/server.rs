@@ -1,7 +1,7 @@
 //! The server's side: sends a challenge, checks the response, and proves that it knows the password too.
 
 use super::directives::Directives;
-use super::{COUNT, Failure, Secrets, Service, TOKEN_MAX, same};
+use super::{COUNT, Failure, MAX_TOKEN, Secrets, Service, same};
 use crate::collections::BTreeMap;
 use crate::config::Secret;
 use alloc::format;
@@ -26,12 +26,12 @@ pub struct Reply {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Server {
     nonce: String,
-    step: Step,
+    step: ServerPhase,
     service: Service,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum ServerPhase {
     /// Nothing was received yet.
     Begin,
     /// The challenge was sent.
@@ -43,7 +43,7 @@ enum Step {
 impl Server {
     /// A new exchange. `nonce` is random and must not be reused.
     pub fn new(nonce: &[u8; NONCE_SIZE]) -> Server {
-        Server { nonce: Base64::encode_string(nonce), step: Step::Begin, service: Service::Clients }
+        Server { nonce: Base64::encode_string(nonce), step: ServerPhase::Begin, service: Service::Clients }
     }
 
     /// The same exchange for another service than that for clients.
@@ -57,17 +57,17 @@ impl Server {
     /// # Errors
     /// If the client has not authenticated. See [`Failure`].
     pub fn respond(&mut self, users: &BTreeMap<String, Secret>, token: &[u8]) -> Result<Reply, Failure> {
-        let step = core::mem::replace(&mut self.step, Step::Ended);
-        if token.len() > TOKEN_MAX {
+        let step = core::mem::replace(&mut self.step, ServerPhase::Ended);
+        if token.len() > MAX_TOKEN {
             return Err(Failure::TooLong(token.len()));
         }
         match step {
-            Step::Begin if token.is_empty() => {
-                self.step = Step::Asked;
+            ServerPhase::Begin if token.is_empty() => {
+                self.step = ServerPhase::Asked;
                 Ok(Reply { token: self.challenge().into(), user: None })
             }
-            Step::Asked => self.check(users, token),
-            Step::Begin | Step::Ended => Err(Failure::OutOfTurn),
+            ServerPhase::Asked => self.check(users, token),
+            ServerPhase::Begin | ServerPhase::Ended => Err(Failure::OutOfTurn),
         }
     }
 

@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 
 /// The most bytes to read after the body. Known versions write fewer bytes there, and additional parts of later
 /// versions are not needed.
-const END_MAX: usize = 4096;
+const MAX_END: usize = 4096;
 
 /// Takes the bytes of a file in order ([`SnapshotReader::feed`], and [`SnapshotReader::end_of_file`] at the end) and
 /// returns its parts. The parts are only reliable once [`SnapshotPart::End`] has confirmed that the file is complete
@@ -25,11 +25,11 @@ pub struct SnapshotReader {
     sum: Adler32,
     /// Whether all bytes were added.
     is_all: bool,
-    step: Step,
+    step: ReaderPhase,
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum ReaderPhase {
     Header,
     Lists(BodyScanner),
     Nodes,
@@ -62,7 +62,7 @@ impl Default for SnapshotReader {
 impl SnapshotReader {
     /// Starts at the beginning of a file.
     pub fn new() -> SnapshotReader {
-        SnapshotReader { buf: BytesMut::new(), at: 0, sum: Adler32::new(), is_all: false, step: Step::Header }
+        SnapshotReader { buf: BytesMut::new(), at: 0, sum: Adler32::new(), is_all: false, step: ReaderPhase::Header }
     }
 
     /// Adds the next bytes of the file.
@@ -81,7 +81,7 @@ impl SnapshotReader {
     /// If the file is not valid. It must not be used then.
     pub fn next_part(&mut self) -> Result<Option<SnapshotPart>, DecodeError> {
         let part = self.step()?;
-        if part.is_none() && self.is_all && !matches!(self.step, Step::Done) {
+        if part.is_none() && self.is_all && !matches!(self.step, ReaderPhase::Done) {
             let at = (self.at + self.buf.len()).saturating_sub(TAIL.len());
             return Err(DecodeError::new(
                 "snapshot's last bytes",
@@ -93,21 +93,21 @@ impl SnapshotReader {
     }
 
     fn step(&mut self) -> Result<Option<SnapshotPart>, DecodeError> {
-        if let Step::Header = self.step {
+        if let ReaderPhase::Header = self.step {
             if self.buf.len() < HEADER_SIZE {
                 return Ok(None);
             }
             check_header(&mut Reader::new(self.take(HEADER_SIZE)))?;
-            self.step = Step::Lists(BodyScanner::new(usize::MAX));
+            self.step = ReaderPhase::Lists(BodyScanner::new(usize::MAX));
         }
         let at = self.at;
-        if let Step::Lists(scanner) = &mut self.step {
+        if let ReaderPhase::Lists(scanner) = &mut self.step {
             let Some(length) = scanner.scan_lists(&self.buf).map_err(in_file(at))? else { return Ok(None) };
             let (sessions, acls) = read_lists(&mut Reader::new(self.take(length))).map_err(in_file(at))?;
-            self.step = Step::Nodes;
+            self.step = ReaderPhase::Nodes;
             return Ok(Some(SnapshotPart::Lists { sessions, acls }));
         }
-        if let Step::Nodes = self.step {
+        if let ReaderPhase::Nodes = self.step {
             match next_node(&self.buf).map_err(in_file(at))? {
                 None => return Ok(None),
                 Some(NextNode::Node(size)) => {
@@ -115,21 +115,21 @@ impl SnapshotReader {
                 }
                 Some(NextNode::End(size)) => {
                     self.take(size);
-                    self.step = Step::End;
+                    self.step = ReaderPhase::End;
                 }
             }
         }
-        if let Step::End = self.step
-            && (self.is_all || self.buf.len() >= END_MAX)
+        if let ReaderPhase::End = self.step
+            && (self.is_all || self.buf.len() >= MAX_END)
         {
             // A shorter file was truncated.
-            if self.buf.len() < END_MAX && !looks_whole(&self.buf) {
+            if self.buf.len() < MAX_END && !looks_whole(&self.buf) {
                 return Ok(None);
             }
             let before = self.sum;
             let rest = self.buf.split().freeze();
             let end = read_end(before, &rest, &mut Reader::new(rest.clone())).map_err(in_file(self.at))?;
-            self.step = Step::Done;
+            self.step = ReaderPhase::Done;
             return Ok(Some(SnapshotPart::End(end)));
         }
         Ok(None)

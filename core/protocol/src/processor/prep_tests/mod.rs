@@ -453,9 +453,9 @@ fn only_enforced_hard_quotas_reject_writes() {
 /// also when it is applied over a snapshot that has lost some of them already.
 #[test]
 fn a_session_with_many_ephemerals_closes_in_one_transaction() {
-    const MOST: usize = 4096;
+    const MAX_COUNT: usize = 4096;
     let mut leader = Leader::new();
-    leader.prep = Prep::new(true).max_txn(MOST);
+    leader.prep = Prep::new(true).max_txn(MAX_COUNT);
     for parent in ["/x", "/y", "/z"] {
         leader.ask(OTHER, create(parent, 0));
         for from in (0..600).step_by(10) {
@@ -467,7 +467,7 @@ fn a_session_with_many_ephemerals_closes_in_one_transaction() {
     assert_eq!(leader.tree.ephemerals_of(LIVE).count(), 1801);
     let close = leader.prepare(LIVE, PrepRequest::CloseSession);
     let txn = leader.pending[0].clone();
-    assert!(txn.encode().len() <= MOST, "{}", txn.encode().len());
+    assert!(txn.encode().len() <= MAX_COUNT, "{}", txn.encode().len());
     let first = ["/e", "/x/ephemeral-00000", "/y/ephemeral-00000", "/z/ephemeral-00000"].map(String::from);
     assert_eq!(close, TxnBody::CloseSession { paths: Some(first.to_vec()) });
     let before = leader.tree.clone();

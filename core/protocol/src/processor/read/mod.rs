@@ -1,5 +1,9 @@
 //! Answers reads from the data tree of this server, and sets the watches that they ask for.
 
+// The old name.
+#[doc(hidden)]
+pub use self::MAX_MULTI_READ as MULTI_READ_MAX;
+
 use super::count::Count;
 use super::watch::{Watch, WatchRegistry};
 use crate::auth::{self, AclCache};
@@ -19,7 +23,7 @@ use core::ops::Bound;
 /// The largest reply to a multiRead, in bytes of data and children's names. Its operations may all ask for the same
 /// large znode, so the size of the request doesn't limit the reply. This is far more than any client accepts with its
 /// `jute.maxbuffer`.
-pub const MULTI_READ_MAX: usize = 64 << 20;
+pub const MAX_MULTI_READ: usize = 64 << 20;
 
 /// The least memory that a child's name uses in addition to its text.
 const NAME_COST: usize = 40;
@@ -334,7 +338,7 @@ impl ReadState {
                     Member::Children(node.children_now())
                 }
             });
-            if size > MULTI_READ_MAX {
+            if size > MAX_MULTI_READ {
                 return Err(ZkError::MarshallingError);
             }
         }

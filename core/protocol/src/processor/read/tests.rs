@@ -329,7 +329,7 @@ fn multi_read_rejects_too_large_replies() {
     let large = 1 << 20;
     let data = Some(Bytes::from(vec![0; large]));
     apply(&mut state, 10, TxnBody::SetData { reconfig: false, path: "/open".into(), data, version: 1 });
-    for (times, granted) in [(MULTI_READ_MAX / large, true), (MULTI_READ_MAX / large + 1, false)] {
+    for (times, granted) in [(MAX_MULTI_READ / large, true), (MAX_MULTI_READ / large + 1, false)] {
         let ops = vec![Request::GetData { path: "/open".into(), watch: false }; times];
         let outcome = state.answer_shared(requester(&[]), &Request::MultiRead { ops }).expect("no watch");
         assert_eq!(outcome.is_ok(), granted, "{times} times");
@@ -342,7 +342,7 @@ fn multi_read_counts_the_memory_of_short_names() {
     for child in 0..1000 {
         apply(&mut state, 10 + child, create(&format!("/open/c/{child:04}"), Acl::open()));
     }
-    let most = MULTI_READ_MAX / (1000 * (NAME_COST + 4));
+    let most = MAX_MULTI_READ / (1000 * (NAME_COST + 4));
     for (times, granted) in [(most, true), (most + 1, false)] {
         let ops = vec![Request::GetChildren { path: "/open/c".into(), watch: false }; times];
         let outcome = state.answer_shared(requester(&[]), &Request::MultiRead { ops }).expect("no watch");

@@ -10,7 +10,7 @@ use crate::zab::{Peer, PeerState, StepContext};
 use core::time::Duration;
 
 /// After this many elections in a row without success, servers waited for different times before the next one.
-const FAILED_ELECTIONS_MAX: u32 = 3;
+const MAX_FAILED_ELECTIONS: u32 = 3;
 
 impl Peer {
     /// Changes the vote before it is repeated, if that may end a stall. Returns whether it has changed.
@@ -29,7 +29,7 @@ impl Peer {
 
     /// The longest random pause of a voter before an election.
     pub(in crate::zab) fn longest_pause_after_failures(&self) -> Duration {
-        let pauses = !self.state.edition.has_contacts() && self.failed_elections >= FAILED_ELECTIONS_MAX;
+        let pauses = !self.state.edition.has_contacts() && self.failed_elections >= MAX_FAILED_ELECTIONS;
         if pauses { 2 * self.state.config.min_notification } else { Duration::ZERO }
     }
 

@@ -73,7 +73,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 /// The most notifications kept while the log is still being written.
-const EARLY_MAX: usize = 100;
+const MAX_EARLY: usize = 100;
 
 /// The state of an election.
 #[derive(Clone, Debug)]
@@ -428,7 +428,7 @@ impl Peer {
 fn keep_for_later(early: &mut Vec<ReceivedNotification>, received: ReceivedNotification) {
     let is_inquiry = received.notification.is_inquiry();
     early.retain(|other| other.from != received.from || other.notification.is_inquiry() != is_inquiry);
-    if early.len() >= EARLY_MAX {
+    if early.len() >= MAX_EARLY {
         early.remove(0);
     }
     early.push(received);

@@ -20,7 +20,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 /// A learner with this many unanswered pings only gets the regular ones.
-const UNANSWERED_MAX: usize = 64;
+const MAX_UNANSWERED: usize = 64;
 
 /// The rounds of pings that an established leader has sent, and how far each learner has answered them.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ impl Pings {
 
     /// Starts a round in which only servers are pinged whose answers count for a quorum. Returns their connections.
     fn ask_followers(&mut self, now: Instant) -> Vec<ConnId> {
-        self.ask(now, |learner| learner.follows && learner.unanswered.len() < UNANSWERED_MAX)
+        self.ask(now, |learner| learner.follows && learner.unanswered.len() < MAX_UNANSWERED)
     }
 
     fn ask(&mut self, now: Instant, whom: impl Fn(&PingedLearner) -> bool) -> Vec<ConnId> {

@@ -1,6 +1,6 @@
 //! Broadcast: the learner logs, acknowledges and commits transactions, in the leader's order.
 
-use super::{Learner, Refusal, Step, check_epoch};
+use super::{Learner, LearnerPhase, Refusal, check_epoch};
 use crate::config::BrokenRule;
 use crate::error::Violation;
 use crate::id::{Epoch, ServerId, Zxid};
@@ -70,7 +70,9 @@ impl Learner {
 
         let early = state.breaks(BrokenRule::AckBeforeSync);
         let durable = if early { state.history.last() } else { state.durable() };
-        if let Step::AwaitUpToDate { conn, acked, .. } | Step::Serving { conn, acked, .. } = &mut self.step {
+        if let LearnerPhase::AwaitUpToDate { conn, acked, .. } | LearnerPhase::Serving { conn, acked, .. } =
+            &mut self.step
+        {
             let conn = *conn;
             for entry in state.history.after(*acked).take_while(|e| e.zxid <= durable) {
                 cx.send(conn, PeerMsg::Ack { zxid: entry.zxid });

@@ -1,6 +1,6 @@
 //! Discovery: the learner promises the leader's epoch.
 
-use super::{Learner, RETRY, Refusal, Step};
+use super::{Learner, LearnerPhase, RETRY, Refusal};
 use crate::config::BrokenRule;
 use crate::effect::DropReason;
 use crate::error::Violation;
@@ -21,7 +21,7 @@ impl Learner {
         epoch: Epoch,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        debug_assert!(matches!(self.step, Step::AwaitEpoch { .. }), "a connection has only one promise");
+        debug_assert!(matches!(self.step, LearnerPhase::AwaitEpoch { .. }), "a connection has only one promise");
 
         if epoch < state.accepted && !state.breaks(BrokenRule::IgnoreEpoch) {
             cx.drop_conn(conn, DropReason::Violation(Violation::StaleEpoch { got: epoch, promised: state.accepted }));
@@ -41,7 +41,7 @@ impl Learner {
             // This leader is not established yet, and this server must not help to establish it. Wait, then look again
             // who leads.
             cx.drop_conn(conn, DropReason::RoleChanged);
-            self.step = Step::Pausing { until: cx.now.mono + RETRY };
+            self.step = LearnerPhase::Pausing { until: cx.now.mono + RETRY };
             self.tries = self.max_tries.saturating_add(1);
             return Ok(());
         }
@@ -56,7 +56,7 @@ impl Learner {
         self.needs_snapshot = false;
         let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.claimed_epoch()) };
         let lsn = state.accept_epoch(epoch, cx.fx);
-        self.step = Step::Promising { conn, epoch, lsn, answer };
+        self.step = LearnerPhase::Promising { conn, epoch, lsn, answer };
         Ok(())
     }
 
@@ -77,7 +77,7 @@ impl Learner {
         let answer = PeerMsg::AckEpoch { last, current };
 
         // The epoch was promised before, but it may not be durable yet. The answer waits for the disk in any case.
-        self.step = Step::Promising { conn, epoch, lsn: state.last_lsn, answer };
+        self.step = LearnerPhase::Promising { conn, epoch, lsn: state.last_lsn, answer };
         if state.is_all_synced() {
             self.on_synced(state, cx).map_err(Refusal::StandDown)?;
         }

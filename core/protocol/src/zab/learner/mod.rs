@@ -31,7 +31,7 @@ const TRIES: u32 = 5;
 /// The pause between two attempts.
 const RETRY: Duration = Duration::from_millis(100);
 /// The most attempts, if the leader keeps saying that it is about to end its election.
-const MOST_TRIES: u32 = 30;
+const MAX_TRIES: u32 = 30;
 
 /// The role of a follower or observer.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ const MOST_TRIES: u32 = 30;
 pub struct Learner {
     leader: ServerId,
     votes: bool,
-    step: Step,
+    step: LearnerPhase,
     tries: u32,
     /// When the last attempt began.
     dialled_at: Instant,
@@ -68,7 +68,7 @@ pub struct Learner {
 
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-enum Step {
+enum LearnerPhase {
     /// Waiting for `Connected` or `DialFailed`.
     Dialling,
     /// Waiting for the next attempt.
@@ -100,7 +100,7 @@ impl Learner {
     /// A learner that serves in the current epoch. Only for simulations.
     pub(super) fn resumed(state: &PeerState, (conn, leader, heard): (ConnId, ServerId, Instant)) -> Learner {
         Learner {
-            step: Step::Serving { conn, epoch: state.current, acked: state.history.committed() },
+            step: LearnerPhase::Serving { conn, epoch: state.current, acked: state.history.committed() },
             deadline: heard + state.config.sync_time(),
             ..Learner::dialling(state, leader, state.current, heard)
         }
@@ -112,7 +112,7 @@ impl Learner {
         Learner {
             leader,
             votes: state.joins_as() == MemberKind::Participant,
-            step: Step::Dialling,
+            step: LearnerPhase::Dialling,
             tries: 1,
             dialled_at: now,
             max_tries: TRIES.saturating_add(more),
@@ -150,17 +150,17 @@ impl Learner {
 
     /// Whether the leader has sent nothing yet.
     pub(super) fn awaits_epoch(&self) -> bool {
-        matches!(self.step, Step::Dialling | Step::Pausing { .. } | Step::AwaitEpoch { .. })
+        matches!(self.step, LearnerPhase::Dialling | LearnerPhase::Pausing { .. } | LearnerPhase::AwaitEpoch { .. })
     }
 
     /// Whether the epoch is promised, and the leader has not begun to send its history.
     pub(super) fn awaits_history(&self) -> bool {
-        matches!(self.step, Step::AwaitSync { .. })
+        matches!(self.step, LearnerPhase::AwaitSync { .. })
     }
 
     /// Whether it waits between two attempts to connect.
     pub(super) fn is_pausing(&self) -> bool {
-        matches!(self.step, Step::Pausing { .. })
+        matches!(self.step, LearnerPhase::Pausing { .. })
     }
 
     /// A reconfiguration has named this leader.
@@ -170,13 +170,13 @@ impl Learner {
 
     /// Whether an attempt to connect to the leader has failed, or has been without an answer for `patience`.
     pub(super) fn has_failed(&self, now: Instant, patience: Duration) -> bool {
-        let is_silent = matches!(self.step, Step::Dialling) && self.dialled_at + patience <= now;
-        self.tries > 1 || is_silent || matches!(self.step, Step::Pausing { .. })
+        let is_silent = matches!(self.step, LearnerPhase::Dialling) && self.dialled_at + patience <= now;
+        self.tries > 1 || is_silent || matches!(self.step, LearnerPhase::Pausing { .. })
     }
 
     /// Whether to ask the leader if it leads: an attempt to connect has failed just now, and another will follow.
     pub(super) fn is_time_to_ask(&self, now: Instant) -> bool {
-        self.tries >= self.ask_from && matches!(self.step, Step::Pausing { until } if until == now + RETRY)
+        self.tries >= self.ask_from && matches!(self.step, LearnerPhase::Pausing { until } if until == now + RETRY)
     }
 
     /// The leader still waits for a better vote. Apache's server restarts that wait with every notification, so it would
@@ -187,67 +187,67 @@ impl Learner {
         }
         // The pauses grow, because the questions of several learners add up.
         self.ask_from = self.tries.saturating_mul(2).saturating_add(TRIES - 1);
-        self.max_tries = self.max_tries.max(MOST_TRIES.min(self.ask_from.saturating_add(2 * TRIES)));
+        self.max_tries = self.max_tries.max(MAX_TRIES.min(self.ask_from.saturating_add(2 * TRIES)));
     }
 
     /// The connection to the leader.
     pub fn connection(&self) -> Option<ConnId> {
         match self.step {
-            Step::Dialling | Step::Pausing { .. } => None,
-            Step::AwaitEpoch { conn }
-            | Step::Promising { conn, .. }
-            | Step::AwaitSync { conn, .. }
-            | Step::Receiving { conn, .. }
-            | Step::PersistingSync { conn, .. }
-            | Step::AwaitUpToDate { conn, .. }
-            | Step::Serving { conn, .. } => Some(conn),
+            LearnerPhase::Dialling | LearnerPhase::Pausing { .. } => None,
+            LearnerPhase::AwaitEpoch { conn }
+            | LearnerPhase::Promising { conn, .. }
+            | LearnerPhase::AwaitSync { conn, .. }
+            | LearnerPhase::Receiving { conn, .. }
+            | LearnerPhase::PersistingSync { conn, .. }
+            | LearnerPhase::AwaitUpToDate { conn, .. }
+            | LearnerPhase::Serving { conn, .. } => Some(conn),
         }
     }
 
     /// The epoch, once this server is in sync.
     pub fn established(&self) -> Option<Epoch> {
         match self.step {
-            Step::Serving { epoch, .. } => Some(epoch),
+            LearnerPhase::Serving { epoch, .. } => Some(epoch),
             _ => None,
         }
     }
 
     pub(super) fn phase(&self) -> PhaseName {
         match self.step {
-            Step::Dialling
-            | Step::Pausing { .. }
-            | Step::AwaitEpoch { .. }
-            | Step::Promising { .. }
-            | Step::AwaitSync { .. } => PhaseName::Discovery,
-            Step::Receiving { .. } | Step::PersistingSync { .. } | Step::AwaitUpToDate { .. } => {
-                PhaseName::Synchronization
-            }
-            Step::Serving { .. } => PhaseName::Broadcast,
+            LearnerPhase::Dialling
+            | LearnerPhase::Pausing { .. }
+            | LearnerPhase::AwaitEpoch { .. }
+            | LearnerPhase::Promising { .. }
+            | LearnerPhase::AwaitSync { .. } => PhaseName::Discovery,
+            LearnerPhase::Receiving { .. }
+            | LearnerPhase::PersistingSync { .. }
+            | LearnerPhase::AwaitUpToDate { .. } => PhaseName::Synchronization,
+            LearnerPhase::Serving { .. } => PhaseName::Broadcast,
         }
     }
 
     pub(super) fn epoch(&self, state: &PeerState) -> Epoch {
         match self.step {
-            Step::Dialling | Step::Pausing { .. } | Step::AwaitEpoch { .. } => state.current,
-            Step::Promising { epoch, .. }
-            | Step::AwaitSync { epoch, .. }
-            | Step::Receiving { epoch, .. }
-            | Step::PersistingSync { epoch, .. }
-            | Step::AwaitUpToDate { epoch, .. }
-            | Step::Serving { epoch, .. } => epoch,
+            LearnerPhase::Dialling | LearnerPhase::Pausing { .. } | LearnerPhase::AwaitEpoch { .. } => state.current,
+            LearnerPhase::Promising { epoch, .. }
+            | LearnerPhase::AwaitSync { epoch, .. }
+            | LearnerPhase::Receiving { epoch, .. }
+            | LearnerPhase::PersistingSync { epoch, .. }
+            | LearnerPhase::AwaitUpToDate { epoch, .. }
+            | LearnerPhase::Serving { epoch, .. } => epoch,
         }
     }
 
     pub(super) fn timers(&self, state: &PeerState) -> Vec<Timer> {
         let config = &state.config;
         let main = match self.step {
-            Step::Serving { .. } => {
+            LearnerPhase::Serving { .. } => {
                 Timer { what: TimerKind::LeaderSilent, at: self.deadline, whole: config.sync_time() }
             }
             _ => Timer { what: TimerKind::Join, at: self.deadline, whole: config.init_time() },
         };
         let redial = match self.step {
-            Step::Pausing { until } => Some(Timer { what: TimerKind::Redial, at: until, whole: RETRY }),
+            LearnerPhase::Pausing { until } => Some(Timer { what: TimerKind::Redial, at: until, whole: RETRY }),
             _ => None,
         };
         [main].into_iter().chain(redial).collect()
@@ -255,15 +255,17 @@ impl Learner {
 
     pub(super) fn next_deadline(&self) -> (Instant, Deadline) {
         match self.step {
-            Step::Pausing { until } if until < self.deadline => (until, Deadline::Redial),
-            Step::Serving { .. } | Step::AwaitUpToDate { .. } => (self.deadline, Deadline::LeaderSilent),
+            LearnerPhase::Pausing { until } if until < self.deadline => (until, Deadline::Redial),
+            LearnerPhase::Serving { .. } | LearnerPhase::AwaitUpToDate { .. } => {
+                (self.deadline, Deadline::LeaderSilent)
+            }
             _ => (self.deadline, Deadline::Join),
         }
     }
 
     /// Tells the leader the highest epoch promised here, so that it can choose a higher one.
     pub(super) fn on_connected(&mut self, state: &mut PeerState, to: ServerId, conn: ConnId, cx: &mut StepContext<'_>) {
-        if to != self.leader || !matches!(self.step, Step::Dialling) {
+        if to != self.leader || !matches!(self.step, LearnerPhase::Dialling) {
             cx.drop_conn(conn, DropReason::RoleChanged);
             return;
         }
@@ -280,18 +282,18 @@ impl Learner {
             PeerMsg::ObserverInfo { accepted, info }
         };
         cx.send(conn, greeting);
-        self.step = Step::AwaitEpoch { conn };
+        self.step = LearnerPhase::AwaitEpoch { conn };
     }
 
     pub(super) fn on_dial_failed(&mut self, to: ServerId, cx: &mut StepContext<'_>) -> RoleOutcome {
-        if to != self.leader || !matches!(self.step, Step::Dialling) { Ok(()) } else { self.try_again(cx) }
+        if to != self.leader || !matches!(self.step, LearnerPhase::Dialling) { Ok(()) } else { self.try_again(cx) }
     }
 
     fn try_again(&mut self, cx: &mut StepContext<'_>) -> RoleOutcome {
         if self.tries >= self.max_tries {
             return Err(StandDown::LeaderUnreachable);
         }
-        self.step = Step::Pausing { until: cx.now.mono + RETRY };
+        self.step = LearnerPhase::Pausing { until: cx.now.mono + RETRY };
         Ok(())
     }
 
@@ -301,7 +303,7 @@ impl Learner {
         }
         match self.step {
             // The other server may not know yet that it was elected.
-            Step::AwaitEpoch { .. } => self.try_again(cx),
+            LearnerPhase::AwaitEpoch { .. } => self.try_again(cx),
             _ => Err(StandDown::LeaderGone),
         }
     }
@@ -310,13 +312,13 @@ impl Learner {
         let now = cx.now.mono;
         if now >= self.deadline {
             return Err(match self.step {
-                Step::Serving { .. } | Step::AwaitUpToDate { .. } => StandDown::LeaderSilent,
-                Step::Dialling | Step::Pausing { .. } => StandDown::LeaderUnreachable,
+                LearnerPhase::Serving { .. } | LearnerPhase::AwaitUpToDate { .. } => StandDown::LeaderSilent,
+                LearnerPhase::Dialling | LearnerPhase::Pausing { .. } => StandDown::LeaderUnreachable,
                 _ => StandDown::NoQuorumInTime,
             });
         }
 
-        if let Step::Pausing { until } = self.step
+        if let LearnerPhase::Pausing { until } = self.step
             && now >= until
         {
             if self.tries > self.max_tries {
@@ -324,7 +326,7 @@ impl Learner {
             }
             self.tries += 1;
             self.dialled_at = now;
-            self.step = Step::Dialling;
+            self.step = LearnerPhase::Dialling;
             cx.fx.push(Effect::Dial { to: self.leader });
         }
         Ok(())
@@ -333,16 +335,16 @@ impl Learner {
     /// Sends the answers that have waited for the disk: ACKEPOCH, the ACK of NEWLEADER, and those of proposals.
     pub(super) fn on_synced(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         match &self.step {
-            Step::Promising { conn, epoch, lsn, answer } if state.synced >= *lsn => {
+            LearnerPhase::Promising { conn, epoch, lsn, answer } if state.synced >= *lsn => {
                 cx.fx.report(|| ProtocolEvent::EpochAccepted { epoch: *epoch });
                 let (conn, epoch) = (*conn, *epoch);
                 cx.send(conn, answer.clone());
-                self.step = Step::AwaitSync { conn, epoch };
+                self.step = LearnerPhase::AwaitSync { conn, epoch };
             }
-            Step::PersistingSync { conn, epoch, commit_point, acked, lsn } if state.synced >= *lsn => {
+            LearnerPhase::PersistingSync { conn, epoch, commit_point, acked, lsn } if state.synced >= *lsn => {
                 let (conn, epoch, commit_point, acked) = (*conn, *epoch, *commit_point, *acked);
                 cx.send(conn, PeerMsg::Ack { zxid: epoch.start() });
-                self.step = Step::AwaitUpToDate { conn, epoch, commit_point, acked };
+                self.step = LearnerPhase::AwaitUpToDate { conn, epoch, commit_point, acked };
                 // The leader may still be waiting for other servers. It doesn't ping before it is established.
                 self.deadline = cx.now.mono + state.config.init_time();
             }
@@ -388,17 +390,23 @@ impl Learner {
         match (&self.step, msg) {
             (_, PeerMsg::Unknown { .. }) => return Ok(()),
             (_, PeerMsg::Ping { zxid }) => self.on_ping(state, conn, zxid, cx),
-            (Step::AwaitEpoch { .. }, PeerMsg::LeaderInfo { epoch, .. }) => self.promise(state, conn, epoch, cx),
-            (&Step::AwaitSync { epoch, .. }, PeerMsg::Diff { target }) => self.on_diff(state, conn, epoch, target, cx),
-            (&Step::AwaitSync { epoch, .. }, PeerMsg::Trunc { to }) => self.on_trunc(state, conn, epoch, to, cx),
-            (&Step::AwaitSync { epoch, .. }, PeerMsg::Snap { zxid, body }) => {
+            (LearnerPhase::AwaitEpoch { .. }, PeerMsg::LeaderInfo { epoch, .. }) => {
+                self.promise(state, conn, epoch, cx)
+            }
+            (&LearnerPhase::AwaitSync { epoch, .. }, PeerMsg::Diff { target }) => {
+                self.on_diff(state, conn, epoch, target, cx)
+            }
+            (&LearnerPhase::AwaitSync { epoch, .. }, PeerMsg::Trunc { to }) => {
+                self.on_trunc(state, conn, epoch, to, cx)
+            }
+            (&LearnerPhase::AwaitSync { epoch, .. }, PeerMsg::Snap { zxid, body }) => {
                 self.on_snap(state, conn, epoch, zxid, body, cx)
             }
-            (Step::Receiving { .. }, PeerMsg::NewLeader { epoch, config }) => {
+            (LearnerPhase::Receiving { .. }, PeerMsg::NewLeader { epoch, config }) => {
                 self.on_new_leader(state, epoch, &config, cx)
             }
-            (Step::AwaitUpToDate { .. }, PeerMsg::UpToDate) => self.on_up_to_date(state, cx),
-            (&Step::Serving { epoch, .. }, msg) => self.on_broadcast_packet(state, epoch, msg, cx),
+            (LearnerPhase::AwaitUpToDate { .. }, PeerMsg::UpToDate) => self.on_up_to_date(state, cx),
+            (&LearnerPhase::Serving { epoch, .. }, msg) => self.on_broadcast_packet(state, epoch, msg, cx),
             (_, msg) => self.on_history_packet(state, msg, cx),
         }?;
 
@@ -417,9 +425,9 @@ impl Learner {
         match self.step {
             // An established leader that runs Apache's server pings right after NEWLEADER, but drops a learner whose
             // next packet is not the acknowledgement of NEWLEADER. So don't answer.
-            Step::Receiving { .. } | Step::PersistingSync { .. } => Ok(()),
+            LearnerPhase::Receiving { .. } | LearnerPhase::PersistingSync { .. } => Ok(()),
             // The leader drops a follower that acknowledges nothing, but can't know about the disk of an observer.
-            Step::Serving { .. } if !self.votes && state.is_disk_hung(cx.now.mono) => {
+            LearnerPhase::Serving { .. } if !self.votes && state.is_disk_hung(cx.now.mono) => {
                 Err(Refusal::StandDown(StandDown::DiskHangs))
             }
             _ => {
@@ -451,7 +459,7 @@ impl Learner {
 
     /// The leader was heard from, so its timeout of `sync_limit` ticks restarts. Joining as a whole has its own limit.
     fn restart_timeout(&mut self, state: &PeerState, cx: &StepContext<'_>) {
-        if matches!(self.step, Step::AwaitUpToDate { .. } | Step::Serving { .. }) {
+        if matches!(self.step, LearnerPhase::AwaitUpToDate { .. } | LearnerPhase::Serving { .. }) {
             self.deadline = cx.now.mono + state.config.sync_time();
         } else if let Some(conn) = self.connection() {
             self.on_progress(state, conn, cx);
@@ -460,27 +468,29 @@ impl Learner {
 
     /// More of the leader's history has arrived. A long history may take as long as it needs.
     pub(super) fn on_progress(&mut self, state: &PeerState, conn: ConnId, cx: &StepContext<'_>) {
-        if self.connection() == Some(conn) && matches!(self.step, Step::AwaitSync { .. } | Step::Receiving { .. }) {
+        if self.connection() == Some(conn)
+            && matches!(self.step, LearnerPhase::AwaitSync { .. } | LearnerPhase::Receiving { .. })
+        {
             self.deadline = self.deadline.max(cx.now.mono + state.config.init_time());
         }
     }
 }
 
-impl Step {
+impl LearnerPhase {
     fn unexpected(&self, msg: &PeerMsg) -> Refusal {
         Refusal::Violation(Violation::Unexpected { got: msg.name().into(), expected: self.expects().into() })
     }
 
     fn expects(&self) -> &'static str {
         match self {
-            Step::Dialling | Step::Pausing { .. } => "no packet",
-            Step::AwaitEpoch { .. } => "LEADERINFO",
-            Step::Promising { .. } => "no packet before ACKEPOCH",
-            Step::AwaitSync { .. } => "DIFF, TRUNC or SNAP",
-            Step::Receiving { .. } => "PROPOSAL, COMMIT, INFORM or NEWLEADER",
-            Step::PersistingSync { .. } => "PROPOSAL, COMMIT or INFORM",
-            Step::AwaitUpToDate { .. } => "PROPOSAL, COMMIT, INFORM or UPTODATE",
-            Step::Serving { .. } => "PROPOSAL, COMMIT, INFORM, PING, REVALIDATE or SYNC",
+            LearnerPhase::Dialling | LearnerPhase::Pausing { .. } => "no packet",
+            LearnerPhase::AwaitEpoch { .. } => "LEADERINFO",
+            LearnerPhase::Promising { .. } => "no packet before ACKEPOCH",
+            LearnerPhase::AwaitSync { .. } => "DIFF, TRUNC or SNAP",
+            LearnerPhase::Receiving { .. } => "PROPOSAL, COMMIT, INFORM or NEWLEADER",
+            LearnerPhase::PersistingSync { .. } => "PROPOSAL, COMMIT or INFORM",
+            LearnerPhase::AwaitUpToDate { .. } => "PROPOSAL, COMMIT, INFORM or UPTODATE",
+            LearnerPhase::Serving { .. } => "PROPOSAL, COMMIT, INFORM, PING, REVALIDATE or SYNC",
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The leader sends DIFF, TRUNC or SNAP, then the missing transactions, then NEWLEADER, and finally UPTODATE.
 
 use super::broadcast::append;
-use super::{Learner, Refusal, Step, check_epoch};
+use super::{Learner, LearnerPhase, Refusal, check_epoch};
 use crate::config::MemberKind;
 use crate::effect::{DropReason, Record};
 use crate::error::Violation;
@@ -35,7 +35,7 @@ impl Learner {
         }
 
         cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Diff, zxid: target });
-        self.step = Step::Receiving { conn, epoch, commit_point: state.history.last() };
+        self.step = LearnerPhase::Receiving { conn, epoch, commit_point: state.history.last() };
         Ok(())
     }
 
@@ -64,7 +64,7 @@ impl Learner {
         state.on_history_changed(cx);
         cx.fx.report(|| ProtocolEvent::Truncated { to, dropped });
 
-        self.step = Step::Receiving { conn, epoch, commit_point: to };
+        self.step = LearnerPhase::Receiving { conn, epoch, commit_point: to };
         Ok(())
     }
 
@@ -84,7 +84,7 @@ impl Learner {
         cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Snap, zxid });
         self.install(state, zxid, body, cx)?;
         self.needs_snapshot = false;
-        self.step = Step::Receiving { conn, epoch, commit_point: zxid };
+        self.step = LearnerPhase::Receiving { conn, epoch, commit_point: zxid };
         Ok(())
     }
 
@@ -97,9 +97,9 @@ impl Learner {
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        let (Step::Receiving { epoch, commit_point, .. }
-        | Step::PersistingSync { epoch, commit_point, .. }
-        | Step::AwaitUpToDate { epoch, commit_point, .. }) = &mut self.step
+        let (LearnerPhase::Receiving { epoch, commit_point, .. }
+        | LearnerPhase::PersistingSync { epoch, commit_point, .. }
+        | LearnerPhase::AwaitUpToDate { epoch, commit_point, .. }) = &mut self.step
         else {
             return Err(self.step.unexpected(&msg));
         };
@@ -126,7 +126,7 @@ impl Learner {
         config: &str,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        debug_assert!(matches!(self.step, Step::Receiving { .. }), "NEWLEADER comes after the history");
+        debug_assert!(matches!(self.step, LearnerPhase::Receiving { .. }), "NEWLEADER comes after the history");
 
         self.announced_config = state.learn_config(config, cx);
         if self.votes != (state.joins_as() == MemberKind::Participant) {
@@ -142,7 +142,7 @@ impl Learner {
     ///
     /// In the other order, a crash could leave a server that wins elections with an epoch whose history it lacks.
     fn persist_sync(&mut self, state: &mut PeerState, of: Epoch, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-        let Step::Receiving { conn, epoch, commit_point } = self.step else { return Ok(()) };
+        let LearnerPhase::Receiving { conn, epoch, commit_point } = self.step else { return Ok(()) };
         if of != epoch {
             return Err(Refusal::Violation(Violation::Unexpected {
                 got: format!("NEWLEADER of epoch {of}"),
@@ -157,13 +157,13 @@ impl Learner {
 
         // A COMMIT that arrives before this is durable advances `commit_point`, but not `acked`: the leader sent that
         // proposal here too, and expects an acknowledgement.
-        self.step = Step::PersistingSync { conn, epoch, commit_point, acked: commit_point, lsn };
+        self.step = LearnerPhase::PersistingSync { conn, epoch, commit_point, acked: commit_point, lsn };
         Ok(())
     }
 
     /// UPTODATE: applies the history and begins to serve. A quorum has it on disk now, so every later leader has it.
     pub(super) fn on_up_to_date(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> Result<(), Refusal> {
-        let Step::AwaitUpToDate { conn, epoch, commit_point, acked } = self.step else {
+        let LearnerPhase::AwaitUpToDate { conn, epoch, commit_point, acked } = self.step else {
             return Err(self.step.unexpected(&PeerMsg::UpToDate));
         };
         debug_assert_eq!(state.current, epoch, "the epoch is stored before clients are served");
@@ -173,7 +173,7 @@ impl Learner {
         self.members_changed(state, self.joined_under, None)?;
 
         cx.send(conn, PeerMsg::Ack { zxid: epoch.start() });
-        self.step = Step::Serving { conn, epoch, acked };
+        self.step = LearnerPhase::Serving { conn, epoch, acked };
         self.deadline = cx.now.mono + state.config.sync_time();
         cx.events.push(PeerEvent::Joined);
         Ok(())

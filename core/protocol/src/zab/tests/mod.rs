@@ -375,7 +375,7 @@ fn old_votes_of_a_former_leader_do_not_count() {
 fn silent_connections_do_not_keep_followers_out() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
     one.win();
-    for conn in 100..100 + WAITING_MAX as u64 {
+    for conn in 100..100 + MAX_WAITING as u64 {
         assert_eq!(dropped(&one.step(Input::Accepted { conn: ConnId(conn) })), [0; 0]);
     }
     assert_eq!(dropped(&one.step(Input::Accepted { conn: ConnId(500) })), [100]);

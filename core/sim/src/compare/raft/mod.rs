@@ -9,7 +9,7 @@ mod view;
 pub(super) use view::compare_servers;
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
-use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft::replication::Leadership;
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::{ElectionTimeout, RaftRule};
@@ -109,7 +109,7 @@ impl Raft {
         self.step(if again { RaftStep::SplitVote } else { RaftStep::StartsElection }, String::new(), &[], out);
         self.wait_for_leader(out);
         for to in self.others() {
-            out.send(to, Message::Raft(RaftMsg::RequestVote(self.disk.term, last(&self.disk.log))));
+            out.send(to, ModelMessage::Raft(RaftMsg::RequestVote(self.disk.term, last(&self.disk.log))));
         }
         self.count_votes(out);
     }
@@ -128,7 +128,7 @@ impl Raft {
             let why = if free { RaftStep::HasNewerLog } else { RaftStep::HasVoted };
             self.step(why, String::new(), &[from], out);
         }
-        out.send(from, Message::Raft(RaftMsg::Vote(self.disk.term, granted)));
+        out.send(from, ModelMessage::Raft(RaftMsg::Vote(self.disk.term, granted)));
     }
 
     fn count_votes(&mut self, out: &mut Output<'_>) {
@@ -191,7 +191,7 @@ impl Raft {
         let Some(leader) = self.leader else { return };
         for (request_id, write) in core::mem::take(&mut self.pending) {
             self.own_requests.insert(request_id);
-            out.send(leader, Message::Raft(RaftMsg::Request(request_id, write)));
+            out.send(leader, ModelMessage::Raft(RaftMsg::Request(request_id, write)));
         }
     }
 
@@ -214,8 +214,8 @@ impl Machine for Raft {
         self.wait_for_leader(out);
     }
 
-    fn on_message(&mut self, from: ServerId, message: Message, out: &mut Output<'_>) {
-        let Message::Raft(msg) = message else { return };
+    fn on_message(&mut self, from: ServerId, message: ModelMessage, out: &mut Output<'_>) {
+        let ModelMessage::Raft(msg) = message else { return };
         let term = match msg {
             RaftMsg::RequestVote(term, _) | RaftMsg::Vote(term, _) | RaftMsg::Append(term, ..) => term,
             RaftMsg::Appended(term, ..) | RaftMsg::Rejected(term, ..) => term,
@@ -242,7 +242,7 @@ impl Machine for Raft {
                     self.recognise(from, out);
                     self.append(from, prev, entries, commit, out);
                 } else if !current {
-                    out.send(from, Message::Raft(RaftMsg::Rejected(self.disk.term, prev.counter() as usize, 0)));
+                    out.send(from, ModelMessage::Raft(RaftMsg::Rejected(self.disk.term, prev.counter() as usize, 0)));
                 }
             }
             RaftMsg::Appended(_, upto, _) if current => self.on_appended(from, upto, out),

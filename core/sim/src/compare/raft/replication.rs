@@ -1,7 +1,7 @@
 //! How the leader's log gets to the others, and when its entries are committed.
 
 use crate::compare::machine::{Output, Timer};
-use crate::compare::messages::{Message, RequestId, Write};
+use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::RaftRule;
@@ -65,7 +65,7 @@ impl Raft {
         let entries = if progress.probing { &[] } else { self.disk.log.get(sent..).unwrap_or_default() };
         progress.sent += entries.len();
         let entries = entries.to_vec();
-        out.send(to, Message::Raft(RaftMsg::Append(self.disk.term, self.place(sent), entries, self.commit)));
+        out.send(to, ModelMessage::Raft(RaftMsg::Append(self.disk.term, self.place(sent), entries, self.commit)));
     }
 
     pub(super) fn propose(&mut self, origin: ServerId, request_id: RequestId, write: Write, out: &mut Output<'_>) {
@@ -97,7 +97,7 @@ impl Raft {
         let before = prev.counter() as usize;
         if self.place(before) != prev {
             out.raft(RaftStep::Rejects, prev, "".into(), &[leader]);
-            return out.send(leader, Message::Raft(RaftMsg::Rejected(term, before, self.shared_at_most(before))));
+            return out.send(leader, ModelMessage::Raft(RaftMsg::Rejected(term, before, self.shared_at_most(before))));
         }
         let (new, upto) = (!entries.is_empty(), before + entries.len());
         for (index, entry) in (before..).zip(entries) {
@@ -109,7 +109,7 @@ impl Raft {
             self.disk.log.push(entry);
             out.written = true;
         }
-        out.send(leader, Message::Raft(RaftMsg::Appended(term, upto, new)));
+        out.send(leader, ModelMessage::Raft(RaftMsg::Appended(term, upto, new)));
         self.apply(commit.min(upto), out);
     }
 
@@ -181,7 +181,7 @@ impl Raft {
         let done: Vec<(ServerId, RequestId, Zxid)> =
             self.committed().iter().skip(first).map(|e| (e.origin, e.request_id, e.at)).collect();
         for (origin, request_id, at) in done.into_iter().filter(|(origin, ..)| *origin != self.id) {
-            out.send(origin, Message::Raft(RaftMsg::Done(request_id, at)));
+            out.send(origin, ModelMessage::Raft(RaftMsg::Done(request_id, at)));
         }
     }
 

@@ -18,7 +18,7 @@ use zebu_protocol::wire::txn::TxnHeader;
 
 /// The largest number of messages that wait for one receiver. It is more than all clients of a sweep send while a
 /// leader waits.
-const QUEUE_MAX: usize = 10_000;
+const MAX_QUEUE: usize = 10_000;
 
 /// The number of transactions that may be on their way to the disk, or about to be discarded, when there is no load.
 const ON_THE_WAY: usize = 64;
@@ -139,7 +139,7 @@ impl World {
             return;
         }
         let longest = self.net.conns.values().flat_map(|conn| &conn.channels).map(|channel| channel.queue.len()).max();
-        if let Some(length) = longest.filter(|length| *length > QUEUE_MAX) {
+        if let Some(length) = longest.filter(|length| *length > MAX_QUEUE) {
             self.checks.violate(
                 Rule::SpaceIsBounded,
                 format!("{length} messages are queued for one receiver, more than the limit"),

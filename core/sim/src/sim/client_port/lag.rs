@@ -23,7 +23,7 @@ use zebu_protocol::wire::client::{EVENT_ZXID, Request, event_frame};
 const READS_PER_STALL: u64 = 24;
 
 /// The longest stall in milliseconds. It must be enough for an election and a write.
-const LONGEST_STALL_MS: u64 = 1500;
+const MAX_STALL_MS: u64 = 1500;
 
 /// How often a stalled connection looks whether its paused server runs again.
 const PAUSE_POLL: Duration = Duration::from_millis(100);
@@ -102,7 +102,7 @@ impl World {
             return self.processes[index].client_lag.next_stall.take();
         }
         let rng = &mut self.processes[index].rng;
-        (rng.below(READS_PER_STALL) == 0).then(|| Duration::from_millis(rng.between(1, LONGEST_STALL_MS)))
+        (rng.below(READS_PER_STALL) == 0).then(|| Duration::from_millis(rng.between(1, MAX_STALL_MS)))
     }
 
     pub(super) fn stall(&mut self, index: usize, link: ClientConnId, read: (i32, Request), time: Duration) {

@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 use zebu_protocol::id::ServerId;
 
 /// The largest number of rules that wait for their message.
-pub const MOST_RULES: usize = 20;
+pub const MAX_RULES: usize = 20;
 
 /// The longest delay that a single fault may cause, milliseconds.
-pub const LONGEST_MS: u32 = 600_000;
+pub const MAX_DURATION_MS: u32 = 600_000;
 
 /// A fault of a single message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,7 +12,11 @@ mod world;
 
 pub use description::{DeployedServer, Deployment, Load, Location, RoundTrip, Site};
 pub use presets::Preset;
-pub use validation::{DeploymentError, MOST_CLIENTS, MOST_SERVERS, MOST_SITES};
+pub use validation::{DeploymentError, MAX_CLIENTS, MAX_SERVERS, MAX_SITES};
 pub(super) use world::Deployed;
 #[doc(inline)]
 pub use zebu_stream::Timeouts;
+
+// The old names.
+#[doc(hidden)]
+pub use self::{MAX_CLIENTS as MOST_CLIENTS, MAX_SERVERS as MOST_SERVERS, MAX_SITES as MOST_SITES};

@@ -11,16 +11,16 @@ use zebu_protocol::config::{Ensemble, Member, TextError};
 use zebu_protocol::id::ServerId;
 
 /// The most servers in a deployment.
-pub const MOST_SERVERS: u32 = 11;
+pub const MAX_SERVERS: u32 = 11;
 
 /// The most sites.
-pub const MOST_SITES: u32 = 6;
+pub const MAX_SITES: u32 = 6;
 
 /// The most clients of all sites together.
-pub const MOST_CLIENTS: u32 = 1000;
+pub const MAX_CLIENTS: u32 = 1000;
 
-const LONGEST_NAME: usize = 60;
-const LONGEST_HOST: usize = 255;
+const MAX_NAME_LENGTH: usize = 60;
+const MAX_HOST_LENGTH: usize = 255;
 const DELAYS_US: RangeInclusive<u32> = 1..=60_000_000;
 const TIMEOUTS_MS: RangeInclusive<u32> = 10..=600_000;
 
@@ -74,9 +74,9 @@ impl Deployment {
         let (min_session, max_session) = timeouts.session_limits_ms();
 
         let mut numbers = Vec::from([
-            ("servers", count(self.servers.len()), 1..=MOST_SERVERS),
-            ("sites", count(self.sites.len()), 1..=MOST_SITES),
-            ("clients", clients, 1..=MOST_CLIENTS),
+            ("servers", count(self.servers.len()), 1..=MAX_SERVERS),
+            ("sites", count(self.sites.len()), 1..=MAX_SITES),
+            ("clients", clients, 1..=MAX_CLIENTS),
             ("round_trips", count(self.round_trips.len()), 0..=100),
             ("local_round_trip_us", self.local_round_trip_us, DELAYS_US),
             ("remote_round_trip_us", self.remote_round_trip_us, DELAYS_US),
@@ -104,7 +104,7 @@ impl Deployment {
     }
 
     fn check_names(&self) -> Result<(), DeploymentError> {
-        let is_valid = |name: &str| name.chars().count() <= LONGEST_NAME && !name.contains(char::is_control);
+        let is_valid = |name: &str| name.chars().count() <= MAX_NAME_LENGTH && !name.contains(char::is_control);
         let mut sites = self.sites.iter().map(|site| &site.name).chain(self.servers.iter().map(|server| &server.site));
         if !is_valid(&self.name) || sites.any(|name| name.trim().is_empty() || !is_valid(name)) {
             return Err(DeploymentError::InvalidName);
@@ -121,7 +121,7 @@ impl Deployment {
                 return Err(DeploymentError::Duplicate(Location::Server(server.id)));
             }
             let address = format!("{}:2888:3888", server.host);
-            if server.host.len() > LONGEST_HOST || !Member::parse(&address).is_ok_and(|m| m.address == address) {
+            if server.host.len() > MAX_HOST_LENGTH || !Member::parse(&address).is_ok_and(|m| m.address == address) {
                 return Err(DeploymentError::InvalidHost(server.id));
             }
         }
@@ -170,7 +170,7 @@ impl fmt::Display for DeploymentError {
             Self::OutOfRange { setting, value, allowed } => {
                 write!(f, "{setting}: {value} can't be simulated; use {} to {}", allowed.start(), allowed.end())
             }
-            Self::InvalidName => write!(f, "a name must have 1 to {LONGEST_NAME} characters on one line"),
+            Self::InvalidName => write!(f, "a name must have 1 to {MAX_NAME_LENGTH} characters on one line"),
             Self::InvalidHost(id) => write!(f, "server {id} has an invalid host; use a host name or an address"),
             Self::Duplicate(location) => write!(f, "{location} is listed twice; list it once"),
             Self::Unknown(location) => write!(f, "there is no {location}; add it, or correct the name"),

@@ -13,7 +13,7 @@ use zebu_protocol::config::{Config, Ensemble, Member, MemberKind, Membership, Re
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::wire::client::Request;
-use zebu_stream::origin::SERVERS_MAX;
+use zebu_stream::origin::MAX_SERVERS;
 
 impl World {
     /// Whether the operator's last request may still change the members.
@@ -24,7 +24,7 @@ impl World {
     pub(in crate::sim) fn check_new_server(&self) -> Result<(), CommandError> {
         match self.processes.len() {
             _ if !self.spec.reconfig => Err(CommandError::FixedMembers),
-            most @ SERVERS_MAX.. => Err(CommandError::TooManyServers { most }),
+            most @ MAX_SERVERS.. => Err(CommandError::TooManyServers { most }),
             _ => Ok(()),
         }
     }

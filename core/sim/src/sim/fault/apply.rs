@@ -1,6 +1,6 @@
 //! Carries out a [`Fault`].
 
-use crate::sim::fault::{ActiveFaults, Fault, LONGEST_MS, MessageAct, RandomFaults, TimerAct};
+use crate::sim::fault::{ActiveFaults, Fault, MAX_DURATION_MS, MessageAct, RandomFaults, TimerAct};
 use crate::sim::label::Described;
 use crate::sim::net::Position;
 use crate::sim::process::Process;
@@ -70,7 +70,7 @@ impl World {
                 if from == to {
                     return Err(CommandError::LinkToItself(*from));
                 }
-                at_most(*jitter_ms, LONGEST_MS)?;
+                at_most(*jitter_ms, MAX_DURATION_MS)?;
                 at_most(*loss_percent, 90)?;
                 at_most(*copy_percent, 100)
             }
@@ -79,7 +79,7 @@ impl World {
                 match act {
                     MessageAct::Release if !position.held => Err(CommandError::NotHeld(*id)),
                     MessageAct::Hold if position.held => Err(CommandError::HeldAlready(*id)),
-                    MessageAct::Delay { millis } => at_most(*millis, LONGEST_MS),
+                    MessageAct::Delay { millis } => at_most(*millis, MAX_DURATION_MS),
                     MessageAct::Now => self.can_come_now(*id, position),
                     _ => Ok(()),
                 }
@@ -92,7 +92,7 @@ impl World {
                     }
                 }
                 match rule.act {
-                    MessageAct::Delay { millis } => at_most(millis, LONGEST_MS),
+                    MessageAct::Delay { millis } => at_most(millis, MAX_DURATION_MS),
                     MessageAct::Drop | MessageAct::Duplicate | MessageAct::Hold => Ok(()),
                     MessageAct::Release | MessageAct::Now => Err(CommandError::NoRule(rule.act)),
                 }
@@ -101,14 +101,14 @@ impl World {
                 timed(*server)?;
                 match act {
                     TimerAct::Fire => Ok(()),
-                    TimerAct::Stretch { millis } => at_most(*millis, LONGEST_MS),
+                    TimerAct::Stretch { millis } => at_most(*millis, MAX_DURATION_MS),
                     TimerAct::Align { with } => timed(*with),
                 }
             }
             Fault::LoseTail { server } | Fault::DiskFull { server, .. } => known(*server).map(|_| ()),
             Fault::ClockJump { server, millis } => {
                 known(*server)?;
-                at_most(millis.unsigned_abs(), LONGEST_MS)
+                at_most(millis.unsigned_abs(), MAX_DURATION_MS)
             }
             Fault::ClockRate { server, percent } => {
                 known(*server)?;

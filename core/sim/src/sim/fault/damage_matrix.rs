@@ -54,7 +54,7 @@ fn written() -> (World, i64) {
 
 /// The outcome of a combination.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
+enum Recovery {
     /// All servers have recovered everything.
     Recovered,
     /// No leader: no log is intact.
@@ -70,7 +70,7 @@ fn fewest_copies(mask: u32) -> usize {
 }
 
 /// Corrupts the records of `mask` (four bits for each server) and starts all servers.
-fn try_one(before: &World, digest: i64, mask: u32) -> Outcome {
+fn try_one(before: &World, digest: i64, mask: u32) -> Recovery {
     let mut world = before.clone();
     for (number, process) in world.processes.iter_mut().enumerate() {
         let zxids: Vec<_> = process.disk.media.entries.iter().map(|(zxid, _)| *zxid).collect();
@@ -88,11 +88,11 @@ fn try_one(before: &World, digest: i64, mask: u32) -> Outcome {
     let whole = start.contains(&Some(DiskIntegrity::Intact));
     let counted = start.iter().flatten().filter(|m| !m.is_lost()).count();
     let outcome = match (whole, counted) {
-        (false, _) => Outcome::NoIntactLog,
-        (true, 0 | 1) => Outcome::TooFewKnow,
-        (true, _) => Outcome::Recovered,
+        (false, _) => Recovery::NoIntactLog,
+        (true, 0 | 1) => Recovery::TooFewKnow,
+        (true, _) => Recovery::Recovered,
     };
-    let recovers = outcome == Outcome::Recovered;
+    let recovers = outcome == Recovery::Recovered;
     world.run_until(world.now() + Duration::from_secs(if recovers { 2 } else { 1 }));
     assert_eq!(world.checks().first(), None, "{mask:012b}");
     let serves = |p: &crate::sim::process::Process| p.server.as_ref().is_some_and(|s| s.service().serving().is_some());

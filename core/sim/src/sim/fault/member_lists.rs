@@ -11,7 +11,7 @@ use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 
 /// Without faults, an ensemble has a leader by then.
-const LONGEST_START: Instant = Instant(Duration::from_secs(10).as_micros() as u64);
+const MAX_START_TIME: Instant = Instant(Duration::from_secs(10).as_micros() as u64);
 
 impl World {
     /// The last voter is new, and the others don't have it in their configuration yet.
@@ -35,7 +35,7 @@ impl World {
     /// Whether the old voters have served for a while. A new server among others with empty disks would be a first
     /// start.
     pub(in crate::sim) fn may_grow(&self) -> bool {
-        self.now >= LONGEST_START || (1..self.spec.servers).all(|id| self.processes.has_history(ServerId(id.into())))
+        self.now >= MAX_START_TIME || (1..self.spec.servers).all(|id| self.processes.has_history(ServerId(id.into())))
     }
 
     /// Stops a server that has the old configuration. It will restart with the new one.

@@ -28,8 +28,12 @@ mod stall;
 mod damage_matrix;
 
 pub use crate::sim::command::fault::{
-    ActiveFaults, Fault, FaultyServer, LONGEST_MS, MOST_RULES, MessageAct, MessageRule, TimerAct, UnsteadyLink,
+    ActiveFaults, Fault, FaultyServer, MAX_DURATION_MS, MAX_RULES, MessageAct, MessageRule, TimerAct, UnsteadyLink,
     Upcoming,
 };
 pub use failure_mode::{FailureMode, FailureModes};
 pub use random::{RandomFaults, bound, draw_spec};
+
+// The old names.
+#[doc(hidden)]
+pub use self::{MAX_DURATION_MS as LONGEST_MS, MAX_RULES as MOST_RULES};

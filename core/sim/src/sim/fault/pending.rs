@@ -1,7 +1,7 @@
 //! The faults of a world that have not happened yet.
 
 use crate::sim::command::CommandError;
-use crate::sim::command::fault::{MOST_RULES, MessageAct, MessageRule};
+use crate::sim::command::fault::{MAX_RULES, MessageAct, MessageRule};
 use crate::sim::fault::random::RandomFaults;
 use crate::sim::view::Place;
 use alloc::boxed::Box;
@@ -24,7 +24,7 @@ impl PendingFaults {
     }
 
     pub fn check_room_for_rule(&self) -> Result<(), CommandError> {
-        if self.rules.len() < MOST_RULES { Ok(()) } else { Err(CommandError::TooManyRules) }
+        if self.rules.len() < MAX_RULES { Ok(()) } else { Err(CommandError::TooManyRules) }
     }
 
     pub fn add_rule(&mut self, rule: MessageRule) {

@@ -29,7 +29,7 @@ pub const LOAD_ZNODE: &str = "/zebu-load";
 const FIRST_CLIENT: u32 = 1_000_000;
 
 /// A client with this many pending requests takes no more.
-const MOST_PENDING: usize = 100;
+const MAX_PENDING: usize = 100;
 
 /// The load begins by then, even if some servers don't serve.
 const LATEST_START: Instant = Instant(3_000_000);
@@ -203,7 +203,7 @@ impl World {
     fn next_load_client(&mut self, is_read: bool) -> Option<ClientId> {
         let load = self.load.as_mut()?;
         let turn = &mut load.turns[usize::from(is_read)];
-        let mut best = (MOST_PENDING, None);
+        let mut best = (MAX_PENDING, None);
         for number in (*turn..load.count).chain(0..*turn) {
             let client = &self.clients.get(&ClientId(FIRST_CLIENT + number))?.client;
             let pending = client.pending().count();

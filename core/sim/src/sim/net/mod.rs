@@ -181,7 +181,7 @@ const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
 const SEND_AGAIN: Duration = Duration::from_millis(200);
 
 /// The largest number of repetitions.
-const SEND_AGAIN_MAX: u32 = 6;
+const MAX_SEND_AGAIN: u32 = 6;
 
 /// The result of an arrival.
 pub(crate) enum Arrival {
@@ -365,7 +365,7 @@ impl Net {
             more += Duration::from_micros(self.chance.between(0, link.jitter.as_micros() as u64));
         }
         let mut times = 0;
-        while link.loss > 0 && times < SEND_AGAIN_MAX && self.chance.below(100) < link.loss.into() {
+        while link.loss > 0 && times < MAX_SEND_AGAIN && self.chance.below(100) < link.loss.into() {
             more += SEND_AGAIN * (1 << times);
             times += 1;
         }

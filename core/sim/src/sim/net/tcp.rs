@@ -13,7 +13,7 @@ use zebu_protocol::time::Instant;
 const FIRST_TIMEOUT: Duration = SEND_AGAIN.saturating_mul(2);
 
 /// The longest time between two retransmissions.
-const LONGEST_BACKOFF: Duration = Duration::from_secs(120);
+const MAX_BACKOFF: Duration = Duration::from_secs(120);
 
 /// When a connection attempt is repeated, in seconds after its beginning (since Linux 6.5).
 const DIAL_REPEATS: [u64; 10] = [1, 2, 3, 4, 5, 7, 11, 19, 35, 67];
@@ -194,7 +194,7 @@ fn next_retransmission(sent: Instant, round_trip: Duration, now: Instant, rng: &
     let mut at = sent + timeout;
     while at < now {
         at = at + timeout + Duration::from_micros(rng.below(timeout.as_micros() as u64 / 8));
-        timeout = (timeout * 2).min(LONGEST_BACKOFF);
+        timeout = (timeout * 2).min(MAX_BACKOFF);
     }
     at
 }

@@ -17,7 +17,7 @@ use zebu_stream::origin::{OriginError, OriginServer, decode};
 type Entry = (Zxid, Bytes);
 
 /// The most committed transactions in the logs: the default of `commitLogCount`.
-const COMMITTED_MAX: usize = 500;
+const MAX_COMMITTED: usize = 500;
 
 /// Their largest size together. Every digest of the world reads them.
 const COMMITTED_BYTES: usize = 1 << 20;
@@ -144,7 +144,7 @@ fn log_upto(server: &OriginServer, upto: Zxid) -> (Zxid, &[Entry]) {
     let (mut first, mut bytes) = (end, 0);
     while first > 0
         && log[first].0.follows(log[first - 1].0)
-        && end - first + 1 < COMMITTED_MAX
+        && end - first + 1 < MAX_COMMITTED
         && bytes < COMMITTED_BYTES
     {
         bytes += log[first].1.len();

@@ -7,7 +7,7 @@ use crate::sim::deployment::{DeployedServer, Deployment, Location, Site};
 use crate::sim::timed_fault::Failure;
 use crate::sim::trace::TraceEvent;
 use crate::sim::view::Place;
-use crate::stream::{Item, Message, Mirror, ServerState, Step, Summary, Traffic};
+use crate::stream::{Item, Mirror, ServerMessage, ServerState, ServerStep, Summary, Traffic};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -50,14 +50,14 @@ impl Watched {
     fn run(&mut self, ms: u64) {
         run(&mut self.world, ms);
         for record in self.world.trace() {
-            let (server, peer, kind, label, item): (_, _, _, _, fn(Message) -> Item) = match record.event {
+            let (server, peer, kind, label, item): (_, _, _, _, fn(ServerMessage) -> Item) = match record.event {
                 TraceEvent::Sent { from, to, kind, label, .. } => (from, to, kind, label, Item::Sent),
                 TraceEvent::Delivered { from, to, kind, label, .. } => (to, from, kind, label, Item::Received),
                 _ => continue,
             };
             if let (Place::Server(server), Place::Server(peer)) = (server, peer) {
-                let message = Message { peer, kind, label, epoch: None, reply: false, heartbeat: false };
-                self.mirror.apply(&Step { at: record.at, server, items: vec![item(message)] });
+                let message = ServerMessage { peer, kind, label, epoch: None, reply: false, heartbeat: false };
+                self.mirror.apply(&ServerStep { at: record.at, server, items: vec![item(message)] });
             }
         }
 
@@ -65,7 +65,8 @@ impl Watched {
             let index = self.world.processes.index_of(server).unwrap();
             let config = self.world.config_of(index);
             let settings = self.has_settings.then(|| Settings::of(&config, &config.ensemble));
-            self.mirror.apply_extended(&Step { at: self.world.now, server, items: self.report(index) }.with(settings));
+            self.mirror
+                .apply_extended(&ServerStep { at: self.world.now, server, items: self.report(index) }.with(settings));
         }
     }
 
@@ -96,7 +97,7 @@ impl Watched {
     /// As the demo does.
     fn report_cuts(&mut self) {
         let items = vec![Item::Links { cut: cuts(&self.world), command: "".into() }];
-        self.mirror.apply(&Step { at: self.world.now, server: ServerId::NONE, items });
+        self.mirror.apply(&ServerStep { at: self.world.now, server: ServerId::NONE, items });
     }
 
     fn copy(&self) -> World {
@@ -227,7 +228,7 @@ fn latencies_are_measured_or_listed_as_assumed() {
     let mut real = Watched::new(&deployment(None));
     real.run(3000);
     let items = vec![Item::Traffic(Traffic { sync_us: Some(7000), ..Traffic::default() })];
-    real.mirror.apply(&Step { at: real.world.now, server: LEADER, items });
+    real.mirror.apply(&ServerStep { at: real.world.now, server: LEADER, items });
 
     let moment = real.mirror.moment().unwrap();
     let trip =

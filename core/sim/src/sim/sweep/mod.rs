@@ -5,6 +5,10 @@ pub(super) mod driver;
 mod operator;
 pub(in crate::sim) mod reconfig;
 
+// The old name.
+#[doc(hidden)]
+pub use self::SeedOutcome as Outcome;
+
 use crate::sim::World;
 use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
 use crate::sim::model::Counts;
@@ -66,14 +70,14 @@ impl Sweep {
         WorldSpec { seed, servers, broken, reconfig, sweep: Some(Box::new(sweep)), ..usual }
     }
 
-    fn finish(&self, seed: u64, trace: bool, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+    fn finish(&self, seed: u64, trace: bool, show: &mut dyn FnMut(&TraceRecord)) -> SeedOutcome {
         let mut world = World::new(draw(WorldSpec { trace, ..self.spec(seed) }));
         while world.is_sweeping() && world.step().is_some() {
             world.records.iter().for_each(&mut *show);
             world.records.clear();
         }
         let checks = world.checks();
-        Outcome {
+        SeedOutcome {
             seed,
             violation: checks.first().map(|(rule, why)| (rule, why.into())),
             events: world.events(),
@@ -85,12 +89,12 @@ impl Sweep {
     }
 
     /// Runs a seed without a trace.
-    pub fn run(&self, seed: u64) -> Outcome {
+    pub fn run(&self, seed: u64) -> SeedOutcome {
         self.finish(seed, false, &mut |_| {})
     }
 
     /// Runs a seed like [`Sweep::run`] and passes every trace record to `show`.
-    pub fn watch(&self, seed: u64, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+    pub fn watch(&self, seed: u64, show: &mut dyn FnMut(&TraceRecord)) -> SeedOutcome {
         self.finish(seed, true, show)
     }
 
@@ -108,7 +112,7 @@ impl Sweep {
     }
 
     /// Runs a seed and returns its trace, for tests.
-    pub fn trace(&self, seed: u64) -> (Outcome, Vec<TraceRecord>) {
+    pub fn trace(&self, seed: u64) -> (SeedOutcome, Vec<TraceRecord>) {
         let mut records = Vec::new();
         let outcome = self.watch(seed, &mut |record| records.push(record.clone()));
         (outcome, records)
@@ -117,7 +121,7 @@ impl Sweep {
 
 /// The result of a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outcome {
+pub struct SeedOutcome {
     /// The seed.
     pub seed: u64,
     /// The first violated invariant, and how it was violated.
@@ -135,17 +139,17 @@ pub struct Outcome {
 }
 
 /// Runs a seed without a trace.
-pub fn run_seed(seed: u64, options: &SweepOptions) -> Outcome {
+pub fn run_seed(seed: u64, options: &SweepOptions) -> SeedOutcome {
     Sweep::without_failures(options).run(seed)
 }
 
 /// Runs a seed like [`run_seed`] and passes every trace record to `show`.
-pub fn watch_seed(seed: u64, options: &SweepOptions, show: &mut dyn FnMut(&TraceRecord)) -> Outcome {
+pub fn watch_seed(seed: u64, options: &SweepOptions, show: &mut dyn FnMut(&TraceRecord)) -> SeedOutcome {
     Sweep::without_failures(options).watch(seed, show)
 }
 
 /// Collects the trace of a seed, for tests.
-pub fn trace_seed(seed: u64, options: &SweepOptions) -> (Outcome, Vec<TraceRecord>) {
+pub fn trace_seed(seed: u64, options: &SweepOptions) -> (SeedOutcome, Vec<TraceRecord>) {
     Sweep::without_failures(options).trace(seed)
 }
 

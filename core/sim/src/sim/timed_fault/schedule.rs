@@ -4,8 +4,8 @@ use super::description::{Failure, TimedFault, TimedFaultError};
 use super::impairment::Impairment;
 use crate::sim::World;
 use crate::sim::command::Command;
-use crate::sim::command::fault::LONGEST_MS;
-use crate::sim::deployment::MOST_CLIENTS;
+use crate::sim::command::fault::MAX_DURATION_MS;
+use crate::sim::deployment::MAX_CLIENTS;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::view::Place;
 use alloc::vec::Vec;
@@ -14,10 +14,10 @@ use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::time::Instant;
 
-const MOST_FAULTS: usize = 50;
+const MAX_FAULTS: usize = 50;
 
 /// The latest beginning and the longest duration: an hour.
-const FARTHEST_MS: u32 = 3_600_000;
+const MAX_TIME_MS: u32 = 3_600_000;
 
 /// A timed fault that has not ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,8 +116,8 @@ impl World {
     }
 
     fn check_failure(&self, failure: &Failure) -> Result<(), TimedFaultError> {
-        if self.schedule.0.len() >= MOST_FAULTS {
-            return Err(TimedFaultError::TooMany(MOST_FAULTS));
+        if self.schedule.0.len() >= MAX_FAULTS {
+            return Err(TimedFaultError::TooMany(MAX_FAULTS));
         }
         if let Some(location) = failure.locations().iter().find(|location| self.nodes_at(location).is_empty()) {
             return Err(TimedFaultError::Unknown(location.clone()));
@@ -214,17 +214,17 @@ fn check_numbers(fault: &TimedFault) -> Result<(), TimedFaultError> {
     let check = |field, value: u32, allowed: RangeInclusive<u32>| {
         if allowed.contains(&value) { Ok(()) } else { Err(TimedFaultError::OutOfRange { field, allowed }) }
     };
-    check("after_ms", fault.after_ms, 0..=FARTHEST_MS)?;
-    check("for_ms", fault.for_ms.unwrap_or(1), 1..=FARTHEST_MS)?;
+    check("after_ms", fault.after_ms, 0..=MAX_TIME_MS)?;
+    check("for_ms", fault.for_ms.unwrap_or(1), 1..=MAX_TIME_MS)?;
 
     match fault.what {
         Failure::SlowDisk { delay_ms, .. }
         | Failure::SlowNetwork { delay_ms, .. }
-        | Failure::SlowLink { delay_ms, .. } => check("delay_ms", delay_ms, 1..=LONGEST_MS),
+        | Failure::SlowLink { delay_ms, .. } => check("delay_ms", delay_ms, 1..=MAX_DURATION_MS),
         Failure::FlappingLink { down_ms, up_ms, .. } => {
-            check("down_ms", down_ms, 10..=LONGEST_MS).and(check("up_ms", up_ms, 10..=LONGEST_MS))
+            check("down_ms", down_ms, 10..=MAX_DURATION_MS).and(check("up_ms", up_ms, 10..=MAX_DURATION_MS))
         }
-        Failure::Reconnect { clients } => check("clients", clients, 1..=MOST_CLIENTS),
+        Failure::Reconnect { clients } => check("clients", clients, 1..=MAX_CLIENTS),
         Failure::Crash(_)
         | Failure::PowerOff(_)
         | Failure::Pause(_)

@@ -3,6 +3,10 @@
 //!
 //! [`WorldView`]: crate::sim::view::WorldView
 
+// The old name.
+#[doc(hidden)]
+pub use self::MAX_LISTED as LISTED_MAX;
+
 use crate::sim::World;
 use crate::sim::view::{ZnodeView, selection};
 use alloc::string::String;
@@ -14,7 +18,7 @@ use zebu_protocol::tree::{Node, Tree};
 use zebu_protocol::wire::client::WatchType;
 
 /// The most znodes or sessions that are listed for a server.
-pub const LISTED_MAX: usize = 2_000;
+pub const MAX_LISTED: usize = 2_000;
 
 /// A znode and all that its server knows about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +55,7 @@ const TYPES: [WatchType; 4] =
     [WatchType::Data, WatchType::Children, WatchType::Persistent, WatchType::PersistentRecursive];
 
 impl World {
-    /// The znodes of a server in path order, at most [`LISTED_MAX`]; none while it is down.
+    /// The znodes of a server in path order, at most [`MAX_LISTED`]; none while it is down.
     pub fn znodes(&self, server: ServerId) -> Vec<ZnodeDetails> {
         self.tree(server).map(|tree| details(tree, &|path| self.watches(server, path))).unwrap_or_default()
     }
@@ -77,10 +81,10 @@ impl World {
     }
 }
 
-/// The details of at most [`LISTED_MAX`] znodes, in path order.
+/// The details of at most [`MAX_LISTED`] znodes, in path order.
 pub(crate) fn details(tree: &Tree, watches: &dyn Fn(&str) -> Vec<WatchDetails>) -> Vec<ZnodeDetails> {
     let mut all = Vec::new();
-    selection::visit(tree, LISTED_MAX, &mut |path, node| {
+    selection::visit(tree, MAX_LISTED, &mut |path, node| {
         let stat = node.stat();
         all.push(ZnodeDetails {
             path: path.into(),
@@ -96,9 +100,9 @@ pub(crate) fn details(tree: &Tree, watches: &dyn Fn(&str) -> Vec<WatchDetails>) 
     all
 }
 
-/// The views of at most [`LISTED_MAX`] znodes, in path order.
+/// The views of at most [`MAX_LISTED`] znodes, in path order.
 pub(crate) fn views(tree: &Tree, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {
-    views_upto(tree, LISTED_MAX, watches)
+    views_upto(tree, MAX_LISTED, watches)
 }
 
 pub(in crate::sim) fn views_upto(tree: &Tree, most: usize, watches: &dyn Fn(&str) -> usize) -> Vec<ZnodeView> {

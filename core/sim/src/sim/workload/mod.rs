@@ -17,7 +17,7 @@ use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 
 /// The largest number of pending requests of a client.
-const OPEN_MAX: usize = 6;
+const MAX_OPEN: usize = 6;
 
 /// Generates the requests of clients.
 pub(crate) trait Workload: Send + Sync + UnwindSafe + RefUnwindSafe {
@@ -105,7 +105,7 @@ impl ClientPool {
                 continue;
             }
             self.schedule(client, now);
-            if world.open_requests(client) < OPEN_MAX {
+            if world.open_requests(client) < MAX_OPEN {
                 self.ask(world, client);
             }
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use porcupine_rs::{CheckResult, Operation, check_operations_timeout};
 use serde::{Deserialize, Serialize};
 
-use crate::register::{Action, Outcome, Register, Step, ValuesByVersion};
+use crate::register::{Action, WriteResult, Register, KnownOperation, ValuesByVersion};
 
 /// The operations on one znode, in any order.
 #[derive(Debug, Deserialize)]
@@ -62,7 +62,7 @@ impl History {
                 _ if event.answer.is_some_and(|answer| answer <= time) => Some(*event),
                 Action::Read { .. } => None,
                 Action::Set { expect, value, .. } => {
-                    let action = Action::Set { expect, value, outcome: Outcome::Unknown };
+                    let action = Action::Set { expect, value, outcome: WriteResult::Unknown };
                     Some(Event { call: event.call, answer: None, action })
                 }
             })
@@ -73,7 +73,7 @@ impl History {
 /// The value of each version that a response contains. If responses contradict each other, the history is wrong anyway.
 fn values_by_version(events: &[Event]) -> ValuesByVersion {
     let values = events.iter().filter_map(|event| match event.action {
-        Action::Read { version, value } | Action::Set { value, outcome: Outcome::Done(version), .. } => {
+        Action::Read { version, value } | Action::Set { value, outcome: WriteResult::Done(version), .. } => {
             Some((version, value))
         }
         Action::Set { .. } => None,
@@ -110,7 +110,7 @@ fn check(events: &[Event], limit: Duration) -> CheckResult {
             call_time: event.call,
             // A write without a response may take effect after everything else, which is the same as never.
             return_time: event.answer.unwrap_or(i64::MAX),
-            op: Step { action: event.action, values: Arc::clone(&values) },
+            op: KnownOperation { action: event.action, values: Arc::clone(&values) },
             metadata: None,
         })
         .collect();
@@ -127,8 +127,8 @@ mod tests {
         Event { call, answer: Some(answer), action: Action::Read { version, value } }
     }
 
-    fn set(call: i64, answer: i64, expect: i32, value: u64, outcome: Outcome) -> Event {
-        let answer = (outcome != Outcome::Unknown).then_some(answer);
+    fn set(call: i64, answer: i64, expect: i32, value: u64, outcome: WriteResult) -> Event {
+        let answer = (outcome != WriteResult::Unknown).then_some(answer);
         Event { call, answer, action: Action::Set { expect, value, outcome } }
     }
 
@@ -138,18 +138,18 @@ mod tests {
     }
 
     const FINE: (&str, Option<usize>) = ("linearizable", None);
-    const DONE: fn(i32) -> Outcome = Outcome::Done;
+    const DONE: fn(i32) -> WriteResult = WriteResult::Done;
 
     #[test]
     fn linearizable_histories_are_accepted() {
-        let later = set(1, 0, -1, 9, Outcome::Unknown);
+        let later = set(1, 0, -1, 9, WriteResult::Unknown);
         assert_eq!(verdict(&[]), FINE);
         assert_eq!(verdict(&[set(1, 9, -1, 7, DONE(1)), read(2, 3, 1, 7), read(4, 5, 1, 7)]), FINE);
         assert_eq!(verdict(&[set(1, 9, -1, 7, DONE(1)), read(2, 3, 0, 0), read(4, 5, 1, 7)]), FINE);
         // A write without a response may take effect late, or never.
         assert_eq!(verdict(&[later, read(2, 3, 0, 0), read(4, 5, 1, 9)]), FINE);
         assert_eq!(verdict(&[later, read(2, 3, 0, 0), read(4, 5, 0, 0)]), FINE);
-        assert_eq!(verdict(&[later, set(2, 3, 0, 8, Outcome::Refused), read(4, 5, 1, 9)]), FINE);
+        assert_eq!(verdict(&[later, set(2, 3, 0, 8, WriteResult::Refused), read(4, 5, 1, 9)]), FINE);
     }
 
     #[test]
@@ -162,10 +162,10 @@ mod tests {
         assert_eq!(verdict(&[set(1, 2, -1, 7, DONE(1)), read(3, 4, 1, 8)]), bad(1));
         // Two conditional writes with the same version succeed; a write is refused without a reason.
         assert_eq!(verdict(&[set(1, 9, 0, 7, DONE(1)), set(2, 8, 0, 8, DONE(1))]), bad(0));
-        assert_eq!(verdict(&[set(1, 2, 0, 7, Outcome::Refused)]), bad(0));
+        assert_eq!(verdict(&[set(1, 2, 0, 7, WriteResult::Refused)]), bad(0));
         // A write takes effect twice; a write takes effect before it was sent.
         assert_eq!(verdict(&[set(1, 2, -1, 7, DONE(1)), read(3, 4, 2, 7)]), bad(1));
-        assert_eq!(verdict(&[read(1, 2, 1, 9), set(3, 0, -1, 9, Outcome::Unknown)]), bad(0));
+        assert_eq!(verdict(&[read(1, 2, 1, 9), set(3, 0, -1, 9, WriteResult::Unknown)]), bad(0));
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn the_search_ends_despite_many_unanswered_writes() {
-        let mut events: Vec<_> = (0..12).map(|n| set(n, 0, -1, 100 + n as u64, Outcome::Unknown)).collect();
+        let mut events: Vec<_> = (0..12).map(|n| set(n, 0, -1, 100 + n as u64, WriteResult::Unknown)).collect();
         let written = (0..400).map(|n| set(20 + 4 * n, 21 + 4 * n, -1, 1000 + n as u64, DONE(1 + n as i32)));
         events.extend(written);
         assert_eq!(verdict(&events), FINE);

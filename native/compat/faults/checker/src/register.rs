@@ -13,13 +13,13 @@ pub enum Action {
     /// `sync` and a read. Version -1 means that the znode didn't exist.
     Read { version: i32, value: u64 },
     /// A write that requires the version `expect`, or any version if that is -1.
-    Set { expect: i32, value: u64, outcome: Outcome },
+    Set { expect: i32, value: u64, outcome: WriteResult },
 }
 
 /// The result of a write.
 #[derive(Debug, Clone, Copy, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
-pub enum Outcome {
+pub enum WriteResult {
     /// The write was acknowledged with this new version.
     Done(i32),
     /// The znode had another version than the expected one.
@@ -34,7 +34,7 @@ pub type ValuesByVersion = Arc<HashMap<i32, u64>>;
 /// An operation, together with the known values of the whole history. They make the search faster: it doesn't try an
 /// unanswered write for a version that another write is known to have created.
 #[derive(Debug, Clone)]
-pub struct Step {
+pub struct KnownOperation {
     pub action: Action,
     pub values: ValuesByVersion,
 }
@@ -48,23 +48,23 @@ pub struct Register {
 
 impl Model for Register {
     type State = Register;
-    type Op = Step;
+    type Op = KnownOperation;
     type Metadata = ();
 
     fn init() -> Register {
         Register { version: 0, value: 0 }
     }
 
-    fn step(state: &Register, step: &Step) -> (bool, Register) {
+    fn step(state: &Register, step: &KnownOperation) -> (bool, Register) {
         match step.action {
             Action::Read { version, value } => (*state == Register { version, value }, *state),
             Action::Set { expect, value, outcome } => {
                 let fits = expect == -1 || expect == state.version;
                 let after = if fits { Register { version: state.version + 1, value } } else { *state };
                 match outcome {
-                    Outcome::Done(version) => (fits && version == after.version, after),
-                    Outcome::Refused => (!fits, after),
-                    Outcome::Unknown => {
+                    WriteResult::Done(version) => (fits && version == after.version, after),
+                    WriteResult::Refused => (!fits, after),
+                    WriteResult::Unknown => {
                         let taken = fits && step.values.get(&after.version).is_some_and(|known| *known != value);
                         (!taken, after)
                     }

@@ -19,7 +19,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// The longest body of a request, except for `restore`.
-const BODY_MAX: usize = 64 << 10;
+const MAX_BODY: usize = 64 << 10;
 
 /// A request for a command.
 pub struct Call {
@@ -249,7 +249,7 @@ impl Commands {
             Command::Ruok => success(name, &nothing),
             Command::ServerStats => DISK.run(context, move |c| success(name, &server::stats(c, &serving, false))).await,
             Command::SetTraceMask => self.set_trace_mask(&call),
-            Command::ShedConnections => match to_bytes(call.body, BODY_MAX).await {
+            Command::ShedConnections => match to_bytes(call.body, MAX_BODY).await {
                 Ok(body) => clients::shed(context, name, &body),
                 Err(_) => failure(name, StatusCode::PAYLOAD_TOO_LARGE, "the request body is too large"),
             },

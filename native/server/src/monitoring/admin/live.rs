@@ -21,11 +21,11 @@ use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::path;
 
 /// The most children in one answer, and the most bytes of their data.
-const MOST_CHILDREN: usize = 200;
-const MOST_CHILD_BYTES: usize = 4096;
+const MAX_CHILDREN: usize = 200;
+const MAX_CHILD_BYTES: usize = 4096;
 
 /// The longest text of a search, in bytes.
-const LONGEST_TEXT: usize = 1024;
+const MAX_TEXT_LENGTH: usize = 1024;
 
 /// A command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -198,17 +198,17 @@ impl Parameters<'_> {
     fn extent(&self) -> Result<Extent, Failure> {
         let children = self.number("children", 0)?;
         let data_bytes = self.number("data_bytes", if children == 0 { usize::MAX } else { 0 })?;
-        if children > MOST_CHILDREN {
+        if children > MAX_CHILDREN {
             return Err(Failure::Parameter("children", "a number from 0 to 200"));
         }
-        if children > 0 && data_bytes > MOST_CHILD_BYTES {
+        if children > 0 && data_bytes > MAX_CHILD_BYTES {
             return Err(Failure::Parameter("data_bytes", "a number from 0 to 4096, because children are listed"));
         }
         Ok(Extent { from: self.number("from", 0)?, children, data_bytes })
     }
 
     fn text(&self) -> Result<String, Failure> {
-        let text = self.0.get("text").filter(|text| (1..=LONGEST_TEXT).contains(&text.len()));
+        let text = self.0.get("text").filter(|text| (1..=MAX_TEXT_LENGTH).contains(&text.len()));
         text.cloned().ok_or(Failure::Parameter("text", "from 1 to 1024 bytes"))
     }
 

@@ -43,13 +43,13 @@ const UPLOAD_PAUSE: Duration = Duration::from_secs(30);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The most epochs that a running ensemble skips. Learners refuse a leader that is 2^24 epochs ahead.
-const EPOCH_STEP_MAX: i64 = 1 << 23;
+const MAX_EPOCH_STEP: i64 = 1 << 23;
 
 /// A compressed backup may always unpack to this many bytes.
 const UNPACKED_ALLOWANCE: u64 = 16 << 20;
 
 /// How many times its size it may unpack to beyond that, so that a small request can't use up the memory.
-const UNPACKED_RATIO_MAX: u64 = 100;
+const MAX_UNPACKED_RATIO: u64 = 100;
 
 /// Why a restore failed.
 #[derive(Debug, thiserror::Error)]
@@ -200,7 +200,7 @@ impl Restores {
             }
             file.write_all(&piece).map_err(FileError::new("can't write", &path))?;
         }
-        let most = size.saturating_mul(UNPACKED_RATIO_MAX).max(UNPACKED_ALLOWANCE).min(most);
+        let most = size.saturating_mul(MAX_UNPACKED_RATIO).max(UNPACKED_ALLOWANCE).min(most);
         if unpacks_beyond(&path, most)? {
             return Err(RestoreError::UnpacksTooLarge(most));
         }
@@ -219,7 +219,7 @@ impl Restores {
         if !is_empty && !overwrite {
             return Err(RestoreRefusal::NotEmpty.into());
         }
-        if backup.zxid.epoch().0 - serving.epoch.0 > EPOCH_STEP_MAX {
+        if backup.zxid.epoch().0 - serving.epoch.0 > MAX_EPOCH_STEP {
             return Err(RestoreError::FarAhead(backup.zxid.epoch()));
         }
         info!("AdminServer: replacing all data with a backup: {backup}");

@@ -12,10 +12,10 @@ use zebu_protocol::tree::path;
 use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
 /// The most changes of the znode itself, and the most of its children.
-const MOST_CHANGES: usize = 8;
+const MAX_CHANGES: usize = 8;
 
 /// No older file is begun after so many bytes.
-const MOST_BYTES: usize = 32 << 20;
+const MAX_BYTES: usize = 32 << 20;
 
 /// The changes that a reader may see: those after these transactions.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +47,7 @@ impl ServerContext {
         let mut logs = files::logs(&self.cfg.data_log_dir.join("version-2"))?;
 
         let mut all = Scan::default();
-        while all.own.len() < MOST_CHANGES && all.bytes < MOST_BYTES {
+        while all.own.len() < MAX_CHANGES && all.bytes < MAX_BYTES {
             let Some((_, file)) = logs.pop() else { break };
             let older = Scan::of(&file, path, shown, applied)?;
             if older.is_apart_from(&all) {
@@ -115,7 +115,7 @@ impl Scan {
 
         let client = Some(header.session).filter(|session| *session != SessionId(0)).map(Into::into);
         list.push_back(Change { zxid: header.zxid, at_ms: header.time_ms, kind, child, client });
-        if list.len() > MOST_CHANGES {
+        if list.len() > MAX_CHANGES {
             list.pop_front();
         }
     }
@@ -128,7 +128,7 @@ impl Scan {
 
     fn prepend(&mut self, older: Scan) {
         for (list, older) in [(&mut self.own, older.own), (&mut self.of_children, older.of_children)] {
-            let room = MOST_CHANGES - list.len();
+            let room = MAX_CHANGES - list.len();
             older.into_iter().rev().take(room).for_each(|change| list.push_front(change));
         }
         self.since_ms = older.since_ms.or(self.since_ms);
@@ -137,7 +137,7 @@ impl Scan {
     }
 
     fn into_history(self) -> History {
-        let full = [&self.own, &self.of_children].into_iter().filter(|list| list.len() == MOST_CHANGES);
+        let full = [&self.own, &self.of_children].into_iter().filter(|list| list.len() == MAX_CHANGES);
         let since_ms = full.filter_map(|list| Some(list.front()?.at_ms)).chain(self.since_ms).max();
 
         let mut changes: Vec<Change> = self.own.into_iter().chain(self.of_children).collect();

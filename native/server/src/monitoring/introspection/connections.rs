@@ -46,7 +46,7 @@ impl ServerContext {
 
     pub(super) fn client(&self, session: SessionId, remote: SocketAddr, is_open: bool) -> Client {
         let address = SocketAddr::new(remote.ip().to_canonical(), remote.port()).to_string();
-        Client { session, connection: Some(applications::Connection { address, server: self.cfg.id, is_open }) }
+        Client { session, connection: Some(zebu_live::client::Connection { address, server: self.cfg.id, is_open }) }
     }
 
     /// The number of local and of remote connections without a client certificate.

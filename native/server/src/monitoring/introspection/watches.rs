@@ -11,7 +11,7 @@ use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::WatchType;
 
 /// The most watchers of a path that are listed.
-const MOST_WATCHERS: usize = 50;
+const MAX_WATCHERS: usize = 50;
 
 const KINDS: [(WatchType, WatchKind); 4] = [
     (WatchType::Data, WatchKind::Data),
@@ -77,7 +77,7 @@ impl ServerContext {
                     continue;
                 }
                 found.watches += 1;
-                if found.watchers.len() < MOST_WATCHERS {
+                if found.watchers.len() < MAX_WATCHERS {
                     let client = self.client(session, conn.remote, true);
                     found.watchers.push(Watcher { client, kind: *kind, path: (*path).into() });
                 }

@@ -26,7 +26,7 @@ use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
-use zebu_protocol::config::{LARGEST_ID, Membership};
+use zebu_protocol::config::{MAX_ID, Membership};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::notification::{InitialMessage, Notification};
@@ -93,7 +93,7 @@ impl Peers {
         if let Some(peer) = self.get(id) {
             return Some(peer);
         }
-        let place = named.filter(|_| (0..=LARGEST_ID).contains(&id.0))?;
+        let place = named.filter(|_| (0..=MAX_ID).contains(&id.0))?;
         info!("election port: server {id} connected from {place}, but it is not in this server's configuration");
         self.put(id, place);
         self.get(id)

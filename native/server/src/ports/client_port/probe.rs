@@ -19,7 +19,7 @@ const WORDS: [&[u8; 4]; 6] = [b"conf", b"isro", b"mntr", b"ruok", b"srvr", b"sta
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The most bytes that are read after the word.
-const REST_MAX: u64 = 1024;
+const MAX_REST: u64 = 1024;
 
 /// No admitted connection has this id.
 const UNLISTED: ClientConnId = ClientConnId(0);
@@ -50,7 +50,7 @@ impl Probe {
             self.stream.write_all(answer.as_bytes()).await?;
             self.stream.shutdown().await?;
             // Closing with an unread line break would reset the connection, and could discard the answer.
-            copy(&mut self.stream.take(REST_MAX), &mut sink()).await.map(drop)
+            copy(&mut self.stream.take(MAX_REST), &mut sink()).await.map(drop)
         };
         timeout(PATIENCE, sending).await?
     }

@@ -4,7 +4,7 @@ use super::refusal::Refusal;
 use crate::texts::{Key, Texts};
 use serde_json::Value;
 use zebu_core::sim::deployment::{Deployment, Preset};
-use zebu_scenario_file::import::{ImportError, LARGEST, Remark};
+use zebu_scenario_file::import::{ImportError, MAX_SIZE, Remark};
 
 /// Reads files, and remembers a `zoo.cfg` whose dynamic file is still to come.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub struct Importer {
 
 impl Importer {
     pub fn read(&mut self, files: Vec<File>) -> Result<(Deployment, Vec<Remark>), Refusal> {
-        if files.iter().any(|file| file.bytes.len() > LARGEST) {
+        if files.iter().any(|file| file.bytes.len() > MAX_SIZE) {
             return Err(Refusal::Configuration(ImportError::TooLarge));
         }
         if let [file] = &files[..]

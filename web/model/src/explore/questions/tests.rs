@@ -1,7 +1,7 @@
 //! The answers that `docs/explore.md` gives. `--nocapture` prints the figures.
 
 use super::*;
-use zebu_core::explore::{Case, Exploration, Options, Outcome, Row};
+use zebu_core::explore::{Case, Exploration, Options, Row, TrialOutcome};
 use zebu_core::time::Instant;
 
 fn setups(name: &str) -> Vec<Setup> {
@@ -12,8 +12,8 @@ fn runs(name: &str) -> impl Iterator<Item = Box<Experiment>> {
     setups(name).into_iter().filter_map(|setup| if let Setup::Run(run) = setup { Some(run) } else { None })
 }
 
-fn outcomes<const N: usize>(name: &str) -> [Outcome; N] {
-    let outcomes: Vec<Outcome> = runs(name).map(|run| run.outcome().unwrap()).collect();
+fn outcomes<const N: usize>(name: &str) -> [TrialOutcome; N] {
+    let outcomes: Vec<TrialOutcome> = runs(name).map(|run| run.outcome().unwrap()).collect();
     println!("{name}: {outcomes:?}");
     assert!(outcomes.iter().all(|outcome| outcome.violation.is_none() && outcome.keeps_taking_writes()));
     outcomes.try_into().unwrap()

@@ -4,7 +4,7 @@ use zebu_core::explore::{Exploration, ExploreError, Options, Progress, Report};
 use zebu_core::sim::deployment::Deployment;
 
 /// Enough to undo an edit of a comparison without computing again.
-const MOST_JOBS: usize = 4;
+const MAX_JOBS: usize = 4;
 
 /// A report is only handed out for exactly the deployment and options that it was made for.
 #[derive(Default)]
@@ -42,7 +42,7 @@ impl Jobs {
             };
             self.jobs.push(job);
         }
-        while self.jobs.len() > MOST_JOBS {
+        while self.jobs.len() > MAX_JOBS {
             self.jobs.remove(0);
         }
     }

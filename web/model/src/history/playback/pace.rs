@@ -36,7 +36,7 @@ const ROUTINE: f64 = 3.0;
 pub(super) const FLIGHT: f64 = 0.95;
 
 /// The longest wait while messages are in transit (on a slow link).
-pub(super) const LONGEST: f64 = 1.6;
+pub(super) const MAX_SECONDS: f64 = 1.6;
 
 /// The longest wait while only heartbeats happen.
 pub(super) const QUIET: f64 = 0.3;
@@ -230,7 +230,7 @@ impl Preview {
             let now = self.ahead.driver().world().now();
             let gap = now.0.saturating_sub(before.0) as f64;
             let flow = gap / self.latency * FLIGHT;
-            let flow = if busy { flow.min(LONGEST) } else { (flow * 0.4).min(QUIET) };
+            let flow = if busy { flow.min(MAX_SECONDS) } else { (flow * 0.4).min(QUIET) };
             let event = self.event(texts, &records);
             self.moves.push(Move { at: now.0 as f64, gap, flow, busy, event });
             let over = moved.starts_step || self.ahead.driver().outcome().is_some();
@@ -347,7 +347,7 @@ impl Preview {
         stretch(&part.told, glide, false);
         if !part.idle.is_empty() {
             stretch(&part.idle, self.idle, true);
-            stretch(&part.rest, flow(&part.rest).min(LONGEST), true);
+            stretch(&part.rest, flow(&part.rest).min(MAX_SECONDS), true);
         }
         if let Some(way) = ways.get_mut(part.told.start) {
             way.still = (part.hold - glide).max(0.0);

@@ -4,7 +4,7 @@
 
 use crate::history::importance::{Importance, importance};
 use crate::history::load::has_load;
-use crate::history::playback::pace::{FLIGHT, LONGEST, Pace, Preview, QUIET, reading_of_event};
+use crate::history::playback::pace::{FLIGHT, MAX_SECONDS, Pace, Preview, QUIET, reading_of_event};
 use crate::history::playback::puzzle;
 use crate::history::timeline::{StepResult, Timeline};
 use crate::texts::Texts;
@@ -315,7 +315,7 @@ impl Player {
             return Some(Gap { from, to, still, show, gone: 0.0, idle: false });
         }
 
-        let flow = if timeline.is_busy() { scaled.min(LONGEST) } else { (scaled * 0.4).min(QUIET) };
+        let flow = if timeline.is_busy() { scaled.min(MAX_SECONDS) } else { (scaled * 0.4).min(QUIET) };
         if !timeline.is_busy() && scaled > QUIET * 2.0 {
             self.skipped += (to - from) as u64;
         }

@@ -19,7 +19,7 @@ use zebu_core::sim::view::{ReadView, ServerView};
 const FILE_WIDTH: f64 = 8.6;
 
 /// The most records of a log that get a mark of their own.
-const MOST_MARKS: usize = 24;
+const MAX_MARKS: usize = 24;
 
 struct File {
     /// The zxid in its name.
@@ -172,7 +172,7 @@ impl File {
         let mut written = whole;
         if let Some(megabytes) = self.reserved {
             // Not to scale: the records of a lesson would be too thin to see.
-            let growth = self.records.min(MOST_MARKS) as f64 / MOST_MARKS as f64;
+            let growth = self.records.min(MAX_MARKS) as f64 / MAX_MARKS as f64;
             written.right = whole.left + (whole.width() * (0.25 + 0.35 * growth)).max(size * 5.2);
             let rest = Area { left: written.right, ..whole }.grown(-size * 0.2);
             let [long, short] = [Key::FilesReserved, Key::FilesSize].map(|key| texts.fill(key, &[("n", &megabytes)]));
@@ -188,7 +188,7 @@ impl File {
         let is_whole = self.records > 0 || sheet.fits(&self.content, area.width() - sheet.size * 0.4);
         let content = if is_whole { self.content.clone() } else { self.zxid.to_string() };
         let mut card = sheet.card("contents", area, self.state, &content, "");
-        for index in (1..self.records).take_while(|_| self.records <= MOST_MARKS) {
+        for index in (1..self.records).take_while(|_| self.records <= MAX_MARKS) {
             let x = area.width() * (index as f64 / self.records as f64 - 0.5);
             for edge in [-area.height(), area.height()] {
                 card.line("file-notch", &[point(x, edge * 0.5), point(x, edge * 0.34)]);

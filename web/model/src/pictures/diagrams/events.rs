@@ -7,11 +7,11 @@ use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::protocol::ProtocolStep;
 
 /// A picture looks no further back, so that a long run draws as fast as a short one.
-pub const MOST_EVENTS: usize = 20_000;
+pub const MAX_EVENTS: usize = 20_000;
 
 /// ZooKeeper's events, each with its server.
 pub fn notes(events: &[Entry]) -> impl Iterator<Item = (ServerId, &ProtocolEvent)> {
-    events.iter().rev().take(MOST_EVENTS).filter_map(|entry| match &*entry.what {
+    events.iter().rev().take(MAX_EVENTS).filter_map(|entry| match &*entry.what {
         TraceEvent::Note { server, what } => Some((*server, what)),
         _ => None,
     })
@@ -19,7 +19,7 @@ pub fn notes(events: &[Entry]) -> impl Iterator<Item = (ServerId, &ProtocolEvent
 
 /// The steps of a compared protocol, each with its server.
 pub fn steps(events: &[Entry]) -> impl Iterator<Item = (ServerId, &ProtocolStep)> {
-    events.iter().rev().take(MOST_EVENTS).filter_map(|entry| match &*entry.what {
+    events.iter().rev().take(MAX_EVENTS).filter_map(|entry| match &*entry.what {
         TraceEvent::ProtocolStep { server, what } => Some((*server, what)),
         _ => None,
     })

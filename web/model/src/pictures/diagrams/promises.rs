@@ -16,7 +16,7 @@ use zebu_core::sim::view::protocol::{Fact, ProtocolStep, StepKind};
 use zebu_core::sim::view::{LogCell, ServerView};
 
 /// The most proposal numbers that are shown, and the width of each in type sizes.
-const MOST_COLUMNS: usize = 4;
+const MAX_COLUMNS: usize = 4;
 const COLUMN_WIDTH: f64 = 8.0;
 
 /// One attempt of a proposer.
@@ -66,7 +66,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 /// The last attempts, newest first.
 fn attempts<'a>(scene: &Scene<'a>) -> Vec<Attempt<'a>> {
     let begun = events::steps(scene.events).enumerate().filter(|(_, (_, step))| step.kind == StepKind::Prepares);
-    let attempts = begun.take(MOST_COLUMNS).map(|(age, (proposer, begin))| Attempt {
+    let attempts = begun.take(MAX_COLUMNS).map(|(age, (proposer, begin))| Attempt {
         number: begin.number().unwrap_or_default(),
         proposer,
         steps: events::steps(scene.events).take(age + 1).filter(|(_, step)| step.id == begin.id).collect(),

@@ -1,6 +1,6 @@
 //! The quorums that have decided something in a run.
 
-use super::events::{self, MOST_EVENTS};
+use super::events::{self, MAX_EVENTS};
 use crate::history::event_index::Entry;
 use crate::texts::{Key, Texts};
 use zebu_core::id::{ServerId, Zxid};
@@ -41,7 +41,7 @@ impl Quorum<'_> {
 
 /// Each event with those before it, newest first.
 fn backwards(events: &[Entry]) -> impl Iterator<Item = (&Entry, &[Entry])> {
-    std::iter::successors(events.split_last(), |(_, earlier)| earlier.split_last()).take(MOST_EVENTS)
+    std::iter::successors(events.split_last(), |(_, earlier)| earlier.split_last()).take(MAX_EVENTS)
 }
 
 /// The last quorum that allowed a server to propose.

@@ -18,7 +18,7 @@ use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
 
 /// Sessions fill the diagram up to this many rows. At least one is shown.
-const MOST_ROWS: usize = 9;
+const MAX_ROWS: usize = 9;
 
 /// A timer. Its times are microseconds.
 #[derive(Clone, Copy)]
@@ -48,7 +48,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         Some(_) => compared_timer(scene, server, &upcoming),
     };
     let mut clients = clients(scene);
-    let hidden = clients.split_off(clients.len().min(MOST_ROWS.saturating_sub(servers.len()).max(1))).len();
+    let hidden = clients.split_off(clients.len().min(MAX_ROWS.saturating_sub(servers.len()).max(1))).len();
 
     let Some(longest) = servers.iter().filter_map(timer_of).map(Countdown::length).max() else {
         return roster::empty(scene, View::Timers, &texts.t(Key::TimersNone));

@@ -12,7 +12,7 @@ use zebu_core::collections::order;
 use zebu_core::id::Zxid;
 
 /// The most zxids that are compared.
-const MOST: usize = 3;
+const MAX_COUNT: usize = 3;
 
 pub fn draw(scene: &Scene<'_>) -> Group {
     let (texts, zxids) = (scene.texts, compared(scene));
@@ -63,7 +63,7 @@ fn compared(scene: &Scene<'_>) -> Vec<Zxid> {
         zxids.extend(logged().find(|zxid| *zxid < only));
     }
 
-    zxids.truncate(MOST);
+    zxids.truncate(MAX_COUNT);
     order::sort(&mut zxids);
     zxids.dedup();
     zxids

@@ -472,7 +472,7 @@ impl Layer {
 pub const DOT: f64 = 6.0;
 
 /// The longest text on a message, in type sizes.
-const LONGEST_TEXT: f64 = 14.0;
+const MAX_TEXT_LENGTH: f64 = 14.0;
 
 /// A text of so many characters isn't shortened: a vote says nothing without its candidate.
 const ALWAYS_FITS: usize = 7;
@@ -515,7 +515,7 @@ fn text(flight: &Flight, density: Density, with_zxids: bool, fits: impl Fn(&str)
     let first = words.first().copied().filter(|word| !word.starts_with(char::is_alphabetic)).unwrap_or_default();
 
     let labels = [whole.as_str(), first].into_iter().skip(usize::from(density != Density::Full));
-    let mut texts = labels.map(|label| fit(format!("{} {label}", flight.kind).trim_end(), 1.0, LONGEST_TEXT));
+    let mut texts = labels.map(|label| fit(format!("{} {label}", flight.kind).trim_end(), 1.0, MAX_TEXT_LENGTH));
     texts.find(|text| text.len() <= ALWAYS_FITS || fits(text)).unwrap_or_else(|| flight.kind.clone())
 }
 

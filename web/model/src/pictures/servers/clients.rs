@@ -16,7 +16,7 @@ use zebu_core::sim::trace::{SessionChange, TraceEvent};
 use zebu_core::sim::view::{ClientView, Place, TranscriptEntry};
 
 /// The most clients that are drawn. The others are counted.
-const MOST: usize = 12;
+const MAX_COUNT: usize = 12;
 
 /// The clients to draw, the most important first. If nobody could write, there is a seat for a new client.
 pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
@@ -24,7 +24,7 @@ pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
     if clients.len() > 4 {
         order::sort_by_key(&mut clients, |client| (scene.highlight.fades_client(client.id), client.ended, client.id));
     }
-    let mut seats: Vec<Seat> = clients.iter().take(MOST).map(|client| (client.id, home(scene, client))).collect();
+    let mut seats: Vec<Seat> = clients.iter().take(MAX_COUNT).map(|client| (client.id, home(scene, client))).collect();
 
     if offers_client && clients.iter().all(|client| client.ended) {
         let free = (0..).map(ClientId).find(|id| clients.iter().all(|client| client.id != *id));

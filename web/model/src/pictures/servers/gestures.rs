@@ -15,7 +15,7 @@ use zebu_core::sim::command::Command;
 const SHORTEST: f64 = 12.0;
 
 /// The most points of a stroke.
-const LONGEST: usize = 1_000;
+const MAX_LENGTH: usize = 1_000;
 
 /// A movement with a pressed pointer.
 #[derive(Clone, Debug, PartialEq)]
@@ -41,7 +41,7 @@ impl Gesture {
 
     pub fn extend(&mut self, to: Point) {
         if self.has_moved() || self.end().distance(to) >= SHORTEST {
-            self.points.truncate(LONGEST);
+            self.points.truncate(MAX_LENGTH);
             self.points.push(to);
         }
     }

@@ -95,7 +95,7 @@ impl Canvas<'_> {
         let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
         let is_whole =
             |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
-        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::LISTED_MAX)
+        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::MAX_LISTED)
     }
 
     /// In Paxos and the commit protocols, the story is about how far a server has come.

@@ -10,7 +10,7 @@ pub(super) const ROW: f64 = 1.2;
 pub(super) const LEVEL: f64 = 1.2;
 
 /// With more sites, round trips are listed and not drawn.
-const MOST_CONNECTED: usize = 3;
+const MAX_CONNECTED: usize = 3;
 
 /// One try to place the sites.
 #[derive(Clone, Copy)]
@@ -36,7 +36,7 @@ pub struct SitePlan {
 impl Grid {
     pub fn plan(&self, sites: &[Vec<ServerId>]) -> SitePlan {
         let (size, count) = (self.type_size, sites.len());
-        let draws_routes = self.columns == count && count <= MOST_CONNECTED;
+        let draws_routes = self.columns == count && count <= MAX_CONNECTED;
         let bottom = self.area.bottom - if draws_routes { (count - 1) as f64 * LEVEL * size } else { 0.0 };
         let weight = |members: &Vec<ServerId>| 1.5 + members.len() as f64;
 

@@ -7,7 +7,7 @@ use crate::texts::Key;
 use zebu_core::tree::{Node, NodeKind, Tree};
 
 /// The most characters of a value that are shown.
-const LONGEST_VALUE: usize = 400;
+const MAX_VALUE_LENGTH: usize = 400;
 
 /// The znode whose popover is open.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,7 +31,7 @@ impl Details {
         let replica = replica.or_else(|| scene.mirror.and(Replica::newest(scene)))?;
         let (tree, texts) = (replica.tree, scene.texts);
         let (node, read) = (tree.get(path), replica.branches.and_then(|branches| branches.znode(path)));
-        let value = node.map(|node| names::value(texts, node, LONGEST_VALUE)).unwrap_or_default();
+        let value = node.map(|node| names::value(texts, node, MAX_VALUE_LENGTH)).unwrap_or_default();
 
         let watchers = activity::watchers(scene, path).into_iter();
         let watchers: Vec<_> =

@@ -47,7 +47,7 @@ const TOOLBAR: (f64, f64) = (152.0, 40.0);
 const NARROWEST_PANEL: f64 = 9.0;
 
 /// The most znodes that are drawn because some server lags.
-const MOST_LAGGING: usize = 10;
+const MAX_LAGGING: usize = 10;
 
 /// Draws the tree.
 pub(super) fn draw(scene: &Scene<'_>) -> Group {
@@ -172,7 +172,7 @@ impl<'a> Facts<'a> {
         });
 
         let slowest = Replica::all(scene).into_iter().min_by_key(|replica| replica.server.committed)?;
-        let lagging = slowest.differences(&newest, MOST_LAGGING);
+        let lagging = slowest.differences(&newest, MAX_LAGGING);
         Some(Facts {
             scene: *scene,
             newest,

@@ -12,10 +12,10 @@ use zebu_core::tree::{Tree, path};
 use zebu_core::wire::client::EventKind;
 
 /// The most znodes that are chosen for one reason, without zoom.
-const MOST: f64 = 24.0;
+const MAX_COUNT: f64 = 24.0;
 
 /// The most znodes that are chosen because they have changed, or differ.
-const MOST_CHANGES: usize = 10;
+const MAX_CHANGES: usize = 10;
 
 /// The bytes of a value that are searched.
 const SEARCHED_BYTES: usize = 256;
@@ -33,7 +33,7 @@ pub(super) struct Selection {
 impl Selection {
     pub fn new(facts: &Facts<'_>, replica: &Replica<'_>) -> Selection {
         let options = &facts.scene.options.tree;
-        let most = (MOST * options.zoom) as usize;
+        let most = (MAX_COUNT * options.zoom) as usize;
         let changed = changed(facts, replica);
         let (found, matches) = match replica.branches {
             Some(branches) => {
@@ -141,10 +141,10 @@ fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
     if !replica.is_whole {
         return Vec::new();
     }
-    let mut paths = replica.differences(&facts.newest, MOST_CHANGES);
+    let mut paths = replica.differences(&facts.newest, MAX_CHANGES);
     paths.extend(&facts.lagging);
     if let Some(before) = facts.before(replica) {
-        paths.extend(replicas::unequal(&before.tree, &replica.server.tree).into_iter().take(MOST_CHANGES));
+        paths.extend(replicas::unequal(&before.tree, &replica.server.tree).into_iter().take(MAX_CHANGES));
     }
 
     // A znode that came and went in the meantime is known only from the events.
@@ -154,7 +154,7 @@ fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
         TraceEvent::Answered { line, error: None, .. } if line.starts_with("delete") => names::path_in(line),
         _ => None,
     });
-    paths.extend(deleted.take(MOST_CHANGES));
+    paths.extend(deleted.take(MAX_CHANGES));
     paths.into_iter().map(String::from).collect()
 }
 

@@ -5,7 +5,7 @@ mod tests;
 
 use crate::action::{PuzzleAction, Target};
 use crate::history::run_until::Goal;
-use crate::puzzle::ladder::{Puzzle, Step};
+use crate::puzzle::ladder::{Puzzle, SolutionStep};
 use crate::puzzle::moves;
 use crate::puzzle::referee::{Referee, Refusal, Verdict};
 use crate::state::State;
@@ -137,11 +137,11 @@ impl State {
         self.change_attempt(|attempt| attempt.help = Help::Solution);
     }
 
-    fn take_step(&mut self, step: Step) {
+    fn take_step(&mut self, step: SolutionStep) {
         if let Some(command) = step.command() {
             self.command(command);
         }
-        while matches!(step, Step::Until(holds) if !holds(&self.view))
+        while matches!(step, SolutionStep::Until(holds) if !holds(&self.view))
             && self.timeline.driver().verdict() == Some(Verdict::Open)
         {
             self.next_event();

@@ -1,8 +1,8 @@
 use crate::action::{Action, PuzzleAction, Target, TimeAction};
 use crate::course::outline;
 use crate::lessons::scenarios;
-use crate::puzzle::ladder::Step::{Ask, Cut, Kill, Repair, Restart, Until};
-use crate::puzzle::ladder::{HINTS, LADDER, Puzzle, Step};
+use crate::puzzle::ladder::SolutionStep::{Ask, Cut, Kill, Repair, Restart, Until};
+use crate::puzzle::ladder::{HINTS, LADDER, Puzzle, SolutionStep};
 use crate::puzzle::referee::{Miss, Verdict};
 use crate::state::State;
 use crate::texts::puzzles::move_name;
@@ -12,7 +12,7 @@ use zebu_core::sim::command::{ClientId, Command};
 
 const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);
-const ANSWERED: Step = Until(|view| view.clients.iter().all(|client| client.waiting.is_none()));
+const ANSWERED: SolutionStep = Until(|view| view.clients.iter().all(|client| client.waiting.is_none()));
 
 fn open(address: &str) -> State {
     let mut state = State::new(Lang::En);
@@ -44,7 +44,7 @@ fn choose(state: &mut State, command: Command) {
 }
 
 /// Uses only menus and "Next event".
-fn follow(state: &mut State, steps: &[Step]) {
+fn follow(state: &mut State, steps: &[SolutionStep]) {
     for step in steps {
         let Until(holds) = step else {
             choose(state, step.command().unwrap());

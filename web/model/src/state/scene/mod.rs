@@ -18,7 +18,7 @@ const RECENT: u64 = 3_000_000;
 const KEEP_EVERY: u64 = 1_000_000;
 
 /// The most recent events that a picture looks at.
-const MOST_RECENT: usize = 2_000;
+const MAX_RECENT: usize = 2_000;
 
 /// The smallest picture that is laid out. A smaller one is scaled down.
 const SMALLEST: (f64, f64) = (320.0, 240.0);
@@ -56,7 +56,7 @@ impl State {
             mirror: self.mirror(),
             branches: self.branches(),
             events,
-            recent: events.get(older.max(events.len().saturating_sub(MOST_RECENT))..).unwrap_or_default(),
+            recent: events.get(older.max(events.len().saturating_sub(MAX_RECENT))..).unwrap_or_default(),
             before: earlier.and_then(|earlier| earlier.view.as_deref()),
             highlight: &self.view_options.highlight,
             options: &self.view_options,

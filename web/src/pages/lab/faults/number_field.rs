@@ -4,8 +4,8 @@ use crate::widgets::context::Lab;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlInputElement};
 use yew::prelude::*;
-use zebu_core::sim::deployment::MOST_CLIENTS;
-use zebu_core::sim::fault::LONGEST_MS;
+use zebu_core::sim::deployment::MAX_CLIENTS;
+use zebu_core::sim::fault::MAX_DURATION_MS;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -29,11 +29,11 @@ enum Empty {
 
 const HOUR_MS: u32 = 3_600_000;
 
-pub(super) const SYNC: NumberField = NumberField::new("sync", 1, (1, LONGEST_MS), Empty::Number(300));
-pub(super) const DELAY: NumberField = NumberField::new("delay", 1, (1, LONGEST_MS), Empty::Number(200));
-pub(super) const DOWN: NumberField = NumberField::new("down", 1000, (10, LONGEST_MS), Empty::Number(2000));
+pub(super) const SYNC: NumberField = NumberField::new("sync", 1, (1, MAX_DURATION_MS), Empty::Number(300));
+pub(super) const DELAY: NumberField = NumberField::new("delay", 1, (1, MAX_DURATION_MS), Empty::Number(200));
+pub(super) const DOWN: NumberField = NumberField::new("down", 1000, (10, MAX_DURATION_MS), Empty::Number(2000));
 pub(super) const UP: NumberField = NumberField { name: "up", ..DOWN };
-pub(super) const CLIENTS: NumberField = NumberField::new("clients", 1, (1, MOST_CLIENTS), Empty::Number(300));
+pub(super) const CLIENTS: NumberField = NumberField::new("clients", 1, (1, MAX_CLIENTS), Empty::Number(300));
 pub(super) const DURATION: NumberField =
     NumberField::new("duration", 1000, (1, HOUR_MS), Empty::Nothing(Key::TimedNoEnd));
 pub(super) const AFTER: NumberField = NumberField::new("after", 1000, (0, HOUR_MS), Empty::Nothing(Key::TimedNow));

@@ -16,7 +16,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
-use plan::Step;
+use plan::PlanStep;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::rng::Rng;
@@ -37,7 +37,7 @@ const POLL: Duration = Duration::from_millis(25);
 pub(super) struct Operator {
     rng: Rng,
     /// The current step and those after it.
-    steps: VecDeque<Step>,
+    steps: VecDeque<PlanStep>,
     /// When the current step began.
     began: Instant,
     /// What was committed then.
@@ -81,7 +81,7 @@ impl Operator {
                 self.next = now + POLL;
             }
             // The next step starts a server or changes a list. The write must succeed after it.
-            Ok(false) if matches!(step, Step::Write) && is_longest_log_unlisted(world) => {
+            Ok(false) if matches!(step, PlanStep::Write) && is_longest_log_unlisted(world) => {
                 (self.began, self.next, self.has_asked) = (now, now, false);
             }
             Ok(false) => {
@@ -93,29 +93,31 @@ impl Operator {
     }
 
     /// Returns whether the step is done.
-    fn advance(&mut self, step: &Step, world: &mut World) -> Result<bool, CommandError> {
+    fn advance(&mut self, step: &PlanStep, world: &mut World) -> Result<bool, CommandError> {
         match step {
-            Step::Wait(time) => return Ok(world.now() >= self.began + *time),
-            Step::Faults(time) => return Ok(self.inject_faults(world, *time)),
-            Step::Write => return self.write(world),
-            Step::InSync(servers) => return Ok(servers.iter().all(|id| self.is_in_sync(process(world, *id)))),
-            Step::Reconfig(list) => return reconfigure(world, list),
-            Step::Give(Command::Operate { server, what: Operation::Backup }) if !process(world, *server).serves() => {
+            PlanStep::Wait(time) => return Ok(world.now() >= self.began + *time),
+            PlanStep::Faults(time) => return Ok(self.inject_faults(world, *time)),
+            PlanStep::Write => return self.write(world),
+            PlanStep::InSync(servers) => return Ok(servers.iter().all(|id| self.is_in_sync(process(world, *id)))),
+            PlanStep::Reconfig(list) => return reconfigure(world, list),
+            PlanStep::Give(Command::Operate { server, what: Operation::Backup })
+                if !process(world, *server).serves() =>
+            {
                 return Ok(false);
             }
-            Step::Give(command) => world.command(command)?,
-            Step::RestartLeader => {
+            PlanStep::Give(command) => world.command(command)?,
+            PlanStep::RestartLeader => {
                 let Some(server) = world.leader() else { return Ok(false) };
                 world.command(&Command::Kill { server })?;
-                self.steps.push_front(Step::Give(Command::Restart { server }));
-                self.steps.push_front(Step::Wait(Duration::from_millis(self.rng.below(1_000))));
+                self.steps.push_front(PlanStep::Give(Command::Restart { server }));
+                self.steps.push_front(PlanStep::Wait(Duration::from_millis(self.rng.below(1_000))));
             }
-            &Step::Foreign(server, ahead) => {
+            &PlanStep::Foreign(server, ahead) => {
                 let epoch = u16::try_from((self.committed.epoch().0 + ahead).max(1)).unwrap_or(u16::MAX);
                 let what = Operation::ForeignDirectory { epoch, writes: self.rng.below(100) as u8 };
                 world.command(&Command::Operate { server, what })?;
             }
-            &Step::DeleteFile(server) => {
+            &PlanStep::DeleteFile(server) => {
                 if let Some(what) = self.rng.pick(&deletions(&process(world, server).disk.media)).cloned() {
                     world.command(&Command::Operate { server, what })?;
                 }
@@ -205,15 +207,19 @@ fn deletions(media: &Media) -> Vec<Operation> {
 }
 
 /// What a step waits for.
-fn goal(step: &Step) -> String {
+fn goal(step: &PlanStep) -> String {
     match step {
-        Step::Write => "a write".into(),
-        Step::InSync(ids) => {
+        PlanStep::Write => "a write".into(),
+        PlanStep::InSync(ids) => {
             format!("servers {} to be in sync", ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
         }
-        Step::Reconfig(list) => format!("a reconfig to {list}"),
-        Step::RestartLeader => "a leader".into(),
-        Step::Give(_) | Step::Wait(_) | Step::Faults(_) | Step::Foreign(..) | Step::DeleteFile(_) => "a server".into(),
+        PlanStep::Reconfig(list) => format!("a reconfig to {list}"),
+        PlanStep::RestartLeader => "a leader".into(),
+        PlanStep::Give(_)
+        | PlanStep::Wait(_)
+        | PlanStep::Faults(_)
+        | PlanStep::Foreign(..)
+        | PlanStep::DeleteFile(_) => "a server".into(),
     }
 }
 

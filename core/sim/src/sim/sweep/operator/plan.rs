@@ -14,7 +14,7 @@ pub(in crate::sim::sweep) const MACHINES: u32 = 5;
 
 /// One step of a plan.
 #[derive(Clone, Debug)]
-pub(super) enum Step {
+pub(super) enum PlanStep {
     Give(Command),
     Wait(Duration),
     /// Random faults of the running servers for this time.
@@ -33,7 +33,7 @@ pub(super) enum Step {
 }
 
 /// Draws the steps of a seed. With `reconfig`, members change by that request, otherwise by rolling restarts.
-pub(super) fn draw(seed: u64, reconfig: bool) -> Vec<Step> {
+pub(super) fn draw(seed: u64, reconfig: bool) -> Vec<PlanStep> {
     let (rng, members) = (Rng::new(seed).fork(96), MemberList::default());
     let mut plan = Plan {
         rng,
@@ -75,7 +75,7 @@ struct Plan {
     running: BTreeSet<ServerId>,
     /// Whether the history has had several members.
     was_replicated: bool,
-    steps: Vec<Step>,
+    steps: Vec<PlanStep>,
 }
 
 impl Plan {
@@ -137,8 +137,8 @@ impl Plan {
         }
         self.expect_all();
 
-        self.steps.push(Step::Reconfig(self.members.clone()));
-        self.steps.push(Step::InSync(self.members.ids().collect()));
+        self.steps.push(PlanStep::Reconfig(self.members.clone()));
+        self.steps.push(PlanStep::InSync(self.members.ids().collect()));
         for server in self.leaving(old) {
             self.stop(server);
         }
@@ -157,18 +157,18 @@ impl Plan {
             if self.running.contains(&server) {
                 self.stop(server);
                 if self.has_quorum(old) && self.rng.below(3) > 0 {
-                    self.steps.push(Step::Write);
+                    self.steps.push(PlanStep::Write);
                 }
             }
             self.configure(server, self.members.clone());
             self.start(server);
             if self.has_quorum(old) {
-                self.steps.push(Step::Write);
+                self.steps.push(PlanStep::Write);
             }
             if self.has_both_quorums(old) {
                 // A server with the old list may not know the leader.
                 let updated = self.running.iter().filter(|id| self.lists.get(id) == Some(&self.members));
-                self.steps.push(Step::InSync(updated.copied().collect()));
+                self.steps.push(PlanStep::InSync(updated.copied().collect()));
             }
         }
     }
@@ -223,7 +223,7 @@ impl Plan {
         }
         let server = self.any_member();
         self.take_out(server);
-        self.steps.push(Step::Foreign(server, [-1, 0, 0, 1, 5][self.rng.below(5) as usize]));
+        self.steps.push(PlanStep::Foreign(server, [-1, 0, 0, 1, 5][self.rng.below(5) as usize]));
         self.bring_back(server);
         self.go_on_without(server);
     }
@@ -260,14 +260,14 @@ impl Plan {
         }
         let server = self.any_member();
         self.take_out(server);
-        self.steps.push(Step::DeleteFile(server));
+        self.steps.push(PlanStep::DeleteFile(server));
         self.bring_back(server);
     }
 
     fn restore(&mut self) {
         let source = self.any_member();
         self.operate(source, Operation::Backup);
-        self.steps.push(Step::Write);
+        self.steps.push(PlanStep::Write);
 
         self.shuffled_members().into_iter().for_each(|server| self.stop(server));
         for server in self.shuffled_members() {
@@ -301,17 +301,17 @@ impl Plan {
     }
 
     fn elect(&mut self) {
-        self.steps.push(Step::RestartLeader);
+        self.steps.push(PlanStep::RestartLeader);
         self.expect_all();
     }
 
     fn disturb(&mut self) {
         let time = Duration::from_millis(self.rng.between(500, 4_000));
-        self.steps.push(if self.rng.below(2) == 0 { Step::RestartLeader } else { Step::Faults(time) });
+        self.steps.push(if self.rng.below(2) == 0 { PlanStep::RestartLeader } else { PlanStep::Faults(time) });
     }
 
     fn expect_all(&mut self) {
-        self.steps.extend([Step::Write, Step::InSync(self.running.iter().copied().collect())]);
+        self.steps.extend([PlanStep::Write, PlanStep::InSync(self.running.iter().copied().collect())]);
     }
 
     fn configure(&mut self, server: ServerId, list: MemberList) {
@@ -321,11 +321,11 @@ impl Plan {
     }
 
     fn operate(&mut self, server: ServerId, what: Operation) {
-        self.steps.push(Step::Give(Command::Operate { server, what }));
+        self.steps.push(PlanStep::Give(Command::Operate { server, what }));
     }
 
     fn wipe(&mut self, server: ServerId) {
-        self.steps.push(Step::Give(Command::Damage { server, what: DiskDamage::Everything }));
+        self.steps.push(PlanStep::Give(Command::Damage { server, what: DiskDamage::Everything }));
     }
 
     fn start(&mut self, server: ServerId) {
@@ -340,7 +340,7 @@ impl Plan {
 
     fn give_and_wait(&mut self, command: Command) {
         let most = [0, 100, 1_000][self.rng.below(3) as usize];
-        self.steps.extend([Step::Give(command), Step::Wait(Duration::from_millis(self.rng.between(0, most)))]);
+        self.steps.extend([PlanStep::Give(command), PlanStep::Wait(Duration::from_millis(self.rng.between(0, most)))]);
     }
 
     fn leaving(&self, old: &MemberList) -> Vec<ServerId> {

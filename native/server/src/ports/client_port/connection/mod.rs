@@ -36,7 +36,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
-use steps::{Step, Steps};
+use steps::{ConnectionStep, Steps};
 use stream::{Stream, WriteError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
@@ -51,10 +51,10 @@ use zebu_protocol::wire::client::{put_reply, reply_frame};
 use zebu_protocol::wire::op::OpCode;
 
 /// The most outstanding requests of a connection. Above this limit nothing is read from it.
-const PENDING_MAX: usize = 1000;
+const MAX_PENDING: usize = 1000;
 
 /// The same limit for the bytes of its outstanding requests.
-const PENDING_BYTES_MAX: usize = 16 << 20;
+const MAX_PENDING_BYTES: usize = 16 << 20;
 
 /// The longest list of effects that a connection keeps for reuse.
 const EFFECTS_KEPT: usize = 4;
@@ -388,7 +388,7 @@ impl Connection {
     fn may_read(&self) -> bool {
         let pending = self.link.pending();
         let all = self.outstanding();
-        let has_room = pending < PENDING_MAX && self.metrics.waiting_bytes() < PENDING_BYTES_MAX;
+        let has_room = pending < MAX_PENDING && self.metrics.waiting_bytes() < MAX_PENDING_BYTES;
         (pending == 0 || (has_room && all < self.context.limits.rules.outstanding)) && !self.context.limits.stalls(all)
     }
 
@@ -507,10 +507,10 @@ impl Connection {
     fn execute_steps(&mut self) {
         while self.closing.is_none() && self.out.len() < WRITE_SIZE {
             match self.steps.take() {
-                Some(Step::Link(effect)) => self.carry_out(effect),
-                Some(Step::List(mut listing)) => {
+                Some(ConnectionStep::Link(effect)) => self.carry_out(effect),
+                Some(ConnectionStep::List(mut listing)) => {
                     if !listing.append(&mut self.out, WRITE_SIZE) {
-                        self.steps.put_back(Step::List(listing));
+                        self.steps.put_back(ConnectionStep::List(listing));
                     }
                 }
                 None => match self.inbox.pop_front() {

@@ -7,14 +7,14 @@ use super::sizes::LARGE_BACKLOG;
 use zebu_protocol::wire::record::Id;
 
 /// The largest allowance. Submitted reads delay commits a little.
-const MOST: usize = 64;
+const MAX_COUNT: usize = 64;
 
 /// A response with more bytes is large.
 const SMALL_RESPONSE: usize = 16 << 10;
 
 /// The owner thread compares each identity with the ACL, so a client with many or long identities gets no allowance.
-const MOST_IDENTITIES: usize = 8;
-const LONGEST_IDENTITY: usize = 512;
+const MAX_IDENTITIES: usize = 8;
+const MAX_IDENTITY_LENGTH: usize = 512;
 
 /// The allowance of one connection.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub struct ReadAllowance {
 impl ReadAllowance {
     /// Begins with none. Responses of `max_buffer` bytes can never take more than half of [`LARGE_BACKLOG`].
     pub fn new(max_buffer: usize) -> ReadAllowance {
-        ReadAllowance { earned: 0, most: (LARGE_BACKLOG / 2 / max_buffer.max(1)).min(MOST) }
+        ReadAllowance { earned: 0, most: (LARGE_BACKLOG / 2 / max_buffer.max(1)).min(MAX_COUNT) }
     }
 
     /// Records the size of the response to a read.
@@ -42,7 +42,7 @@ impl ReadAllowance {
 
 /// Whether the owner thread may check the reads of a client with these identities.
 fn are_few(identities: &[Id]) -> bool {
-    identities.len() <= MOST_IDENTITIES && identities.iter().all(|id| id.id.len() <= LONGEST_IDENTITY)
+    identities.len() <= MAX_IDENTITIES && identities.iter().all(|id| id.id.len() <= MAX_IDENTITY_LENGTH)
 }
 
 #[cfg(test)]
@@ -66,8 +66,8 @@ mod tests {
         let mut allowance = ReadAllowance::new(1 << 20);
         allowance.responded(100);
         let id = |length| Id { scheme: "digest".into(), id: "x".repeat(length) };
-        assert_eq!(allowance.of(&vec![id(LONGEST_IDENTITY); MOST_IDENTITIES]), 1);
-        assert_eq!(allowance.of(&vec![id(1); MOST_IDENTITIES + 1]), 0);
-        assert_eq!(allowance.of(&[id(LONGEST_IDENTITY + 1)]), 0);
+        assert_eq!(allowance.of(&vec![id(MAX_IDENTITY_LENGTH); MAX_IDENTITIES]), 1);
+        assert_eq!(allowance.of(&vec![id(1); MAX_IDENTITIES + 1]), 0);
+        assert_eq!(allowance.of(&[id(MAX_IDENTITY_LENGTH + 1)]), 0);
     }
 }

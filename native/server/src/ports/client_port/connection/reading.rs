@@ -1,7 +1,7 @@
 //! Answers reads from the shared tree, after the events of all changes that they show.
 
 use super::Connection;
-use super::steps::Step;
+use super::steps::ConnectionStep;
 use zebu_protocol::client_conn::ClientConnEffect;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
@@ -77,8 +77,8 @@ impl Connection {
                 let listing = Listing::new(names, stat);
                 if let Some(head) = listing.head(xid, zxid) {
                     let size = listing.size();
-                    self.steps.push(Step::Link(ClientConnEffect::Write(head)));
-                    self.steps.push(Step::List(listing));
+                    self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(head)));
+                    self.steps.push(ConnectionStep::List(listing));
                     return size;
                 }
                 reply_frame(xid, zxid, &Err(ZkError::MarshallingError))
@@ -93,7 +93,7 @@ impl Connection {
             found => reply_frame(xid, zxid, &found.outcome()),
         };
         let size = frame.len();
-        self.steps.push(Step::Link(ClientConnEffect::Write(frame)));
+        self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(frame)));
         size
     }
 }

@@ -6,7 +6,7 @@ use bytes::BytesMut;
 use std::cell::Cell;
 
 /// A larger buffer was needed for one large response, and is not kept.
-const LARGEST: usize = 2 * WRITE_SIZE;
+const MAX_SIZE: usize = 2 * WRITE_SIZE;
 
 thread_local! {
     static SPARE: Cell<BytesMut> = Cell::default();
@@ -22,7 +22,7 @@ pub fn borrow(out: &mut BytesMut) {
 /// Takes a connection's buffer, whose content is no longer needed.
 pub fn give_back(out: &mut BytesMut) {
     let mut buffer = std::mem::take(out);
-    if (1..=LARGEST).contains(&buffer.capacity()) {
+    if (1..=MAX_SIZE).contains(&buffer.capacity()) {
         buffer.clear();
         let other = SPARE.take();
         SPARE.set(if other.capacity() > buffer.capacity() { other } else { buffer });
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn the_next_connection_gets_the_memory_without_the_content() {
-        for (size, is_kept) in [(100, true), (LARGEST, true), (LARGEST + 1, false)] {
+        for (size, is_kept) in [(100, true), (MAX_SIZE, true), (MAX_SIZE + 1, false)] {
             let (mut first, mut next) = (BytesMut::zeroed(size), BytesMut::new());
             give_back(&mut first);
             borrow(&mut next);

@@ -8,25 +8,27 @@ use zebu_protocol::wire::client::Listing;
 /// A queue of steps.
 #[derive(Debug, Default)]
 pub struct Steps {
-    queue: VecDeque<Step>,
+    queue: VecDeque<ConnectionStep>,
     content: Usage,
 }
 
 /// One step.
 #[derive(Debug)]
-pub enum Step {
+pub enum ConnectionStep {
     /// Execute an effect of the link.
     Link(ClientConnEffect),
     /// Send the rest of a list of children. The step before sends the start of the response.
     List(Listing),
 }
 
-fn content(step: &Step) -> Usage {
+fn content(step: &ConnectionStep) -> Usage {
     match step {
-        Step::Link(ClientConnEffect::Write(bytes)) if bytes.is_unique() => Usage { own: bytes.len(), shared: 0 },
+        ConnectionStep::Link(ClientConnEffect::Write(bytes)) if bytes.is_unique() => {
+            Usage { own: bytes.len(), shared: 0 }
+        }
         // Bytes from `Memory::counted_copy` are never unique, and no others are cloned.
-        Step::Link(ClientConnEffect::Write(bytes)) => Usage { own: 0, shared: bytes.len() },
-        Step::Link(_) | Step::List(_) => Usage::default(),
+        ConnectionStep::Link(ClientConnEffect::Write(bytes)) => Usage { own: 0, shared: bytes.len() },
+        ConnectionStep::Link(_) | ConnectionStep::List(_) => Usage::default(),
     }
 }
 
@@ -37,18 +39,18 @@ impl Steps {
     }
 
     /// Adds a step.
-    pub fn push(&mut self, step: Step) {
+    pub fn push(&mut self, step: ConnectionStep) {
         self.content = self.content + content(&step);
         self.queue.push_back(step);
     }
 
     /// Adds effects of the link.
     pub fn extend(&mut self, effects: impl IntoIterator<Item = ClientConnEffect>) {
-        effects.into_iter().for_each(|effect| self.push(Step::Link(effect)));
+        effects.into_iter().for_each(|effect| self.push(ConnectionStep::Link(effect)));
     }
 
     /// Takes the next step.
-    pub fn take(&mut self) -> Option<Step> {
+    pub fn take(&mut self) -> Option<ConnectionStep> {
         let step = self.queue.pop_front()?;
         let taken = content(&step);
         self.content.own -= taken.own;
@@ -57,7 +59,7 @@ impl Steps {
     }
 
     /// Puts back a step that is not finished.
-    pub fn put_back(&mut self, step: Step) {
+    pub fn put_back(&mut self, step: ConnectionStep) {
         self.content = self.content + content(&step);
         self.queue.push_front(step);
     }
@@ -69,7 +71,7 @@ impl Steps {
 
     /// The capacity of the queue in bytes.
     pub fn list_bytes(&self) -> usize {
-        self.queue.capacity() * size_of::<Step>()
+        self.queue.capacity() * size_of::<ConnectionStep>()
     }
 
     /// Releases the unused capacity.
@@ -79,6 +81,6 @@ impl Steps {
 
     /// The list of children that is being sent. There is at most one, since reads are answered one by one.
     pub fn listing(&self) -> Option<&Listing> {
-        if let Some(Step::List(listing)) = self.queue.front() { Some(listing) } else { None }
+        if let Some(ConnectionStep::List(listing)) = self.queue.front() { Some(listing) } else { None }
     }
 }

@@ -272,10 +272,10 @@ fn submitted_writes_are_limited() {
     let requests: Vec<u8> = (1..=1500).flat_map(|xid| delete(xid, 1)).collect();
     comes(&mut connection, &requests, Instant::now());
     connection.process();
-    assert_eq!((submitted(&context), connection.link.pending()), (PENDING_MAX, PENDING_MAX));
+    assert_eq!((submitted(&context), connection.link.pending()), (MAX_PENDING, MAX_PENDING));
     (1..=10).for_each(|xid| connection.inbox.push_back(reply(xid).into()));
     connection.process();
-    assert_eq!((submitted(&context), connection.link.pending()), (10, PENDING_MAX));
+    assert_eq!((submitted(&context), connection.link.pending()), (10, MAX_PENDING));
 }
 
 #[test]

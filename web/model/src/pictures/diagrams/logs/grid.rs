@@ -10,8 +10,8 @@ use zebu_core::sim::view::protocol::RaftStep;
 use zebu_core::sim::view::{LogCell, ServerView};
 
 /// The most columns, and the most of them for entries that Raft has removed.
-const MOST_COLUMNS: usize = 12;
-const MOST_REMOVED: usize = 3;
+const MAX_COLUMNS: usize = 12;
+const MAX_REMOVED: usize = 3;
 
 /// What the entries of a column have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,21 +73,21 @@ pub fn is_zab(scene: &Scene<'_>) -> bool {
 
 fn indexes(scene: &Scene<'_>) -> Vec<Position> {
     let longest = scene.view.servers.iter().map(|server| server.log.len()).max().unwrap_or(0);
-    let indexes = (longest.saturating_sub(MOST_COLUMNS) + 1..=longest).map(Position::Index);
-    indexes.chain((0..MOST_REMOVED).map(Position::Removed)).collect()
+    let indexes = (longest.saturating_sub(MAX_COLUMNS) + 1..=longest).map(Position::Index);
+    indexes.chain((0..MAX_REMOVED).map(Position::Removed)).collect()
 }
 
 fn zxids(scene: &Scene<'_>) -> Vec<Position> {
     let mut zxids = BTreeSet::new();
     for server in servers_now_and_before(scene) {
-        zxids.extend(server.log.iter().rev().take(MOST_COLUMNS).map(|cell| cell.zxid));
+        zxids.extend(server.log.iter().rev().take(MAX_COLUMNS).map(|cell| cell.zxid));
         if server.protocol.is_none() {
             // Counters have no gaps, so these exist even if no server has them in memory.
-            let counters = (1..=server.logged.counter()).rev().take(MOST_COLUMNS);
+            let counters = (1..=server.logged.counter()).rev().take(MAX_COLUMNS);
             zxids.extend(counters.map(|counter| Zxid::new(server.logged.epoch(), counter)));
         }
     }
-    zxids.iter().skip(zxids.len().saturating_sub(MOST_COLUMNS)).copied().map(Position::Zxid).collect()
+    zxids.iter().skip(zxids.len().saturating_sub(MAX_COLUMNS)).copied().map(Position::Zxid).collect()
 }
 
 fn servers_now_and_before<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a ServerView> {

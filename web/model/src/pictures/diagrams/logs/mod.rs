@@ -24,7 +24,7 @@ const GAP: f64 = 0.4;
 const REMARK_WIDTH: f64 = 8.0;
 
 /// A few columns grow up to this many times the width that they need.
-const MOST_STRETCH: f64 = 2.2;
+const MAX_STRETCH: f64 = 2.2;
 
 /// The columns that have room, each with its place in a row.
 type Placed = [(Column, Area)];
@@ -45,7 +45,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let has_legend = sheet.free.height() / sheet.size > 4.0 + 1.6 * servers.len() as f64;
     let (legend_area, footer) = (has_legend.then(|| sheet.take_bottom(1.4)), sheet.take_bottom(2.6));
 
-    sheet.limit_width(around + needed * MOST_STRETCH);
+    sheet.limit_width(around + needed * MAX_STRETCH);
     let rows = Rows::new(&sheet, servers.len());
     let margin = margin * sheet.small * if sheet.is_narrow { 0.66 } else { 1.22 };
     let placed = place(&sheet, columns, Area { right: rows.body.right - margin, ..rows.body });
@@ -84,7 +84,7 @@ fn place(sheet: &Sheet<'_>, mut columns: Vec<Column>, area: Area) -> Vec<(Column
         columns.remove(spare.filter(|_| sheet.is_narrow).unwrap_or(0));
     }
 
-    let unit = ((area.right - left) / needed(&columns)).min(sheet.size * MOST_STRETCH);
+    let unit = ((area.right - left) / needed(&columns)).min(sheet.size * MAX_STRETCH);
     let area = sheet::flattened(area, sheet.size * 3.0);
     let placed = columns.into_iter().map(|column| {
         let own = sheet::span(area, left, width(&column) * unit - GAP * sheet.size);

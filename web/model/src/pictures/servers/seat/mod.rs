@@ -21,7 +21,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::view::{ClientView, DisplayState, Place, ServerView};
 
 /// More servers have no room in a row, and get the usual stage.
-const MOST_SERVERS: usize = 3;
+const MAX_SERVERS: usize = 3;
 
 /// Legs, back, cushion and arms of the seat: left, top, width, height and corner radius, in type sizes.
 const CHAIR: [[f64; 5]; 6] = [
@@ -34,7 +34,7 @@ const CHAIR: [[f64; 5]; 6] = [
 ];
 
 pub fn stage(scene: &Scene<'_>) -> Stage {
-    if scene.view.servers.len() > MOST_SERVERS {
+    if scene.view.servers.len() > MAX_SERVERS {
         return Stage::still(scene);
     }
 

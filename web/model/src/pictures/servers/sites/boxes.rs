@@ -15,7 +15,7 @@ use zebu_core::sim::timed_fault::Failure;
 use zebu_core::sim::view::DisplayState;
 
 /// With more clients in a site, a dot stands for several.
-const MOST_DOTS: u32 = 8;
+const MAX_DOTS: u32 = 8;
 
 impl Canvas<'_> {
     pub(in crate::pictures::servers) fn sites(&mut self, deployment: &Deployment, islands: &[Island<'_>]) -> Group {
@@ -118,7 +118,7 @@ impl Canvas<'_> {
         };
         let [long, short] =
             ["", ".short"].map(|form| t.fill_named(&format!("{key}{form}"), &[("n", &lost), ("all", &all)]));
-        let (dots, pitch) = (all.min(MOST_DOTS), size * 0.9);
+        let (dots, pitch) = (all.min(MAX_DOTS), size * 0.9);
         if f64::from(dots + 1) * pitch + text::width(&short, size) <= row.width() {
             self.taken.area(Area { right: row.left + f64::from(dots) * pitch, ..row });
             for dot in (0..dots).rev() {
