@@ -1,9 +1,7 @@
 //! What operators do, on purpose or by mistake, loses no data and leaves no quorum without a leader. Every scenario
 //! also checks all invariants, among them that foreign data is neither served nor changed.
 
-mod script;
-
-use script::{Script, at};
+use crate::script::{Script, at};
 use serde_json::json;
 use zebu_core::sim::fault::FailureModes;
 use zebu_core::sim::sweep::Sweep;

@@ -1,9 +1,7 @@
 //! Situations in which seeds have found errors. They are scenarios, because a seed runs differently after every change
 //! of the protocol.
 
-mod script;
-
-use script::Script;
+use crate::script::Script;
 use serde_json::{Value, json};
 
 const THREE: &[u8] = &[1, 2, 3];

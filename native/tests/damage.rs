@@ -3,9 +3,7 @@
 // These tests need strace, mount and /proc.
 #![cfg(target_os = "linux")]
 
-mod common;
-
-use common::{Ensemble, Server, wait_for};
+use crate::common::{self, Ensemble, Server, wait_for};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};

@@ -1,9 +1,6 @@
 //! Real server processes, with clients that send raw bytes.
 
-mod bench;
-mod common;
-
-use common::{Client, Ensemble, connect, copy_files, send_garbage, wait_for};
+use crate::common::{self, Client, Ensemble, connect, copy_files, send_garbage, wait_for};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read as _, Write as _};

@@ -3,9 +3,7 @@
 // These tests need SIGTERM, file modes and named pipes.
 #![cfg(unix)]
 
-mod common;
-
-use common::{Client, Ensemble, Server, wait_for};
+use crate::common::{Client, Ensemble, Server, wait_for};
 use serde_json::Value;
 use std::fs;
 use std::io::{Read as _, Write as _};

@@ -1,6 +1,6 @@
 //! All recorded exchanges with Apache's server on the client port decode, and encode to the same bytes again.
 
-use crate::vectors;
+use super::vectors;
 use bytes::{Bytes, BytesMut};
 use zebu_core::wire::client::{
     ConnectRequest, ConnectResponse, ReplyHeader, Request, RequestHeader, Response, WatcherEvent, event_frame,

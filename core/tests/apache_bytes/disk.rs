@@ -1,6 +1,6 @@
 //! All files of Apache's server can be read, and are written to the same bytes again.
 
-use crate::vectors;
+use super::vectors;
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use zebu_core::disk::body::{BodyReader, BodyScanner, BodyWriter, NodeSink, SnapshotNode};

@@ -1,6 +1,6 @@
 //! All recorded packets and election messages decode, and encode to the same bytes again.
 
-use crate::vectors;
+use super::vectors;
 use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeMap, BTreeSet};
 use zebu_core::config::Ensemble;

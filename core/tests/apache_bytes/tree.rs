@@ -1,6 +1,6 @@
 //! Compares the tree with that of Apache's server after the same transactions.
 
-use crate::vectors;
+use super::vectors;
 use serde_json::Value;
 use zebu_core::disk::snapshot::Snapshot;
 use zebu_core::disk::txn_log::LogScanner;

@@ -1,7 +1,5 @@
 //! Real `zebu serve` processes with their own folders and ports, and a client that sends raw bytes.
 
-#![allow(dead_code, reason = "each file of tests has its own copy, and needs only part of it")]
-
 use bytes::{Bytes, BytesMut};
 use std::fs;
 use std::io::{Read as _, Write as _};

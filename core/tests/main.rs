@@ -1,0 +1,20 @@
+//! The tests of the core as a whole. They are one program, because each program is linked with all crates.
+
+mod apache_bytes;
+mod codec_properties;
+mod elections;
+mod failures;
+mod faults;
+mod model;
+mod old_names;
+mod operator;
+mod origin;
+mod protocol_comparison;
+mod recipes;
+mod reconfig;
+mod regressions;
+mod scenarios;
+mod script;
+mod sweep;
+mod transitions;
+mod world;

@@ -1,0 +1,10 @@
+//! The tests that run the program. They are one program, because each program is linked with all crates.
+
+mod bench;
+mod common;
+mod damage;
+mod explore;
+mod failure_links;
+mod processes;
+mod replay;
+mod simulation;
