@@ -23,7 +23,7 @@ const lessons = readdirSync(new URL('../../static/scenarios', import.meta.url)).
 
 // Runs in the page: what is wrong with the texts of the picture now, and how many there are.
 function faults(least) {
-  const svg = document.querySelector('.stage-box :is(.drawing, [data-testid="spacetime"] svg)');
+  const svg = document.querySelector('.stage-box .drawing');
   const frame = svg.getBoundingClientRect();
   const scale = svg.getScreenCTM().a;
   const found = [];
@@ -57,7 +57,7 @@ async function look(lab, size, least) {
   await inTime(`${lab.page.url()} at ${size.width}×${size.height}`, lab.page.setViewportSize(size));
   // The picture is laid out for its size soon after that has changed.
   await lab.page.waitForFunction(() => {
-    const svg = document.querySelector('.stage-box :is(.drawing, [data-testid="spacetime"] svg)');
+    const svg = document.querySelector('.stage-box .drawing');
     return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2 && Math.abs(svg.viewBox.baseVal.height - svg.clientHeight) < 2;
   });
   await painted(lab.page);

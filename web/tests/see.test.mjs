@@ -230,7 +230,7 @@ test('the space-time diagram has the same run, and an event lights its causes an
   for (let i = 0; i < 3; i += 1) await lab.press('Step');
   await lab.view('space-time');
   await lab.page.getByTestId('spacetime').waitFor();
-  assert.ok(await lab.page.locator('.space-time-message[data-fate="held"]').count(), 'messages held by the cut');
+  assert.ok(await lab.page.locator('.space-time-message.held').count(), 'messages held by the cut');
   assert.match(await lab.page.locator('.space-time-clock').first().textContent(), /^\d+\.\d{3} s$/);
   const dots = lab.page.locator('.space-time-event');
   await dots.nth(Math.floor((await dots.count()) / 2)).dispatchEvent('click');

@@ -4,7 +4,6 @@ use crate::client::Client;
 use crate::locks::Locks;
 use crate::unknown::{Gathered, Known};
 use serde::{Deserialize, Serialize};
-use zebu_protocol::id::{ServerId, SessionId};
 
 /// The answer of a server that was asked for the connections of some sessions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use crate::browser::frame_loop::FrameLoop;
 use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
-use crate::browser::{self, Media, SizeWatch};
+use crate::browser::{self, Media, SizeWatch, appearance};
 use crate::pages::lab::branch_diff::BranchDiff;
 use crate::pages::lab::caption::Caption;
 use crate::pages::lab::puzzle::band::band;
@@ -24,6 +24,7 @@ use crate::pages::lab::stage_text::{self, StageText};
 use crate::pages::lab::timeline::time_travel;
 use crate::pages::live::bar::Bar;
 use crate::pages::live::requests::{Polled, Requests};
+use crate::widgets;
 use crate::widgets::context::Lab;
 use crate::widgets::dialog::Help;
 use crate::widgets::header::{Header, Section};
@@ -35,7 +36,7 @@ use gloo_events::EventListener;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
-use zebu_lab_model::action::{Action, Dialog, Panel, Theme, TimeAction};
+use zebu_lab_model::action::{Action, Dialog, Panel, TimeAction};
 use zebu_lab_model::frames::budget::FrameBudget;
 use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
 use zebu_lab_model::lessons::progress::ANSWERS;
@@ -114,11 +115,7 @@ impl Component for App {
     fn create(ctx: &Context<App>) -> App {
         let query = embed::parse(&browser::search());
         let mut state = State::new(Lang::from_tag(query.lang.as_ref().unwrap_or(&browser::language())));
-        match browser::stored("zebu-theme").as_deref() {
-            Some("light") => state.theme = Theme::Light,
-            Some("dark") => state.theme = Theme::Dark,
-            _ => {}
-        }
+        appearance::begin(state.texts.lang, &state.texts.t(Key::AppTitle));
         state.view_options.take_answers(&browser::stored(ANSWERS).unwrap_or_default());
         state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
         state.is_embedded = query.embed;
@@ -138,9 +135,8 @@ impl Component for App {
             laser,
             scenarios,
         ];
-        browser::remove_loading();
         let mut layout_cache = LayoutCache::default();
-        let app = App {
+        App {
             stage: Rc::new(picture::stage(&state, &mut layout_cache)),
             layout_cache,
             address,
@@ -167,9 +163,7 @@ impl Component for App {
             _listeners: listeners.into_iter().flatten().collect(),
             send,
             state,
-        };
-        app.apply_page_settings();
-        app
+        }
     }
 
     fn update(&mut self, ctx: &Context<App>, msg: Msg) -> bool {
@@ -253,10 +247,7 @@ impl Component for App {
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
                     { self.dialog() }
                 </ContextProvider<Option<Notice>>>
-                if s.view_options.laser { <div id="laser" aria-hidden="true"></div> }
-                if s.view_options.black {
-                    <button type="button" class="black" aria-label={t.t(Key::ClassroomBlackBack)} onclick={self.send.reform(|_: MouseEvent| Action::Black)}></button>
-                }
+                { widgets::classroom_overlays(t, &s.view_options, &self.send) }
             </div>
         })
     }
@@ -323,26 +314,6 @@ impl App {
             ("next", if then.is_empty() { then } else { format!("→ {then}") }),
             ("time", time),
         ]
-    }
-
-    /// Sets the language, title and theme of the page.
-    fn apply_page_settings(&self) {
-        browser::set_root("lang", Some(self.state.texts.lang.tag()));
-        browser::set_title(&self.state.texts.t(Key::AppTitle));
-        browser::set_root("data-theme", self.theme());
-    }
-
-    fn store_settings(&self) {
-        browser::store("zebu-language", self.state.texts.lang.tag());
-        browser::store("zebu-theme", self.theme().unwrap_or("system"));
-    }
-
-    fn theme(&self) -> Option<&'static str> {
-        match self.state.theme {
-            Theme::System => None,
-            Theme::Light => Some("light"),
-            Theme::Dark => Some("dark"),
-        }
     }
 
     fn header(&self, scenario: Option<&ScenarioText>) -> Html {

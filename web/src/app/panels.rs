@@ -9,14 +9,13 @@ use crate::pages::lab::panels::display::Display;
 use crate::pages::lab::panels::events::{EventList, SHOWN};
 use crate::pages::lab::panels::figures::{self, Figures};
 use crate::pages::lab::panels::inspector::Inspector;
-use crate::pages::lab::panels::ledger::Ledger;
 use crate::pages::lab::panels::members::Members;
 use crate::pages::lab::panels::protocols::model;
 use crate::pages::lab::stage::legend::Legend;
 use crate::pages::lab::timeline::time_travel::{self, TimeMenu};
 use crate::pages::live;
+use crate::widgets::picture::Picture;
 use crate::widgets::{Button, icons};
-use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{ServerId, SessionId};
@@ -26,7 +25,6 @@ use zebu_lab_model::action::{Action, Panel};
 use zebu_lab_model::forms::inspector::{Inspected, Totals};
 use zebu_lab_model::history::event_index::Entry;
 use zebu_lab_model::live::knowledge;
-use zebu_lab_model::pictures::ledger::Ledger as LedgerModel;
 use zebu_lab_model::pictures::tree::differences;
 use zebu_lab_model::state::Mode;
 use zebu_lab_model::texts::{Key, captions, next_event};
@@ -82,11 +80,14 @@ impl App {
         }
     }
 
-    /// The table of logs is wide, so it opens below the picture.
+    /// The logs are wide, so they open below the picture.
     pub(super) fn lower(&self) -> Html {
         html! {
             if self.state.shown_panels().contains(&Panel::Logs) {
-                <div class="lower" data-panel={Panel::Logs.name()}>{ self.panel(Panel::Logs) }</div>
+                <section class="lower" data-panel={Panel::Logs.name()} aria-label={self.panel_title(Panel::Logs)}>
+                    <Button class="ghost icon-only" label={self.state.texts.t(Key::PanelClose)} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
+                    { self.panel(Panel::Logs) }
+                </section>
             }
         }
     }
@@ -115,7 +116,8 @@ impl App {
             Panel::Protocol => model::view(&state.texts, &state.view),
             Panel::Server => self.server_panel(),
             Panel::Logs => {
-                html! { <Ledger ledger={Rc::new(self.ledger())} selected={state.selected} fold={state.view_options.fold}/> }
+                let drawing = state.scene().logs_panel();
+                html! { <div class="logs-panel" style={format!("height:{:.0}px", drawing.size.1)}><Picture {drawing}/></div> }
             }
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
             Panel::Timeline => self.timeline_details(),
@@ -237,14 +239,6 @@ impl App {
             Some((session.id, u64::try_from(left).unwrap_or(u64::MAX).min(of), of))
         });
         left.collect()
-    }
-
-    pub(super) fn ledger(&self) -> LedgerModel {
-        LedgerModel::new(
-            &knowledge::detailed(self.state.mirror(), &self.state.view),
-            self.state.view_options.columns,
-            self.state.view_options.fold,
-        )
     }
 
     fn owners(&self) -> Vec<(SessionId, String)> {

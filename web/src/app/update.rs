@@ -2,7 +2,7 @@
 
 use super::App;
 use crate::browser::presenter::PresenterWindow;
-use crate::browser::{self, film};
+use crate::browser::{self, appearance, film};
 use yew::Context;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, TimeAction};
@@ -108,7 +108,7 @@ impl App {
         }
 
         let changes_panels = matches!(action, Action::Show(_) | Action::Hide(_));
-        let apply_page_settings = matches!(action, Action::Language(_) | Action::ToggleTheme(_));
+        let changes_language = matches!(action, Action::Language(_));
         let (notes, answered) = (action == Action::Notes, matches!(action, Action::View(ViewAction::Answer(..))));
         let soon = matches!(action, Action::Ask { .. }) && self.state.player().is_playing();
         let needs = Needs::of(&action);
@@ -134,9 +134,8 @@ impl App {
         if changes_panels {
             browser::store("zebu-panels", &self.state.panels.as_text());
         }
-        if apply_page_settings {
-            self.apply_page_settings();
-            self.store_settings();
+        if changes_language {
+            appearance::choose_language(self.state.texts.lang, &self.state.texts.t(Key::AppTitle));
         }
         changed
     }

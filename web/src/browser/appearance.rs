@@ -1,4 +1,4 @@
-//! Language, title and theme of the pages beside the lab.
+//! Language, title and theme of all pages.
 
 use crate::browser;
 use zebu_lab_model::texts::Lang;
@@ -7,7 +7,7 @@ use zebu_lab_model::texts::Lang;
 pub fn begin(lang: Lang, title: &str) {
     browser::remove_loading();
     set_language(lang, title);
-    if let Some(theme) = stored_theme() {
+    if let Some(theme) = browser::stored("zebu-theme").filter(|theme| theme == "light" || theme == "dark") {
         browser::set_root("data-theme", Some(&theme));
     }
 }
@@ -20,18 +20,19 @@ pub fn choose_language(lang: Lang, title: &str) {
 
 /// Changes between light and dark, also for later visits.
 pub fn toggle_theme() {
-    let is_dark =
-        stored_theme().map_or_else(|| browser::media("(prefers-color-scheme: dark)"), |theme| theme == "dark");
-    let theme = if is_dark { "light" } else { "dark" };
+    let theme = if is_dark() { "light" } else { "dark" };
     browser::set_root("data-theme", Some(theme));
     browser::store("zebu-theme", theme);
+}
+
+/// It asks the page, because a browser may refuse to store anything.
+fn is_dark() -> bool {
+    let root = web_sys::window().and_then(|window| window.document()?.document_element());
+    let chosen = root.and_then(|root| root.get_attribute("data-theme"));
+    chosen.map_or_else(|| browser::media("(prefers-color-scheme: dark)"), |theme| theme == "dark")
 }
 
 fn set_language(lang: Lang, title: &str) {
     browser::set_root("lang", Some(lang.tag()));
     browser::set_title(title);
-}
-
-fn stored_theme() -> Option<String> {
-    browser::stored("zebu-theme").filter(|theme| theme == "light" || theme == "dark")
 }

@@ -32,10 +32,7 @@ fn styles() -> Result<String, String> {
 /// # Errors
 /// The page has no stage.
 pub fn stage() -> Result<Element, String> {
-    document()?
-        .query_selector(".stage-box :is(.drawing, .space-time-picture)")
-        .map_err(words)?
-        .ok_or_else(|| "there is no stage".into())
+    document()?.query_selector(".stage-box .drawing").map_err(words)?.ok_or_else(|| "there is no stage".into())
 }
 
 /// The colour of the page behind the stage.

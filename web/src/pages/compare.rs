@@ -7,7 +7,8 @@ use crate::widgets::context::Lab;
 use crate::widgets::dialog::Help;
 use crate::widgets::header::{HeaderWithDialogs, Section};
 use crate::widgets::picture::with_messages;
-use crate::widgets::{Button, Dispatch, icons};
+use crate::widgets::playback::Controls;
+use crate::widgets::{Dispatch, classroom_overlays};
 use gloo_events::EventListener;
 use std::rc::Rc;
 use std::time::Duration;
@@ -84,7 +85,7 @@ impl Component for ComparePage {
         let side = Comparison::new();
         let layouts = side.panes().iter().map(|_| LayoutCache::default()).collect();
         let painters = side.panes().iter().map(|_| Painter::new(NodeRef::default())).collect();
-        let lang = Lang::from_tag(&browser::stored("zebu-language").unwrap_or_else(browser::language));
+        let lang = Lang::from_tag(&browser::language());
         let blocking = side.panes().iter().position(|pane| pane.name == "crash-2pc").unwrap_or(1);
         let mut page = ComparePage {
             texts: Texts::load(lang),
@@ -137,9 +138,8 @@ impl Component for ComparePage {
                 self.stage_mode = !self.stage_mode;
                 self.picture(true);
             }
-            Msg::Do(Action::ToggleTheme(_)) => appearance::toggle_theme(),
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
-            Msg::Do(Action::Toggle) => {
+            Msg::Do(Action::Toggle | Action::Play | Action::Pause) => {
                 self.side.toggle();
                 self.shows_results = false;
                 self.picture(true);
@@ -191,11 +191,7 @@ impl Component for ComparePage {
                 </main>
                 { self.foot(ctx) }
                 if self.shows_help { <Help/> }
-                if self.options.laser { <div id="laser" aria-hidden="true"></div> }
-                if self.options.black {
-                    <button type="button" class="black" aria-label={t.t(Key::ClassroomBlackBack)}
-                        onclick={self.send.reform(|_| Action::Black)}></button>
-                }
+                { classroom_overlays(t, &self.options, &self.send) }
             </div>
         })
     }
@@ -384,18 +380,7 @@ impl ComparePage {
         let end = ctx.link().callback(|_: MouseEvent| Msg::End);
         html! {
             <footer class="side-foot">
-                <div class="transport" role="group">
-                    <Button class="round" label={t.t(Key::PlayBack)} action={Action::StepBack}>{ icons::back() }</Button>
-                    <Button class="round primary" label={t.t(if playing { Key::PlayPause } else { Key::PlayPlay })} action={Action::Toggle}>
-                        { if playing { icons::pause() } else { icons::play() } }
-                    </Button>
-                    <Button class="round" label={t.t(Key::PlayStep)} action={Action::Step}>{ icons::step() }</Button>
-                    <span class="speed">
-                        <Button class="tiny" label={t.t(Key::PlaySlower)} action={Action::Faster(-1)}>{ "−" }</Button>
-                        <output aria-label={t.fill(Key::PlaySpeed, &[("speed", &speed)])}>{ &speed }</output>
-                        <Button class="tiny" label={t.t(Key::PlayFaster)} action={Action::Faster(1)}>{ "+" }</Button>
-                    </span>
-                </div>
+                <Controls {playing} {speed} past={self.side.place() > 0.0} is_short=true/>
                 <input type="range" min="0" max={PLACES.to_string()} value={value.to_string()} {oninput}
                     aria-label={t.t(Key::PlayTimeline)} aria-valuetext={time.clone()}/>
                 <p class="mono" data-testid="side-time">{ time }</p>

@@ -70,8 +70,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
                 title={format!("{} (s)", t.t(Key::HeadStage))}>{ icons::frame() }<span>{ t.t(Key::HeadStage) }</span></Button>
             <button type="button" class="btn ghost" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
                 onclick={send.reform(move |_| Action::Language(language))}>{ t.t(Key::HeadLang) }</button>
-            <button type="button" class="btn ghost icon-only" aria-label={t.t(Key::HeadTheme)} title={t.t(Key::HeadTheme)}
-                onclick={send.reform(|_| Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)")))}>{ icons::theme() }</button>
+            { super::theme_button(&t) }
             <Button class="ghost icon-only" label={t.t(Key::HeadHelp)} action={open(Dialog::Help)}
                 title={format!("{} (?)", t.t(Key::HeadHelp))}>{ "?" }</Button>
         </header>
@@ -88,7 +87,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
         Action::Open(Some(Dialog::Course(page))) => browser::handover::open_course(page),
         Action::Open(Some(Dialog::Share)) => page.emit(action),
         Action::Open(dialog) => show.set(dialog),
-        Action::Language(_) | Action::ToggleTheme(_) | Action::StageMode => page.emit(action),
+        Action::Language(_) | Action::StageMode => page.emit(action),
         Action::Route(hash) => browser::go_to_hash(&hash),
         Action::Live(_) => browser::go(&Route::Live),
         action => browser::handover::open_lab_with(action),

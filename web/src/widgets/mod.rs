@@ -16,10 +16,12 @@ pub mod question_list;
 pub mod setup;
 pub mod term;
 
+use crate::browser::appearance;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::view::DisplayState;
 use zebu_lab_model::action::Action;
+use zebu_lab_model::action::view_options::ViewOptions;
 use zebu_lab_model::texts::{Key, Texts};
 
 /// Sends an action to the page.
@@ -84,45 +86,46 @@ pub fn options(entries: Vec<(String, String)>, chosen: &str) -> Html {
     entries.into_iter().map(option).collect()
 }
 
-/// Kill or restart, pause or resume: the two buttons of a server, with words or with signs only.
-pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, paused: bool, words: bool) -> Html {
+/// The large pointer and the black screen, if they are switched on.
+pub fn classroom_overlays(texts: &Texts, options: &ViewOptions, send: &Dispatch) -> Html {
+    html! {
+        <>
+            if options.laser { <div id="laser" aria-hidden="true"></div> }
+            if options.black {
+                <button type="button" class="black" aria-label={texts.t(Key::ClassroomBlackBack)} onclick={send.reform(|_| Action::Black)}></button>
+            }
+        </>
+    }
+}
+
+/// The button that changes between light and dark.
+pub fn theme_button(texts: &Texts) -> Html {
+    html! {
+        <button type="button" class="btn ghost icon-only" aria-label={texts.t(Key::HeadTheme)} title={texts.t(Key::HeadTheme)}
+            onclick={|_| appearance::toggle_theme()}>{ icons::theme() }</button>
+    }
+}
+
+/// The two buttons of a server: stop or restart, and pause or resume.
+pub fn power(t: &Texts, server: zebu_core::id::ServerId, state: DisplayState, paused: bool) -> Html {
     let down = state == DisplayState::Down;
-    let face = |icon: Html, text: String| {
-        if words {
-            html! { <>{ icon }<span>{ text }</span></> }
-        } else {
-            icon
+    let button = |command, [label, short]: [Key; 2], icon: Html, disabled: bool| {
+        html! {
+            <Button class="power" label={t.fill(label, &[("id", &server)])} action={Action::Command(command)} {disabled}>
+                { icon }<span>{ t.t(short) }</span>
+            </Button>
         }
     };
+
     let kill = if down {
-        html! {
-            <Button class="power" label={t.fill(Key::CommandRestart, &[("id", &server)])}
-                action={Action::Command(Command::Restart { server })}>
-                { face(icons::restart(), t.t(Key::CommandRestartShort)) }
-            </Button>
-        }
+        button(Command::Restart { server }, [Key::CommandRestart, Key::CommandRestartShort], icons::restart(), false)
     } else {
-        html! {
-            <Button class="power" label={t.fill(Key::CommandKill, &[("id", &server)])}
-                action={Action::Command(Command::Kill { server })}>
-                { face(icons::kill(), t.t(Key::CommandKillShort)) }
-            </Button>
-        }
+        button(Command::Kill { server }, [Key::CommandKill, Key::CommandKillShort], icons::kill(), false)
     };
     let freeze = if paused {
-        html! {
-            <Button class="power" label={t.fill(Key::CommandResume, &[("id", &server)])}
-                action={Action::Command(Command::Resume { server })}>
-                { face(icons::play(), t.t(Key::CommandResumeShort)) }
-            </Button>
-        }
+        button(Command::Resume { server }, [Key::CommandResume, Key::CommandResumeShort], icons::play(), false)
     } else {
-        html! {
-            <Button class="power" label={t.fill(Key::CommandPause, &[("id", &server)])} disabled={down}
-                action={Action::Command(Command::Pause { server })}>
-                { face(icons::pause(), t.t(Key::CommandPauseShort)) }
-            </Button>
-        }
+        button(Command::Pause { server }, [Key::CommandPause, Key::CommandPauseShort], icons::pause(), down)
     };
     html! { <>{ kill }{ freeze }</> }
 }

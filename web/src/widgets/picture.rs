@@ -105,7 +105,7 @@ fn GroupElement(GroupProps { group }: &GroupProps) -> Html {
     let style = (group.opacity < 1.0).then(|| format!("opacity:{:.2}", group.opacity));
     html! {
         <g class={group.class.clone()} data-key={group.key.clone()} {transform} {style} {role} aria-label={accessible_name(group)}
-            tabindex={group.action.as_ref().map(|_| "0")} {onclick} {onkeydown}>
+            tabindex={(role == Some("button")).then_some("0")} {onclick} {onkeydown}>
             if let Some(label) = &group.label { { " " }<title>{ label }</title> }
             { contents(group) }
         </g>

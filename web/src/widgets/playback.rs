@@ -15,16 +15,19 @@ pub struct Props {
     pub speed: String,
     /// There is something before this moment.
     pub past: bool,
+    /// Without the buttons that only make sense for a single run.
+    #[prop_or_default]
+    pub is_short: bool,
 }
 
 /// The playback controls.
 #[component]
 pub fn Controls(props: &Props) -> Html {
-    let Props { playing, speed, past } = props;
+    let Props { playing, speed, past, is_short } = props;
     let t = &use_lab().texts;
     html! {
         <div class="transport" role="group">
-            if !t.is_real {
+            if !t.is_real && !is_short {
                 <Button class="round reset-button" label={t.t(Key::SetupReset)} action={Action::Reset}>{ icons::restart() }</Button>
             }
             <Button class="round" label={t.t(Key::PlayBack)} action={Action::StepBack} disabled={!past}
@@ -32,8 +35,10 @@ pub fn Controls(props: &Props) -> Html {
             { play_button(t, *playing, "round play-button") }
             <Button class="round" label={t.t(Key::PlayStep)} action={Action::Step}
                 title={format!("{} (→)", t.t(Key::PlayStep))}>{ icons::step() }</Button>
-            <Button class="round" label={t.t(Key::PlayTurn)} action={Action::NextMilestone}
-                title={t.t(Key::PlayTurnTitle)}>{ icons::turn() }</Button>
+            if !is_short {
+                <Button class="round" label={t.t(Key::PlayTurn)} action={Action::NextMilestone}
+                    title={t.t(Key::PlayTurnTitle)}>{ icons::turn() }</Button>
+            }
             <span class="speed">
                 <Button class="tiny" label={t.t(Key::PlaySlower)} action={Action::Faster(-1)}
                     title={format!("{} ([)", t.t(Key::PlaySlower))}>{ "−" }</Button>

@@ -23,17 +23,6 @@ use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::timed_fault::FaultCommand;
 
-/// Light or dark.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Theme {
-    /// As the system says.
-    System,
-    /// Light.
-    Light,
-    /// Dark.
-    Dark,
-}
-
 /// The open dialog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialog {
@@ -177,8 +166,6 @@ pub enum Action {
     FreezeSelected,
     /// Change the language.
     Language(Lang),
-    /// Change light and dark; the argument says what the system wants.
-    ToggleTheme(bool),
     /// Only the picture, or everything.
     StageMode,
     /// Show all tools beside a lesson, or only the lesson.

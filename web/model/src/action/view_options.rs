@@ -25,10 +25,6 @@ pub enum ViewAction {
     Tree(TreeAction),
     /// Pick an event, or none.
     Pick(Option<Pick>),
-    /// Columns of sessions in the logs: shown or folded.
-    Fold,
-    /// More of the older columns.
-    Older,
     /// An answer to a question: the scenario's name, the step, the choice.
     Answer(String, usize, usize),
     /// The legend.
@@ -49,7 +45,7 @@ pub enum ViewAction {
     GiveUp,
 }
 
-/// A change of the view options.
+/// How the run is shown.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ViewOptions {
     /// What the middle shows.
@@ -60,10 +56,6 @@ pub struct ViewOptions {
     pub tree: TreeOptions,
     /// The picked event.
     pub pick: Option<Pick>,
-    /// Sessions are folded in the logs.
-    pub fold: bool,
-    /// Columns of the logs that are drawn.
-    pub columns: usize,
     /// Answers by scenario and step.
     pub answers: BTreeMap<(String, usize), usize>,
     /// The legend is open.
@@ -84,9 +76,6 @@ pub struct ViewOptions {
     pub attempts: u32,
 }
 
-/// Columns drawn at first, and more with every request.
-const COLUMNS: usize = crate::pictures::ledger::COLUMNS;
-
 impl Default for ViewOptions {
     fn default() -> ViewOptions {
         ViewOptions {
@@ -94,8 +83,6 @@ impl Default for ViewOptions {
             highlight: Highlight::default(),
             tree: TreeOptions::default(),
             pick: None,
-            fold: false,
-            columns: COLUMNS,
             answers: BTreeMap::new(),
             legend: false,
             black: false,
@@ -116,8 +103,6 @@ impl ViewOptions {
             ViewAction::Show(view) => (self.view, self.tree.opened) = (view, None),
             ViewAction::Tree(action) => self.tree.choose(action, &self.highlight),
             ViewAction::Pick(pick) => self.pick = pick,
-            ViewAction::Fold => self.fold = !self.fold,
-            ViewAction::Older => self.columns = self.columns.saturating_add(COLUMNS * 2),
             ViewAction::Answer(scenario, step, choice) => {
                 self.answers.insert((scenario, step), choice);
             }
@@ -177,7 +162,6 @@ impl ViewOptions {
         self.pick = None;
         self.tree = TreeOptions::default();
         self.highlight = Highlight::default();
-        self.columns = COLUMNS;
         self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };
         if !again {
             self.given_up = false;

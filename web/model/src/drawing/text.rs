@@ -1,5 +1,8 @@
 //! The room that a text needs, without asking a browser.
 
+use unicode_linebreak::linebreaks;
+use zebu_core::collections::BTreeSet;
+
 /// The widths of the characters from space to tilde in Inter Bold, in hundredths of the type size.
 const WIDTHS: [u8; 95] = [
     24, 34, 56, 65, 66, 102, 68, 34, 38, 38, 56, 68, 34, 47, 34, 39, 68, 44, 63, 65, 68, 63, 65, 59, 66, 65, 34, 35,
@@ -42,17 +45,31 @@ pub fn first_fitting(texts: &[&str], size: f64, room: f64) -> String {
     fit(fitting.unwrap_or(&""), size, room)
 }
 
-/// Breaks a text into at most `most` lines, at spaces or between Chinese characters.
+/// Breaks a text into at most `most` lines that have room. The last one may be shortened.
 pub fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_inclusive(|character: char| character == ' ' || character >= '\u{3000}') {
-        let is_last = lines.len() >= most;
-        match lines.last_mut() {
-            Some(line) if is_last || width(line, size) + width(word.trim_end(), size) <= room => line.push_str(word),
-            _ => lines.push(word.into()),
+    lines(text, room, most, |line| width(line, size)).iter().map(|line| fit(line, size, room)).collect()
+}
+
+/// Breaks a text where Unicode allows it. Only a single word, and the last of `most` lines, may be wider than `room`.
+pub fn lines(text: &str, room: f64, most: usize, measure: impl Fn(&str) -> f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    let (mut start, mut end) = (0, 0);
+    for next in break_places(text) {
+        if end > start && lines.len() + 1 < most && measure(text[start..next].trim_end()) > room {
+            lines.push(text[start..end].trim_end().into());
+            start = end;
         }
+        end = next;
     }
-    lines.iter().map(|line| fit(line.trim_end(), size, room)).collect()
+
+    lines.extend((end > start).then(|| text[start..].trim_end().into()));
+    lines
+}
+
+/// Unicode breaks after a slash and never before it. For a path it must be the other way round.
+fn break_places(text: &str) -> BTreeSet<usize> {
+    let usual = linebreaks(text).map(|(at, _)| at).filter(|at| *at == text.len() || !text[..*at].ends_with('/'));
+    usual.chain(text.match_indices(" /").map(|(at, _)| at + 1)).collect()
 }
 
 #[cfg(test)]
@@ -72,5 +89,12 @@ mod tests {
     fn lines_break_between_words() {
         assert_eq!(wrap("holds the lock", 10.0, 50.0, 2), ["holds the", "lock"]);
         assert_eq!(wrap("会话已经过期了", 10.0, 30.0, 2), ["会话已", "经过…"]);
+
+        let lines = |text, room| lines(text, room, usize::MAX, |part| part.chars().count() as f64);
+        assert_eq!(lines("uninterruptible", 4.0), ["uninterruptible"]);
+        assert_eq!(lines("create /a/b", 9.0), ["create", "/a/b"]);
+        assert_eq!(lines("服务器 5 领导，第 1 纪元。", 8.0), ["服务器 5 领", "导，第 1 纪", "元。"]);
+        assert_eq!(lines("（ZooKeeper）的领导者。", 11.0), ["（ZooKeeper）", "的领导者。"]);
+        assert!(lines("", 4.0).is_empty());
     }
 }

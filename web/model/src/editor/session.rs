@@ -114,7 +114,7 @@ impl Editor {
     /// Applies an action of the lab, and records its commands. Returns whether the page has to be drawn.
     pub fn act(&mut self, action: Action, state: &mut State) -> bool {
         match (action, &self.screen) {
-            (action @ (Action::Resize(..) | Action::Language(_) | Action::ToggleTheme(_)), _) => {
+            (action @ (Action::Resize(..) | Action::Language(_)), _) => {
                 return state.reduce(action);
             }
             // These would put another run or page in the place of the draft.

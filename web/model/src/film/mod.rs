@@ -1,5 +1,4 @@
 //! What a film needs besides a browser.
 
-pub mod line_break;
 pub mod outline;
 pub mod webm;

@@ -4,7 +4,6 @@
 pub mod bands;
 mod diagrams;
 pub mod epoch;
-pub mod ledger;
 pub mod legend;
 pub mod packets;
 pub mod quorum_rule;
@@ -85,6 +84,13 @@ impl Scene<'_> {
             return Drawing { size: self.size, root: Rc::new(self.sentence(view, &words).label(words)) };
         }
         Scene { view: &detailed, ..*self }.draw_all(view)
+    }
+
+    /// The logs, for the panel below another picture. It is as wide as that, and as high as the servers need.
+    pub fn logs_panel(&self) -> Drawing {
+        let type_size = (self.size.0 / 100.0).min(16.0).max(self.smallest_type);
+        let height = type_size * (8.5 + 2.5 * self.view.servers.len() as f64);
+        Scene { size: (self.size.0, height.round()), ..*self }.draw(View::Logs)
     }
 
     /// A sentence in place of a picture that cannot be drawn.

@@ -4,7 +4,6 @@ use crate::action::View;
 use crate::drawing::check;
 use crate::lessons::scenarios;
 use crate::pictures::Scene;
-use crate::pictures::ledger::{COLUMNS, Ledger, Stamp};
 use crate::state::State;
 use crate::texts::glossary::{self, Field};
 use crate::texts::{Lang, Texts, captions};
@@ -118,12 +117,12 @@ fn an_abort_names_its_reason() {
 }
 
 #[test]
-fn the_log_table_discards_nothing_that_can_still_win() {
+fn the_logs_discard_nothing_that_can_still_win() {
     for name in ["raft-earlier-term", "raft-counts-earlier-term", "paxos-adopts", "crash-2pc"] {
         let mut state = State::at_start_of(name, Lang::En);
         while state.finish_passage() {
-            let rows = Ledger::new(&state.view, COLUMNS, false).rows;
-            assert!(rows.iter().flat_map(|row| &row.cells).flatten().all(|cell| cell.stamp != Stamp::Void), "{name}");
+            let drawn = format!("{:?}", Scene { recent: &[], before: None, ..state.scene() }.draw(View::Logs));
+            assert!(!drawn.contains("· discarded"), "{name}");
         }
     }
 }

@@ -8,7 +8,6 @@ use crate::state::time_travel::{PendingRun, Return};
 use crate::texts::{Key, deployments};
 use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
-use zebu_core::scenario::Run;
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::timed_fault::{FaultCommand, TimedFault};
 use zebu_core::time::Instant;

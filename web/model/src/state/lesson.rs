@@ -53,7 +53,7 @@ pub(super) enum Guide {
 pub(super) fn leaves_guide(action: &Action) -> bool {
     match action {
         Action::Frame(..) | Action::Resize(..) | Action::Route(_) | Action::View(_) => true,
-        Action::Language(_) | Action::ToggleTheme(_) | Action::Faster(_) | Action::Dismiss | Action::Continue => true,
+        Action::Language(_) | Action::Faster(_) | Action::Dismiss | Action::Continue => true,
         Action::Time(action) => matches!(action, TimeAction::Hover(_)),
         Action::Film(what) => matches!(what, Filming::Saved(..)),
         _ => false,

@@ -40,7 +40,7 @@ pub mod welcome;
 #[cfg(test)]
 mod wording_tests;
 
-use crate::action::{Dialog, Target, Theme};
+use crate::action::{Dialog, Target};
 use crate::settings::new_world;
 pub use lesson::Pause;
 pub use mode::Mode;
@@ -83,8 +83,6 @@ pub struct State {
     mode: Mode,
     /// All texts.
     pub texts: Rc<Texts>,
-    /// Light or dark.
-    pub theme: Theme,
     /// The server that inspector and tree show.
     pub selected: ServerId,
     /// The server, link or message whose menu is open.
@@ -169,7 +167,6 @@ impl State {
             setup,
             mode: Mode::Free,
             texts: Texts::load(lang),
-            theme: Theme::System,
             selected: ServerId(1),
             menu: None,
             dialog: None,

@@ -4,7 +4,7 @@ use super::lesson::{self, Guide};
 use super::{Mode, State};
 use crate::action::TreeAction;
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, Dialog, LiveAction, Target, Theme, TimeAction};
+use crate::action::{Action, Dialog, LiveAction, Target, TimeAction};
 use crate::history::run_until::Goal;
 use crate::route::Settings;
 use crate::settings::{OBSERVERS, SERVERS, free_world};
@@ -92,7 +92,6 @@ impl State {
             Action::KillSelected => self.kill_or_restart_selected(),
             Action::FreezeSelected => self.pause_or_resume_selected(),
             Action::Language(lang) => self.change_language(lang),
-            Action::ToggleTheme(system_is_dark) => self.toggle_theme(system_is_dark),
             Action::StageMode => self.stage_mode = !self.stage_mode,
             Action::Tools => self.tools = !self.tools,
             Action::Dismiss => self.notice = None,
@@ -258,15 +257,6 @@ impl State {
         let server = self.selected;
         let paused = self.shown(server).is_some_and(|(_, paused)| paused);
         self.command(if paused { Command::Resume { server } } else { Command::Pause { server } });
-    }
-
-    fn toggle_theme(&mut self, system_is_dark: bool) {
-        let dark = match self.theme {
-            Theme::System => system_is_dark,
-            Theme::Light => false,
-            Theme::Dark => true,
-        };
-        self.theme = if dark { Theme::Light } else { Theme::Dark };
     }
 
     fn set_up(&mut self, mut spec: WorldSpec, mut bug: Option<PublishedBug>) {

@@ -10,7 +10,7 @@ use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::spawn_local;
 use web_sys::{Blob, CanvasRenderingContext2d, HtmlCanvasElement};
 use yew::Callback;
-use zebu_lab_model::film::line_break;
+use zebu_lab_model::drawing::text::lines as break_lines;
 use zebu_lab_model::film::webm::{self, Frame};
 use zebu_lab_model::history::playback::pace::reading;
 
@@ -160,7 +160,7 @@ impl Film {
             // A long text is written smaller, until it fits.
             let lines = |size: f64| {
                 context.set_font(&format!("{weight} {size}px {font}"));
-                line_break::lines(text, room, |part| context.measure_text(part).map_or(0.0, |m| m.width()))
+                break_lines(text, room, usize::MAX, |part| context.measure_text(part).map_or(0.0, |m| m.width()))
             };
             let sizes = (0..10).map(|step| size * (1.0 - f64::from(step) * 0.06));
             let fitting = sizes.map(|size| (size, lines(size))).find(|(_, lines)| lines.len() <= most);

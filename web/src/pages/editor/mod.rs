@@ -6,8 +6,7 @@ mod forms;
 mod start;
 pub mod storage;
 
-use crate::browser;
-use crate::widgets::{Button, icons};
+use crate::widgets::{Button, icons, theme_button};
 use controls::Controls;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
@@ -85,14 +84,13 @@ impl<'a> Page<'a> {
     fn header(&self) -> Html {
         let texts = &self.controls.texts;
         let title = if self.editor.screen == Screen::Preview { Key::EditorPreviewTitle } else { Key::EditorTitle };
-        let theme = Action::ToggleTheme(browser::media("(prefers-color-scheme: dark)"));
         html! {
             <header class="head editor-head">
                 <a class="btn head-home" href={Route::Welcome.to_string()} aria-label="Zebu">{ icons::mark() }<span>{ "Zebu" }</span></a>
                 <h1 class="crumb">{ texts.t(title) }</h1>
                 <nav class="editor-row">{ self.entries() }</nav>
                 <Button class="ghost" label={texts.t(Key::HeadLang)} action={Action::Language(texts.lang.other())}/>
-                <Button class="ghost icon-only" label={texts.t(Key::HeadTheme)} action={theme}>{ icons::theme() }</Button>
+                { theme_button(texts) }
             </header>
         }
     }

@@ -189,7 +189,6 @@ impl ExplorePage {
                 self.lab.texts = Texts::load(lang);
                 appearance::choose_language(lang, &self.lab.texts.t(Key::DesignerTitle));
             }
-            Action::ToggleTheme(_) => appearance::toggle_theme(),
             Action::StageMode => self.is_classroom = !self.is_classroom,
             Action::Dismiss => self.refusal = None,
             Action::Open(dialog) => {

@@ -39,7 +39,7 @@ pub fn Inspector(Props { inspected }: &Props) -> Html {
     html! {
         <section class="inspect-pane" aria-label={t.fill(Key::InspectorTitle, &[("id", &s.id)])} data-testid="inspector">
             <div class="power-row">
-                { power(t, s.id, s.state, s.paused, true) }
+                { power(t, s.id, s.state, s.paused) }
             </div>
             { for parts.into_iter().map(|part| html! {
                 <>

@@ -6,7 +6,6 @@ pub mod display;
 pub mod events;
 pub mod figures;
 pub mod inspector;
-pub mod ledger;
 pub mod members;
 pub mod protocols;
 pub mod recipes;

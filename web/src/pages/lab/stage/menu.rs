@@ -187,7 +187,7 @@ fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
 fn server_menu(t: &Texts, s: &ServerView) -> Html {
     html! {
         <>
-            <div class="menu-row">{ power(t, s.id, s.state, s.paused, true) }</div>
+            <div class="menu-row">{ power(t, s.id, s.state, s.paused) }</div>
             if s.state != DisplayState::Down || t.is_real {
                 <Button label={t.fill(Key::CommandSelect, &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
             } else {

@@ -17,7 +17,8 @@ use crate::pictures::epoch::epoch_class;
 use crate::texts::Key;
 use grid::{Cell, Column, Position, Status};
 use repair::Remark;
-use zebu_core::sim::view::ServerView;
+use zebu_core::id::Zxid;
+use zebu_core::sim::view::{ConfigView, DisplayState, ServerView};
 
 /// In type sizes: the room between two columns, and for the remarks.
 const GAP: f64 = 0.4;
@@ -150,6 +151,7 @@ fn add_entries(sheet: &Sheet<'_>, row: &mut Group, server: &ServerView, placed: 
 
 fn entry(sheet: &Sheet<'_>, server: &ServerView, position: Position, cell: &Cell, area: Area) -> Group {
     let (texts, zxid) = (sheet.scene.texts, cell.zxid);
+    let acks = ack_count(sheet.scene, server, zxid);
     let (main, detail) = match position {
         _ if cell.status == Status::InSnapshot => {
             let (long, short) =
@@ -158,7 +160,10 @@ fn entry(sheet: &Sheet<'_>, server: &ServerView, position: Position, cell: &Cell
             (fitting.unwrap_or_default(), String::new())
         }
         Position::Zxid(_) if cell.status == Status::Removed => (cell.content.clone(), texts.t(Key::LogsRemoved)),
-        Position::Zxid(_) => (cell.content.clone(), String::new()),
+        Position::Zxid(_) => {
+            let fitting = acks.iter().find(|words| sheet.fits(words, area.width() - sheet.size * 0.4));
+            (cell.content.clone(), fitting.cloned().unwrap_or_default())
+        }
         _ if sheet.has_two_lines(area) => {
             let term = texts.fill(Key::RosterTerm, &[("n", &zxid.epoch())]);
             let named = format!("{zxid} · {term}");
@@ -174,8 +179,28 @@ fn entry(sheet: &Sheet<'_>, server: &ServerView, position: Position, cell: &Cell
     };
     let (state, class, meaning) = look(cell.status);
     let card = sheet.card(&key, area, state, &main, detail).class(class).class(epoch_class(zxid.epoch()));
+    let count = acks.first().map(|words| format!(" · {words}")).unwrap_or_default();
     card.class_if(cell.status != Status::InSnapshot && sheet.scene.highlight.fades_zxid(zxid), "is-faded")
-        .label(format!("{zxid} {} · {}", cell.content, texts.t(meaning)))
+        .label(format!("{zxid} {} · {}{count}", cell.content, texts.t(meaning)))
+}
+
+/// How many ACKs a leader has for an open proposal: in words, and shorter. Otherwise nothing.
+fn ack_count(scene: &Scene<'_>, server: &ServerView, zxid: Zxid) -> Vec<String> {
+    let open = server.outstanding.iter().find(|(open, _)| *open == zxid);
+    // During a reconfiguration one number would mislead. The verdict has both.
+    let is_told = server.state == DisplayState::Leading && !scene.is_asking && joint_members(server).is_none();
+    let Some((_, by)) = open.filter(|_| is_told) else { return Vec::new() };
+
+    let (have, need) = (by.len(), server.quorum);
+    let key = if have < need { Key::InspectorMeter } else { Key::InspectorMeterFull };
+    let short = (!scene.texts.is_weighted).then(|| format!("{have}/{need}"));
+    [scene.texts.fill(key, &[("have", &have), ("need", &need)])].into_iter().chain(short).collect()
+}
+
+/// The old and the new members, while a leader changes them.
+fn joint_members(leader: &ServerView) -> Option<[&ConfigView; 2]> {
+    let members = leader.details.members.as_ref()?;
+    Some([&members.committed, members.proposed.as_ref()?])
 }
 
 /// The outline of a status, its style class, and the key of its meaning.
@@ -217,12 +242,29 @@ fn verdict(sheet: &Sheet<'_>, area: Area, has_repair: bool) -> Option<Group> {
         return Some(sheet.verdict("missing", area, None, ("alarm-text", &sentence)));
     }
 
+    // A change of the members, and all that follows it, needs a quorum of the new voters too.
+    if let Some([old, new]) = joint_members(leader).filter(|_| !scene.texts.is_weighted)
+        && let Some((zxid, by)) = leader.outstanding.first().filter(|(zxid, _)| *zxid >= new.version)
+    {
+        let [have, new_have] = [old, new].map(|config| by.iter().filter(|id| config.voters.contains(id)).count());
+        let sentence = scene.texts.fill(
+            Key::LogsWaitsJoint,
+            &[
+                ("zxid", zxid),
+                ("have", &have),
+                ("need", &old.quorum),
+                ("new_have", &new_have),
+                ("new_need", &new.quorum),
+            ],
+        );
+        return Some(sheet.verdict("joint", area, None, ("bold-text", &sentence)));
+    }
+
     let (zxid, answered, class, key) = match leader.outstanding.first() {
         Some((zxid, by)) if !scene.quorum_rule().is_met(by, leader.quorum) => {
             (*zxid, by.clone(), "bold-text", Key::LogsWaits)
         }
         Some((zxid, by)) if zxid.epoch() < leader.epoch => (*zxid, by.clone(), "alarm-text", Key::LogsEarlierTerm),
-        // A reconfiguration needs a second quorum, which one meter can't show.
         Some(_) => return None,
         None if has_repair => return None,
         None => {

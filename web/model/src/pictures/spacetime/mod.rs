@@ -1,6 +1,8 @@
 //! The space–time diagram: a lane for each server and client, and a line for each message. Time runs to the right, in
 //! equal steps from event to event. A scale gives the times, and long waits are shaded.
 
+mod draw;
+
 use crate::action::view_options::Pick;
 use crate::geometry::{Point, crosses};
 use crate::history::event_index::Entry;
