@@ -1,5 +1,6 @@
 //! Makes the lines of requests from what was typed into a form.
 
+use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::{DisplayState, WorldView, ZnodeView};
 
@@ -21,20 +22,28 @@ pub fn next_value(view: &WorldView, path: &str) -> &'static str {
     VALUES[current.map_or(0, |index| (index + 1) % VALUES.len())]
 }
 
-pub fn write(view: &WorldView, path: &str, value: &str) -> String {
+pub fn write(view: &WorldView, path: &str, value: &str) -> Result<String, Key> {
     let path = absolute(path);
     let operation = if newest(view, &path).is_some() { "set" } else { "create" };
-    format!("{operation} {} {}", word(&path), word(value))
+    Ok(format!("{operation} {} {}", word(&path)?, word(value)?))
 }
 
-pub fn absolute(path: &str) -> String {
+pub fn read(path: &str) -> Result<String, Key> {
+    Ok(format!("get {}", word(&absolute(path))?))
+}
+
+fn absolute(path: &str) -> String {
     format!("/{}", path.trim().trim_start_matches('/'))
 }
 
-/// A text as one word of a command line.
-pub fn word(text: &str) -> String {
-    let needs_quotes = text.is_empty() || text.starts_with(['-', ';']) || text.contains(char::is_whitespace);
-    if needs_quotes { format!("\"{text}\"") } else { text.into() }
+/// A text as one word of a request. Requests have no way to escape a quotation mark inside quotation marks.
+pub fn word(text: &str) -> Result<String, Key> {
+    let needs_quotes = text.is_empty() || text.contains(char::is_whitespace) || text.starts_with(['-', ';', '"']);
+    match (needs_quotes, text.contains('"')) {
+        (false, _) => Ok(text.into()),
+        (true, false) => Ok(format!("\"{text}\"")),
+        (true, true) => Err(Key::ZnodesProblemQuotes),
+    }
 }
 
 #[cfg(test)]
@@ -44,7 +53,8 @@ mod tests {
 
     #[test]
     fn a_write_creates_a_missing_znode_and_keeps_the_value_whole() {
-        assert_eq!(write(&five(), " /x ", "two words"), "set /x \"two words\"");
-        assert_eq!(write(&five(), "new", "-1"), "create /new \"-1\"");
+        assert_eq!(write(&five(), " /x ", "two words").unwrap(), "set /x \"two words\"");
+        assert_eq!(write(&five(), "new", "-1").unwrap(), "create /new \"-1\"");
+        assert_eq!(write(&five(), "/x", "x\" -v \"3"), Err(Key::ZnodesProblemQuotes));
     }
 }

@@ -9,19 +9,10 @@ pub fn child(parent: &str, name: &str) -> Result<String, Key> {
     Ok(format!("{}/{name}", parent.trim_end_matches('/')))
 }
 
-/// A text as one word of a request. Requests have no way to escape a quotation mark inside quotation marks.
-pub fn word(text: &str) -> Result<String, Key> {
-    let needs_quotes = text.is_empty() || text.contains(char::is_whitespace) || text.starts_with(['-', '"']);
-    match (needs_quotes, text.contains('"')) {
-        (false, _) => Ok(text.into()),
-        (true, false) => Ok(format!("\"{text}\"")),
-        (true, true) => Err(Key::ZnodesProblemQuotes),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::forms::request::word;
     use zebu_core::client::command_line;
     use zebu_core::wire::client::Request::SetData;
 

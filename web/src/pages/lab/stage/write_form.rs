@@ -8,7 +8,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::WorldView;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::forms::request::{absolute, is_running, next_value, word, write};
+use zebu_lab_model::forms::request::{is_running, next_value, read, write};
 use zebu_lab_model::pictures::servers::islands;
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -35,12 +35,18 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
     let server = use_state(|| home.filter(|home| is_running(view, *home) && islands::of(view).len() > 1));
 
     let (client, via) = (*client, *server);
-    let ask = |line: String| {
-        let send = send.clone();
+    let problem = use_state(|| None);
+    let ask = |line: Result<String, Key>| {
+        let (send, problem) = (send.clone(), problem.setter());
         Callback::from(move |event: Event| {
             event.prevent_default();
-            send.emit(Action::Menu(None));
-            send.emit(Action::Ask { client, via, line: line.clone() });
+            match line.clone() {
+                Ok(line) => {
+                    send.emit(Action::Menu(None));
+                    send.emit(Action::Ask { client, via, line });
+                }
+                Err(key) => problem.set(Some(key)),
+            }
         })
     };
     let field = |label: String, text: &UseStateHandle<String>| {
@@ -57,10 +63,11 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
             { server_field(&t, view, &server) }
             <button type="submit" class="btn primary">{ t.t(Key::RequestWrite) }</button>
             if view.servers.iter().all(|server| server.protocol.is_none()) {
-                <button type="button" class="btn" onclick={ask(format!("get {}", word(&absolute(&path)))).reform(|event: MouseEvent| event.into())}>
+                <button type="button" class="btn" onclick={ask(read(&path)).reform(|event: MouseEvent| event.into())}>
                     { t.t(Key::RequestRead) }
                 </button>
             }
+            if let Some(key) = *problem { <p role="alert">{ t.t(key) }</p> }
         </form>
     }
 }
