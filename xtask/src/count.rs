@@ -85,33 +85,29 @@ pub fn node_test(output: &str) -> Count {
     Count { passed: field("pass"), failed: field("fail") + field("cancelled") }
 }
 
-/// The `not ok` blocks in the TAP output of Node's test runner, or `None` if there are none. Each has the comments
-/// before it, since those hold the error of a file that can't be loaded.
-pub fn tap_failures(output: &str) -> Option<String> {
-    let mut failures = Vec::new();
-    let mut comments = Vec::new();
-    let mut lines = output.lines().peekable();
-    while let Some(line) = lines.next() {
-        let text = line.trim_start();
-        if text.starts_with("not ok ") {
-            failures.append(&mut comments);
-            failures.push(line);
-            let deeper = " ".repeat(line.len() - text.len() + 1);
-            while let Some(detail) = lines.next_if(|next| next.is_empty() || next.starts_with(&deeper)) {
-                failures.push(detail);
-            }
-        } else if text.starts_with("ok ") {
-            comments.clear();
-        } else if text.starts_with('#') && !text.starts_with("# Subtest:") {
-            comments.push(line);
+/// Reads a JUnit report. Also returns a line for each skipped test.
+pub fn junit(report: &str) -> (Count, String) {
+    let attribute = |text: &'_ str, name: &str| -> String {
+        let value = text.split_once(&format!(" {name}=\"")).and_then(|(_, rest)| rest.split('"').next());
+        value.unwrap_or_default().into()
+    };
+
+    let (mut count, mut skipped) = (Count::default(), String::new());
+    // XML has no other `<` than those of its tags.
+    for case in report.split("<testcase").skip(1) {
+        match case.split_once("<skipped") {
+            _ if case.contains("<failure") || case.contains("<error") => count.failed += 1,
+            Some((_, why)) => skipped += &format!("{} ... skipped '{}'\n", attribute(case, "name"), attribute(why, "message")),
+            None => count.passed += 1,
         }
     }
-    if failures.is_empty() {
-        return None;
-    }
-    // The last comments are the totals.
-    failures.append(&mut comments);
-    Some(failures.join("\n"))
+    (count, skipped)
+}
+
+/// The end of the output of pytest or Node, where they repeat the failures. CI keeps only a part of a long output.
+pub fn failures(output: &str) -> &str {
+    let headings = ["= ERRORS =", "= FAILURES =", "failing tests:"];
+    &output[headings.iter().filter_map(|heading| output.find(heading)).min().unwrap_or(0)..]
 }
 
 /// Reads the output of the project's own scripts, with `3 passed, 1 failed` as the last line.
@@ -158,12 +154,10 @@ mod tests {
     }
 
     #[test]
-    fn only_the_failures_of_tap_output_are_kept() {
-        let passed = "# printed by a\n# Subtest: a\nok 1 - a\n  ---\n  duration_ms: 1\n  ...\n";
-        let failed = "not ok 2 - b\n  ---\n  error: |-\n    ok is not 2\n\n    ...\n  code: 'ERR_ASSERTION'\n  ...\n";
-        let output = format!("TAP version 13\n{passed}# SyntaxError\n# Subtest: b\n{failed}{passed}1..3\n# fail 1\n");
-        assert_eq!(tap_failures(&output), Some(format!("# SyntaxError\n{failed}# fail 1")));
-        assert_eq!(tap_failures(passed), None);
+    fn a_junit_report_has_passed_failed_and_skipped_tests() {
+        let report = r#"<testsuite><testcase classname="c" name="a"/><testcase name="b"><failure message="&lt;skipped"/></testcase>
+            <testcase classname="c" name="d"><skipped type="x" message="needs root"/></testcase><testcase name="e"><error/></testcase>"#;
+        assert_eq!(junit(report), (Count { passed: 1, failed: 2 }, "d ... skipped 'needs root'\n".into()));
     }
 
     #[test]

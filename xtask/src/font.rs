@@ -59,7 +59,7 @@ pub fn build() -> Result<Vec<PathBuf>> {
 /// The Chinese characters of the lab, each with a file that uses it.
 fn used_characters() -> Result<BTreeMap<char, String>> {
     let mut used = BTreeMap::new();
-    for folder in ["static", "web/src"] {
+    for folder in ["static", "web/src", "web/model/src"] {
         for name in walk(&root().join(folder))? {
             if ["css", "html", "js", "json", "rs"].iter().any(|extension| name.rsplit('.').next() == Some(extension)) {
                 let file = format!("{folder}/{name}");

@@ -11,14 +11,11 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::references::Repository;
 use crate::stage::Outcome;
-use crate::workspace::{self, cargo, root};
+use crate::workspace::{self, NATIVE_CRATES, cargo, root};
 use crate::{run, setup};
 
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
-
-/// Selects the crates of the core.
-const CORE: [&str; 4] = ["-pzebu-core", "-pzebu-protocol", "-pzebu-client", "-pzebu-sim"];
 
 /// The `links` values of the dependencies that contain C code. That of ring changes with its version.
 const C_LIBRARIES: [&str; 2] = ["mimalloc", "ring_core_0_17_14_"];
@@ -114,18 +111,18 @@ fn has_advisory_database() -> bool {
         .any(|folder| folder.file_name().to_string_lossy().starts_with("advisory-db-"))
 }
 
-/// Runs Clippy for all crates, including tests and examples.
+/// Runs Clippy for all native crates, including tests and examples.
 ///
 /// # Errors
 /// Cargo can't be started.
 pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     // The lab may be written at the same time.
-    command.env("ZEBU_LAB", "none").args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
+    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args(["--all-targets", "--", "-D", "warnings"]);
     let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
     // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
     let mut command = cargo();
-    command.env("ZEBU_LAB", "none").args(["clippy", "--workspace", "--no-default-features", "--", "-D", "warnings"]);
+    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args(["--no-default-features", "--", "-D", "warnings"]);
     outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }
@@ -138,7 +135,8 @@ pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
     let target = "wasm32-unknown-unknown";
     setup::rust_target(target, progress)?;
     let mut command = cargo();
-    command.arg("clippy").args(CORE).args(["-p", "zebu-web", "--target", target, "--", "-D", "warnings"]);
+    // The crates of this workspace that it uses are linted too.
+    command.args(["clippy", "-pzebu-web", "--target", target, "--", "-D", "warnings"]);
     Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
@@ -147,14 +145,13 @@ pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// Cargo can't be started, or a target can't be installed.
 pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
-    let mut all = Outcome::default();
+    let mut command = cargo();
+    command.args(["check", "--keep-going", "-pzebu-core"]);
     for target in ["wasm32v1-none", "thumbv7em-none-eabi"] {
         setup::rust_target(target, progress)?;
-        let mut command = cargo();
-        command.arg("check").args(CORE).args(["--target", target]);
-        all.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+        command.args(["--target", target]);
     }
-    Ok(all)
+    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
 /// Checks that the programs compile for macOS and Windows without warnings.
@@ -163,7 +160,8 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
 /// Cargo can't be started, or a target can't be installed.
 pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
-    command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--workspace", "--exclude", "zebu-web"]);
+    // The other crates have no code for a system, so the stage `clippy` has seen all of it.
+    command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--no-deps", "-pzebu", "-pzebu-server", "-pxtask"]);
     for target in ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"] {
         setup::rust_target(target, progress)?;
         command.args(["--target", target]);
@@ -180,8 +178,17 @@ pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
 pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     // With the whole workspace, most dependencies have the features with which Clippy has checked them.
-    command.args(["doc", "--workspace", "--lib", "--no-deps", "--keep-going"]).env("RUSTDOCFLAGS", "-D warnings");
-    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
+    command.arg("doc").args(NATIVE_CRATES).args(["--lib", "--no-deps", "--keep-going"]);
+    let mut pages = cargo();
+    pages.args(["doc", "-pzebu-web", "--no-deps", "--target", "wasm32-unknown-unknown"]);
+    setup::rust_target("wasm32-unknown-unknown", progress)?;
+
+    let mut outcome = Outcome::default();
+    for mut command in [command, pages] {
+        command.env("RUSTDOCFLAGS", "-D warnings");
+        outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+    }
+    Ok(outcome)
 }
 
 /// Checks that all fuzz targets compile. They are a workspace of their own, so no other stage sees them.

@@ -1,11 +1,13 @@
 //! `cargo xtask`: builds, runs, tests and measures Zebu.
 
 mod bench;
+mod checked;
 mod compat;
 mod count;
 mod demo;
 mod font;
 mod lab;
+mod layers;
 mod lint;
 mod output;
 mod package;

@@ -14,7 +14,7 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{empty, read_text, root, target};
-use crate::{demo, lab, pgo, run, setup, test, third_party};
+use crate::{demo, lab, pgo, run, setup, checked, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -79,7 +79,7 @@ pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
 /// As [`build`].
 pub fn test(progress: &ProgressLine) -> Result<Outcome> {
     // The two builds for profile-guided optimisation would take too long. No test runs them, only their training.
-    let zebu = test::program(progress)?;
+    let zebu = checked::program(progress)?;
     let training = target().join("test-data/training");
     pgo::training::run(&zebu, &training, &training, progress)?;
     let packages = build_with(zebu, progress)?;

@@ -13,21 +13,16 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 pub struct ProgressLine {
     name: String,
     started: Instant,
-    is_terminal: bool,
+    shows_activity: bool,
     /// When the last line was written, if progress is also shown without a terminal.
     logged: Cell<Option<Instant>>,
 }
 
 impl ProgressLine {
-    /// Prints the name.
+    /// In a terminal, it shows the name at once.
     pub fn start(name: &str) -> Self {
-        let is_terminal = std::io::stderr().is_terminal();
-        let progress = Self { name: name.to_owned(), started: Instant::now(), is_terminal, logged: Cell::new(None) };
-        if is_terminal {
-            progress.show("");
-        } else {
-            write_error!("{name:<14} ");
-        }
+        let progress = Self { shows_activity: std::io::stderr().is_terminal(), ..Self::silent(name) };
+        progress.show("");
         progress
     }
 
@@ -36,26 +31,32 @@ impl ProgressLine {
         Self { logged: Cell::new(Some(Instant::now())), ..Self::start(name) }
     }
 
+    /// A line that shows only its result, because another one is in use.
+    pub fn silent(name: &str) -> Self {
+        Self { name: name.to_owned(), started: Instant::now(), shows_activity: false, logged: Cell::new(None) }
+    }
+
     /// A line that shows nothing, for work in the background.
     pub fn hidden() -> Self {
-        Self { name: String::new(), started: Instant::now(), is_terminal: false, logged: Cell::new(None) }
+        Self::silent("")
     }
 
     /// Shows the current activity. Without a terminal, only after [`ProgressLine::start_logged`].
     pub fn show(&self, activity: &str) {
-        if self.is_terminal {
+        if self.shows_activity {
             let activity: String = activity.chars().take(50).collect();
             write_error!("\r\x1b[2K{:<14} {:>4} s  {activity}", self.name, self.started.elapsed().as_secs());
             let _ = std::io::stderr().flush();
         } else if self.logged.get().is_some_and(|at| at.elapsed() >= LOG_INTERVAL) {
             self.logged.set(Some(Instant::now()));
-            write_error!("{:>6} s  {activity}\n{:<14} ", self.started.elapsed().as_secs(), self.name);
+            say_error!("{:<14} {:>6} s  {activity}", self.name, self.started.elapsed().as_secs());
         }
     }
 
     /// Prints the result and ends the line.
     pub fn finish(self, result: &str) {
-        let start = if self.is_terminal { format!("\r\x1b[2K{:<14} ", self.name) } else { String::new() };
-        say_error!("{start}{:>6.1} s  {result}", self.started.elapsed().as_secs_f64());
+        let erase = if std::io::stderr().is_terminal() { "\r\x1b[2K" } else { "" };
+        say_error!("{erase}{:<14} {:>6.1} s  {result}", self.name, self.started.elapsed().as_secs_f64());
     }
+
 }

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Mutex;
 use std::time::Duration;
 use std::{fmt, fs};
 
@@ -11,9 +12,12 @@ use anyhow::{Context, Result, bail};
 
 use crate::progress::ProgressLine;
 use crate::run;
-use crate::workspace::{read_text, root, target};
+use crate::workspace::{cargo, read_text, root, target};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// apt fails if it is already running, and stages run side by side.
+static APT: Mutex<()> = Mutex::new(());
 
 /// The machine lacks something that this user can't install. The text says what to do.
 #[derive(Debug)]
@@ -41,7 +45,7 @@ pub fn linux() -> Result<(), Unavailable> {
 /// It is missing and rustup can't add it.
 pub fn rust_target(name: &str, progress: &ProgressLine) -> Result<()> {
     // rustup has no lock of its own.
-    static RUSTUP: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    static RUSTUP: Mutex<()> = Mutex::new(());
     let _turn = RUSTUP.lock();
     if Path::new(&rustc_value("sysroot", progress)?).join("lib/rustlib").join(name).join("lib").is_dir() {
         return Ok(());
@@ -113,6 +117,22 @@ pub fn python(progress: &ProgressLine) -> Result<PathBuf> {
 pub fn linter(name: &str, progress: &ProgressLine) -> Result<PathBuf> {
     let python = python_with("linters", ".ci/requirements.txt", None, progress)?;
     Ok(python.with_file_name(name))
+}
+
+/// Builds cargo-semver-checks, unless it is on the PATH. Its version must know the format of the compiler's rustdoc.
+///
+/// # Errors
+/// It can't be built.
+pub fn semver_checks(progress: &ProgressLine) -> Result<PathBuf> {
+    let home = target().join("test-tools/semver-checks");
+    let program = on_path("cargo-semver-checks").unwrap_or_else(|| home.join("bin/cargo-semver-checks"));
+    if !program.is_file() {
+        let mut install = cargo();
+        install.args(["install", "--locked", "--debug", "cargo-semver-checks@0.51.0", "--root"]).arg(&home);
+        install.env_remove("CARGO_TARGET_DIR").env("CARGO_PROFILE_DEV_DEBUG", "0");
+        run::require_success(&mut install, progress, COMMAND_TIMEOUT * 2)?;
+    }
+    Ok(program)
 }
 
 /// The Python of the virtual environment `name`, which contains the packages of a requirements file. The packages of the
@@ -249,6 +269,7 @@ pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
     let program = on_path("promtool").unwrap_or_else(|| home.join("usr/bin/promtool"));
     if !program.is_file() {
         progress.show("apt-get download promtool");
+        let _turn = APT.lock();
         // A new machine has no lists of packages.
         if on_path("apt-get").is_some() && is_root() {
             run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, COMMAND_TIMEOUT)?;
@@ -415,6 +436,7 @@ fn apt_install(packages: &[&str], progress: &ProgressLine) -> Result<()> {
         return Err(Unavailable(format!("missing: {}; {advice}", packages.join(", "))).into());
     }
     progress.show(&by_hand);
+    let _turn = APT.lock();
     run::require_success(Command::new("apt-get").args(["update", "--quiet"]), progress, COMMAND_TIMEOUT)?;
     let mut install = Command::new("apt-get");
     install.env("DEBIAN_FRONTEND", "noninteractive");

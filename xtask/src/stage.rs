@@ -1,6 +1,9 @@
 //! Commands that consist of named stages, such as `cargo xtask test`.
 
 use std::process::ExitCode;
+use std::sync::RwLock;
+use std::time::Instant;
+use std::{panic, thread};
 
 use anyhow::{Result, bail};
 
@@ -61,73 +64,126 @@ pub struct Args {
 }
 
 impl Args {
-    /// Whether every stage is going to run.
-    pub fn runs_all(&self) -> bool {
-        self.only.is_empty() && !self.list
+    fn selects(&self, stage: &Stage) -> bool {
+        self.only.is_empty() || self.only.iter().any(|name| name == stage.name)
     }
 }
 
-/// Runs the selected stages of `command` in order. A failure doesn't stop the later ones. The last line of output is
-/// `N passed, N failed`.
+/// The stages of a command.
+pub struct Plan<'a> {
+    /// The words after `cargo xtask`.
+    pub command: &'a str,
+    /// They run one after the other. A failure doesn't stop the later ones.
+    pub stages: &'a [Stage],
+    /// So do these, at the same time as the others. They use the cores that those leave idle.
+    pub beside: &'a [Stage],
+    /// A stage that needs something [`Unavailable`] is listed as skipped and doesn't fail.
+    pub may_skip: bool,
+}
+
+/// Each stage that runs beside the others reads it.
+static MACHINE: RwLock<()> = RwLock::new(());
+
+/// Waits until no stage runs beside this one, and lets none begin until the result is dropped.
+pub fn alone() -> impl Sized {
+    MACHINE.write()
+}
+
+/// Runs the selected stages of `command` in order.
 ///
 /// # Errors
-/// `--only` names an unknown stage.
+/// As [`Plan::run`].
 pub fn run(command: &str, stages: &[Stage], args: &Args) -> Result<ExitCode> {
-    run_or_skip(command, stages, args, false)
+    Plan { command, stages, beside: &[], may_skip: false }.run(args)
 }
 
-/// As [`run`]. With `may_skip`, a stage that needs something [`Unavailable`] is listed as skipped and doesn't fail.
-///
-/// # Errors
-/// As [`run`].
-pub fn run_or_skip(command: &str, stages: &[Stage], args: &Args, may_skip: bool) -> Result<ExitCode> {
-    if args.list {
-        for stage in stages {
-            say!("{:<16} {}", stage.name, stage.about);
+impl Plan<'_> {
+    /// Runs the selected stages, and prints a line with the time of each. The last line is `N passed, N failed`.
+    ///
+    /// # Errors
+    /// `--only` names an unknown stage.
+    pub fn run(&self, args: &Args) -> Result<ExitCode> {
+        let all = || self.beside.iter().chain(self.stages);
+        if args.list {
+            all().for_each(|stage| say!("{:<16} {}", stage.name, stage.about));
+            return Ok(ExitCode::SUCCESS);
         }
-        return Ok(ExitCode::SUCCESS);
-    }
-    if let Some(unknown) = args.only.iter().find(|name| stages.iter().all(|stage| stage.name != name.as_str())) {
-        let names: Vec<_> = stages.iter().map(|stage| stage.name).collect();
-        bail!("unknown stage {unknown:?}; choose from {}", names.join(", "));
+        if let Some(unknown) = args.only.iter().find(|name| all().all(|stage| stage.name != name.as_str())) {
+            bail!("unknown stage {unknown:?}; choose from {}", all().map(|stage| stage.name).collect::<Vec<_>>().join(", "));
+        }
+
+        let began = Instant::now();
+        let [stages, beside] = [self.stages, self.beside].map(|list| list.iter().filter(|stage| args.selects(stage)));
+        let results = thread::scope(|scope| {
+            let is_only_line = stages.clone().next().is_none();
+            let others = scope.spawn(move || {
+                if !is_only_line {
+                    lower_priority();
+                }
+                let run = |stage: &Stage| {
+                    let _turn = MACHINE.read();
+                    self.run_stage(stage, is_only_line)
+                };
+                beside.map(run).collect::<Vec<_>>()
+            });
+
+            let own: Vec<_> = stages.map(|stage| self.run_stage(stage, true)).collect();
+            others.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).into_iter().chain(own).collect::<Vec<_>>()
+        });
+
+        say_error!("{:<14} {:>6.1} s", "all stages", began.elapsed().as_secs_f64());
+        Ok(self.sum_up(results))
     }
 
-    let mut total = Count::default();
-    let (mut failed, mut skipped) = (Vec::new(), Vec::new());
-    for stage in stages {
-        if !args.only.is_empty() && args.only.iter().all(|name| name != stage.name) {
-            continue;
-        }
-        let progress = ProgressLine::start(stage.name);
+    /// The error is the reason why it was skipped.
+    fn run_stage(&self, stage: &Stage, shows_activity: bool) -> (&'static str, Result<Count>) {
+        let progress = if shows_activity { ProgressLine::start(stage.name) } else { ProgressLine::silent(stage.name) };
         let outcome = match (stage.run)(&progress) {
             Ok(outcome) => outcome,
-            Err(error) if may_skip && error.is::<Unavailable>() => {
+            Err(error) if self.may_skip && error.is::<Unavailable>() => {
                 progress.finish("skipped");
-                skipped.push((stage.name, error));
-                continue;
+                return (stage.name, Err(error));
             }
             Err(error) => Outcome { count: Count::check(false), output: format!("{error:#}") },
         };
 
+        // The lines of two stages must not mix.
+        let _terminal = std::io::stderr().lock();
         progress.finish(&outcome.count.to_string());
-        for line in outcome.skipped() {
-            say_error!("  {line}");
-        }
+        outcome.skipped().for_each(|line| say_error!("  {line}"));
         if outcome.count.failed > 0 {
             say_error!("{}", outcome.output.trim_end());
-            failed.push(stage.name);
         }
-        total = total + outcome.count;
+        (stage.name, Ok(outcome.count))
     }
 
-    for (name, reason) in skipped {
-        say!("skipped {name}: {reason:#}");
+    fn sum_up(&self, results: Vec<(&str, Result<Count>)>) -> ExitCode {
+        let (mut total, mut failed) = (Count::default(), Vec::new());
+        for (name, result) in results {
+            match result {
+                Ok(count) => {
+                    total = total + count;
+                    failed.extend((count.failed > 0).then_some(name));
+                }
+                Err(reason) => say!("skipped {name}: {reason:#}"),
+            }
+        }
+
+        if let Some(first) = failed.first() {
+            say!("failed stages: {} (to run one: cargo xtask {} --only {first})", failed.join(", "), self.command);
+        }
+        say!("{} passed, {} failed", total.passed, total.failed);
+        if total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
-    if !failed.is_empty() {
-        say!("failed stages: {} (to run one: cargo xtask {command} --only {})", failed.join(", "), failed[0]);
+}
+
+/// On Linux a priority belongs to a thread, and the processes that it starts inherit it. Elsewhere it would be that of
+/// all stages.
+fn lower_priority() {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::process::nice(15) {
+        say_error!("can't lower the priority of the lints, so they may slow the tests down: {error}");
     }
-    say!("{} passed, {} failed", total.passed, total.failed);
-    Ok(if total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 #[cfg(test)]
@@ -137,8 +193,12 @@ mod tests {
     #[test]
     fn a_stage_is_skipped_only_if_that_is_allowed_and_something_is_unavailable() {
         let args = Args { only: Vec::new(), list: false };
-        let exit_code =
-            |run, may_skip| run_or_skip("test", &[Stage { name: "a", about: "", run }], &args, may_skip).unwrap();
+        let exit_code = |run, may_skip| {
+            let stages = &[Stage { name: "a", about: "", run }];
+            let as_main = Plan { command: "test", stages, beside: &[], may_skip }.run(&args).unwrap();
+            assert_eq!(Plan { command: "test", stages: &[], beside: stages, may_skip }.run(&args).unwrap(), as_main);
+            as_main
+        };
         let unavailable: fn(&ProgressLine) -> Result<Outcome> = |_| Err(Unavailable("no browser".into()).into());
 
         assert_eq!(exit_code(unavailable, true), ExitCode::SUCCESS);

@@ -5,6 +5,9 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
+/// Selects the crates that run outside a browser. So Yew is compiled only for WebAssembly.
+pub const NATIVE_CRATES: [&str; 3] = ["--workspace", "--exclude", "zebu-web"];
+
 /// The top folder of the workspace, whatever the current folder is.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
@@ -49,15 +52,28 @@ pub fn empty(dir: &Path) -> Result<PathBuf> {
 
 /// The paths of all files that belong to the repository, and of new files that aren't ignored.
 pub fn files() -> Result<Vec<String>> {
+    let mut names = git_files(&["ls-files", "-z", "--cached", "--others", "--exclude-standard"])?;
+    // A file that was deleted but not committed is still listed.
+    names.retain(|name| root().join(name).is_file());
+    Ok(names)
+}
+
+/// The files with changes that aren't committed. If there are none, those of the last commit.
+pub fn changed_files() -> Result<Vec<String>> {
+    let mut names = git_files(&["diff", "-z", "--name-only", "HEAD"])?;
+    names.extend(git_files(&["ls-files", "-z", "--others", "--exclude-standard"])?);
+    if names.is_empty() { git_files(&["show", "-z", "--name-only", "--format=", "--first-parent", "HEAD"]) } else { Ok(names) }
+}
+
+fn git_files(args: &[&str]) -> Result<Vec<String>> {
     let mut git = Command::new("git");
-    git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
+    git.current_dir(root()).args(args);
     let listed = git.output().context("can't start `git`; check that it is installed")?;
     if !listed.status.success() {
-        bail!("`git ls-files` failed: {}", String::from_utf8_lossy(&listed.stderr).trim_end());
+        bail!("`git {}` failed: {}", args.join(" "), String::from_utf8_lossy(&listed.stderr).trim_end());
     }
     let names = String::from_utf8(listed.stdout).context("a file name is not UTF-8")?;
-    // A file that was deleted but not committed is still listed.
-    Ok(names.split_terminator('\0').filter(|name| root().join(name).is_file()).map(str::to_owned).collect())
+    Ok(names.split_terminator('\0').map(str::to_owned).collect())
 }
 
 /// The paths of all files in a folder and its subfolders, relative to it and separated by `/`.

@@ -308,9 +308,11 @@ class EnsembleTest(unittest.TestCase):
     ensemble = None
 
     def run(self, result=None):
-        before = len(result.failures) + len(result.errors)
+        # pytest has no such lists, but it shows the output only after a failure.
+        has_lists = isinstance(result, unittest.TestResult)
+        before = has_lists and len(result.failures) + len(result.errors)
         outcome = super().run(result)
-        if len(result.failures) + len(result.errors) > before and self.ensemble is not None:
+        if self.ensemble is not None and (not has_lists or len(result.failures) + len(result.errors) > before):
             print(self.ensemble.tails(), file=sys.stderr)
         return outcome
 

@@ -10,7 +10,7 @@ use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{run, setup, test};
+use crate::{run, setup, checked};
 
 /// Runs the scripts against Apache ZooKeeper and Zebu. The run against Apache's server checks the scripts themselves.
 ///
@@ -29,7 +29,7 @@ pub fn both(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// A tool can't be installed or started.
 pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    zebu_only(&test::program(progress)?, progress)
+    zebu_only(&checked::program(progress)?, progress)
 }
 
 fn zebu_only(zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {

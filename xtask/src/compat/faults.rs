@@ -11,7 +11,7 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{count, run, setup, test};
+use crate::{count, run, setup, checked};
 
 /// The duration in seconds, unless `ZEBU_FAULTS_SECONDS` is set.
 const SECONDS: u64 = 240;
@@ -48,7 +48,7 @@ pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
         return Ok(Outcome { count: count::Count::default(), output: format!("faults ... skipped '{reason:#}'") });
     }
     setup::isolated_hosts(progress)?;
-    rounds(test::program(progress)?, QUICK_SECONDS, Some(QUICK_SEED), progress)
+    rounds(checked::program(progress)?, QUICK_SECONDS, Some(QUICK_SEED), progress)
 }
 
 fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLine) -> Result<Outcome> {

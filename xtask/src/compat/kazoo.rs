@@ -18,7 +18,7 @@ use crate::ports;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{read_text, root, target};
-use crate::{run, setup, test};
+use crate::{run, setup, checked};
 
 /// The time limit of one test in seconds. It is longer than in kazoo's own CI, so that tests pass on a busy machine.
 const TEST_LIMIT: u32 = 180;
@@ -68,7 +68,7 @@ pub fn observer(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// A tool can't be installed or started.
 pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    let zebu = test::program(progress)?;
+    let zebu = checked::program(progress)?;
     let suite = Suite::set_up(progress)?;
     let dir = test_dir("kazoo-own")?;
     let tests: Vec<_> = QUICK.iter().map(|file| format!("kazoo/tests/{file}")).collect();

@@ -2,6 +2,7 @@
 //!
 //! Tests that don't need Java also run in `cargo xtask test`, as shorter versions.
 
+mod api;
 mod clients;
 mod exhaustive;
 mod faults;
@@ -40,6 +41,7 @@ pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// All stages in the order in which they run.
 pub const STAGES: &[Stage] = &[
+    Stage { name: "api", about: "public items of the libraries, compared with the last release", run: api::run },
     Stage { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
     Stage { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },
     Stage { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },

@@ -1,26 +1,22 @@
-//! `cargo xtask test`: runs all tests in stages, the fastest first.
+//! `cargo xtask test`: runs all tests in stages.
 
 mod processes;
+mod quick;
 
-use std::env::consts::EXE_EXTENSION;
-use std::path::PathBuf;
 use std::process::{Command, ExitCode};
-use std::sync::OnceLock;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result};
 
+use crate::checked::{self, PROFILE, cargo_for_tests, program};
 use crate::count::{self, Count};
 use crate::progress::ProgressLine;
-use crate::stage::{self, Outcome, Stage};
-use crate::workspace::{cargo, root, target};
-use crate::{compat, lab, lint, package, run, setup};
+use crate::stage::{self, Outcome, Plan, Stage};
+use crate::workspace::{NATIVE_CRATES, cargo, root};
+use crate::{compat, layers, lint, package, run, setup};
 
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
-
-/// The Cargo profile of all tests and of the program that they run.
-const PROFILE: &str = "checked";
 
 /// The examples that need no running server.
 const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
@@ -47,10 +43,11 @@ const BUG_SEEDS: u64 = 2_000;
 /// The bugs that `zebu sim --break` can inject.
 const BUGS: [&str; 3] = ["commit-without-quorum", "ack-before-sync", "ignore-epoch"];
 
-/// All stages in the order in which they run.
-const STAGES: &[Stage] = &[
-    Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt },
-    Stage { name: "references", about: "links in documents, and references to files", run: lint::references },
+/// The stages that only read files. They run beside [`TESTS`], the fastest first.
+const LINTS: &[Stage] = &[
+    FORMAT,
+    REFERENCES,
+    LAYERS,
     Stage { name: "scripts", about: "lints of Python and JavaScript files", run: |p| on_linux(lint::scripts, p) },
     Stage { name: "types", about: "types of Python and JavaScript files", run: |p| on_linux(lint::types, p) },
     Stage {
@@ -58,17 +55,26 @@ const STAGES: &[Stage] = &[
         about: "licences and sources of all dependencies",
         run: |p| on_linux(lint::dependencies, p),
     },
-    Stage { name: "clippy", about: "lints of all crates and tests", run: lint::clippy },
+    Stage { name: "clippy", about: "lints of all native crates and tests", run: lint::clippy },
     Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
+    Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
     Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
+    Stage { name: "fuzz", about: "build of the fuzz targets", run: |p| on_linux(lint::fuzz, p) },
     Stage {
         name: "platforms",
         about: "lints of the programs for macOS and Windows",
         run: |p| on_linux(lint::platforms, p),
     },
-    Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
-    Stage { name: "fuzz", about: "build of the fuzz targets", run: |p| on_linux(lint::fuzz, p) },
+];
+
+const FORMAT: Stage = Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
+const REFERENCES: Stage = Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
+const LAYERS: Stage = Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
+
+/// The stages that build Zebu and run it, in this order.
+const TESTS: &[Stage] = &[
     Stage { name: "lab", about: "build and size of the lab", run: lab },
+    Stage { name: "build", about: "build of the program and of all tests", run: build },
     Stage { name: "unit", about: "unit, scenario and property tests", run: unit },
     Stage { name: "doc", about: "examples in the API documentation, and example programs", run: doc },
     Stage { name: "sim", about: "simulations with random faults; detection of injected bugs", run: sim },
@@ -90,6 +96,15 @@ const STAGES: &[Stage] = &[
     Stage { name: "browser", about: "the lab in Chromium", run: |p| on_linux(processes::browser, p) },
 ];
 
+/// The stages of `--quick`.
+const QUICK: &[Stage] = &[
+    FORMAT,
+    REFERENCES,
+    LAYERS,
+    Stage { name: "clippy", about: "lints of the parts that have changed", run: quick::clippy },
+    Stage { name: "unit", about: "Rust tests of the parts that have changed, except the slowest", run: quick::unit },
+];
+
 /// Options of `cargo xtask test`.
 #[derive(Debug, clap::Args)]
 #[group(id = "test")]
@@ -99,6 +114,9 @@ pub struct Args {
     /// Fail a stage that needs Linux or a missing system package, instead of skipping it.
     #[arg(long)]
     no_skip: bool,
+    /// Only lint and test the parts with uncommitted changes, or else those of the last commit. No browser is started.
+    #[arg(long)]
+    quick: bool,
 }
 
 /// Runs the selected stages.
@@ -106,14 +124,12 @@ pub struct Args {
 /// # Errors
 /// `--only` names an unknown stage.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    std::thread::scope(|scope| {
-        // These builds often use only one core, so they run beside the first stages. A stage that needs one of them
-        // waits for it and reports its errors.
-        if args.stages.runs_all() {
-            scope.spawn(|| program(&ProgressLine::hidden()));
-        }
-        stage::run_or_skip("test", STAGES, &args.stages, !args.no_skip)
-    })
+    let plan = if args.quick {
+        Plan { command: "test --quick", stages: QUICK, beside: &[], may_skip: !args.no_skip }
+    } else {
+        Plan { command: "test", stages: TESTS, beside: LINTS, may_skip: !args.no_skip }
+    };
+    plan.run(&args.stages)
 }
 
 fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine) -> Result<Outcome> {
@@ -121,63 +137,46 @@ fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine
     stage(progress)
 }
 
-/// A Cargo command for tests. All have the same packages and profile, so each library is compiled once.
-fn test_cargo(args: &[&str]) -> Command {
-    let mut command = cargo();
-    command.args(args).args(["--workspace", "--profile", PROFILE]);
-    command
-}
-
-/// Builds `zebu` and the examples, and returns the path of the program `name`.
-fn build(name: &str, progress: &ProgressLine) -> Result<PathBuf> {
-    // With the examples, the dependencies have the same features as in tests.
-    run::require_success(&mut test_cargo(&["build", "--bin", "zebu", "--examples"]), progress, COMMAND_TIMEOUT)?;
-    Ok(target().join(PROFILE).join(name).with_extension(EXE_EXTENSION))
-}
-
-/// Builds the `zebu` that tests run. It has debug assertions, and contains the lab.
-///
-/// # Errors
-/// The build fails.
-pub fn program(progress: &ProgressLine) -> Result<PathBuf> {
-    build_lab_once(progress)?;
-    build("zebu", progress)
-}
-
-/// Returns the size of the lab's first download.
-fn build_lab_once(progress: &ProgressLine) -> Result<usize> {
-    static BUILT: OnceLock<Result<usize>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| Ok(lab::build_with(progress)?.gzip_bytes()));
-    built.as_ref().copied().map_err(|error| anyhow!("{error:#}"))
-}
-
 fn lab(progress: &ProgressLine) -> Result<Outcome> {
-    let bytes = build_lab_once(progress)?;
+    let bytes = checked::lab_bytes(progress)?;
     let small = bytes <= LAB_BYTES;
     let output = format!("the gzipped lab is {bytes} bytes; the limit is {LAB_BYTES}");
     Ok(Outcome { count: Count::check(true) + Count::check(small), output })
 }
 
-fn unit(progress: &ProgressLine) -> Result<Outcome> {
-    let has_nextest = cargo().args(["nextest", "--version"]).output().is_ok_and(|output| output.status.success());
-    if has_nextest {
-        let mut command = cargo();
-        command.args(["nextest", "run", "--workspace", "--no-fail-fast", "--status-level", "fail"]);
-        command.args(["--cargo-profile", PROFILE]);
-        return Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::nextest));
-    }
+/// Other stages would build the same. But one command uses the cores better, and this way its time is shown.
+fn build(progress: &ProgressLine) -> Result<Outcome> {
+    checked::lab_bytes(progress)?;
+    let mut command = cargo_for_tests(&["build", "--bins", "--tests", "--examples"]);
+    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
+}
 
-    let mut command = test_cargo(&["test", "--all-targets", "--no-fail-fast"]);
-    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::cargo_test))
+fn unit(progress: &ProgressLine) -> Result<Outcome> {
+    rust_tests(&NATIVE_CRATES, &[], progress)
+}
+
+/// Runs the tests of some packages, except those whose names contain one of `skipped`.
+fn rust_tests(packages: &[&str], skipped: &[&str], progress: &ProgressLine) -> Result<Outcome> {
+    let has_nextest = cargo().args(["nextest", "--version"]).output().is_ok_and(|output| output.status.success());
+    let (runner, read): (&[&str], fn(&str) -> Count) = if has_nextest {
+        (&["nextest", "run", "--status-level", "fail", "--cargo-profile", PROFILE], count::nextest)
+    } else {
+        (&["test", "--tests", "--profile", PROFILE], count::cargo_test)
+    };
+
+    let mut command = cargo();
+    command.args(runner).args(packages).args(["--no-fail-fast", "--"]);
+    command.args(skipped.iter().flat_map(|name| ["--skip", name]));
+    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read))
 }
 
 /// Runs the examples in the documentation, and the example programs.
 fn doc(progress: &ProgressLine) -> Result<Outcome> {
-    let finished = run::capture(&mut test_cargo(&["test", "--doc", "--no-fail-fast"]), progress, COMMAND_TIMEOUT)?;
+    let finished = run::capture(&mut cargo_for_tests(&["test", "--doc", "--no-fail-fast"]), progress, COMMAND_TIMEOUT)?;
     let mut outcome = Outcome::counted(finished, count::cargo_test);
 
     for example in EXAMPLES {
-        let mut command = Command::new(build(&format!("examples/{example}"), progress)?);
+        let mut command = Command::new(checked::build(&format!("examples/{example}"), progress)?);
         outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
     Ok(outcome)

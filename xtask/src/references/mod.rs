@@ -1,10 +1,13 @@
 //! Finds dead links in Markdown files, and comments that refer to documents that the reader doesn't have.
 
+mod markdown;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use markdown::Markdown;
 use regex_lite::Regex;
 
 /// A reference that readers can't follow.
@@ -52,10 +55,9 @@ impl Repository {
         for (file, text) in &self.texts {
             let mut report = |line, text| problems.push(Problem { file: file.clone(), line, text });
             if file.ends_with(".md") {
-                self.check_links(file, text, &mut report);
-                for (line, prose) in prose_lines(text) {
-                    self.check_paths(file, line, &link_pattern().replace_all(prose, " "), &mut report);
-                }
+                let page = Markdown::read(text);
+                page.links.iter().for_each(|(line, target)| self.check_link(file, *line, target, &mut report));
+                page.prose.iter().for_each(|(line, prose)| self.check_paths(file, *line, prose, &mut report));
             } else {
                 for (line, comment) in comments(file, text) {
                     self.check_paths(file, line, comment, &mut report);
@@ -68,26 +70,21 @@ impl Repository {
         problems
     }
 
-    /// Checks that the links of a Markdown file lead to existing files and headings.
-    fn check_links(&self, file: &str, text: &str, report: &mut impl FnMut(usize, String)) {
-        for (line, prose) in prose_lines(text) {
-            let without_code = replace_code_spans(prose);
-            for captures in link_pattern().captures_iter(&without_code) {
-                let target = captures.iter().skip(1).flatten().next().map_or("", |found| found.as_str());
-                if target.contains("://") || target.starts_with("//") || target.starts_with("mailto:") {
-                    continue;
-                }
-                let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-                let path = if path.is_empty() { file.to_owned() } else { resolve(file, &path.replace("%20", " ")) };
-                if !self.paths.contains(&path) {
-                    report(line, format!("dead link: {target} (there is no {path})"));
-                } else if !anchor.is_empty()
-                    && let Some(text) = self.texts.get(&path).filter(|_| path.ends_with(".md"))
-                    && !anchors(text).contains(anchor)
-                {
-                    report(line, format!("dead link: {target} ({path} has no heading #{anchor})"));
-                }
-            }
+    /// Checks that a link leads to an existing file and heading.
+    fn check_link(&self, file: &str, line: usize, target: &str, report: &mut impl FnMut(usize, String)) {
+        if target.contains("://") || target.starts_with("//") || target.starts_with("mailto:") {
+            return;
+        }
+
+        let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
+        let path = if path.is_empty() { file.to_owned() } else { resolve(file, &path.replace("%20", " ")) };
+        if !self.paths.contains(&path) {
+            report(line, format!("dead link: {target} (there is no {path})"));
+        } else if !anchor.is_empty()
+            && let Some(text) = self.texts.get(&path).filter(|_| path.ends_with(".md"))
+            && !Markdown::read(text).anchors.contains(anchor)
+        {
+            report(line, format!("dead link: {target} ({path} has no heading #{anchor})"));
         }
     }
 
@@ -164,18 +161,6 @@ fn is_checked(file: &str) -> bool {
     EXTENSIONS.contains(&extension)
 }
 
-/// The lines of a Markdown file that don't belong to code blocks, with their numbers.
-fn prose_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let mut in_code = false;
-    text.lines().enumerate().filter_map(move |(index, line)| {
-        if line.trim_start().starts_with("```") {
-            in_code = !in_code;
-            return None;
-        }
-        (!in_code).then_some((index + 1, line))
-    })
-}
-
 /// The comments of a source file, with their line numbers.
 fn comments<'a>(file: &str, text: &'a str) -> Vec<(usize, &'a str)> {
     let (line_comment, block) = match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
@@ -214,38 +199,9 @@ fn is_in_string(start: &str) -> bool {
     start.replace("\\\"", "").matches('"').count() % 2 == 1
 }
 
-/// Finds the targets of links in a line of Markdown.
-fn link_pattern() -> &'static Regex {
-    static LINK: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(r#"\]\(\s*<?([^)\s>]+)|^\s{0,3}\[[^\]]+\]:\s*<?([^\s>]+)|\b(?:href|src|srcset)="([^"\s]+)"#)
-    });
-    &LINK
-}
-
 /// Replaces text between backticks, so that it isn't taken for a link or a name.
 fn replace_code_spans(line: &str) -> String {
     line.split('`').step_by(2).collect::<Vec<_>>().join("``")
-}
-
-/// The anchors of a Markdown file: those that GitHub makes from headings, and those of HTML tags.
-fn anchors(text: &str) -> BTreeSet<String> {
-    static ID: LazyLock<Regex> = LazyLock::new(|| pattern(r#"\b(?:id|name)="([^"]+)""#));
-    let mut anchors = BTreeSet::new();
-    for (_, line) in prose_lines(text) {
-        anchors.extend(ID.captures_iter(line).map(|captures| captures[1].to_owned()));
-        let heading = line.trim_start_matches('#');
-        if heading.len() == line.len() || !heading.starts_with(' ') {
-            continue;
-        }
-        let is_kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
-        let anchor: String = heading.trim().to_lowercase().chars().filter(is_kept).collect();
-        let anchor = anchor.replace(' ', "-");
-        // GitHub numbers headings with the same text.
-        let numbered = (1..).map(|number| format!("{anchor}-{number}"));
-        let free = std::iter::once(anchor.clone()).chain(numbered).find(|anchor| !anchors.contains(anchor));
-        anchors.extend(free);
-    }
-    anchors
 }
 
 /// Resolves a link in `file` to a path from the top of the repository.

@@ -1,0 +1,167 @@
+//! Checks the order of modules and crates that `ARCHITECTURE.md` describes.
+
+mod imports;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use crate::count::Count;
+use crate::progress::ProgressLine;
+use crate::run;
+use crate::stage::Outcome;
+use crate::workspace::{self, cargo, read_text, root};
+use imports::Imports;
+
+/// The top modules of a crate. Each uses only those before it.
+const ORDERS: [(&str, &str); 3] = [
+    (
+        "native/server/src",
+        "platform support config_file kerberos tls net metrics audit stream recording clients store peers context \
+         monitoring ports owner run embedded",
+    ),
+    (
+        "web/model/src",
+        "geometry texts course settings route world puzzle history charts live action drawing pictures lessons sharing \
+         forms state frames film proof thumbnail handout compare explore editor",
+    ),
+    ("web/src", "browser widgets pages app"),
+];
+
+/// Crates, each with one that it must not depend on.
+const APART: [(&str, &str); 3] = [("zebu-server", "zebu-sim"), ("zebu-lab-model", "yew"), ("zebu-lab-model", "web-sys")];
+
+/// For each module of a folder, the others that it uses, each with a place where it does.
+type Uses = BTreeMap<String, BTreeMap<String, String>>;
+
+/// Checks all crates.
+///
+/// # Errors
+/// A file can't be read, or Cargo fails.
+pub fn check(progress: &ProgressLine) -> Result<Outcome> {
+    let (files, mut problems) = (workspace::files()?, Vec::new());
+    let sources = files.iter().filter_map(|file| Some(format!("{}/src", file.strip_suffix("/Cargo.toml")?)));
+    for source in sources {
+        let mut imports = Imports::default();
+        for name in files.iter().filter_map(|file| file.strip_prefix(&source)?.strip_prefix('/')) {
+            if name.ends_with(".rs") {
+                imports.add(name, &read_text(&root().join(&source).join(name))?)?;
+            }
+        }
+        problems.extend(module_problems(&source, &imports));
+    }
+    problems.extend(forgotten_tests(&files)?);
+
+    for (package, other) in APART {
+        let mut tree = cargo();
+        tree.args(["tree", "--all-features", "--edges=normal", "--prefix=none", "--package", package]);
+        let tree = run::require_success(&mut tree, progress, Duration::from_secs(600))?;
+        if tree.lines().any(|line| line.split(' ').next() == Some(other)) {
+            problems.push(format!("{package} depends on {other}; `cargo tree -p {package} -i {other}` shows how"));
+        }
+    }
+    Ok(Outcome { count: Count::check(problems.is_empty()), output: problems.join("\n") })
+}
+
+fn module_problems(source: &str, imports: &Imports) -> Vec<String> {
+    // A module and those inside it are one part, and may use each other.
+    let mut folders: BTreeMap<String, Uses> = BTreeMap::new();
+    for (from, to) in imports.edges() {
+        let shared = from.iter().zip(&to).take_while(|(one, other)| one == other).count();
+        if let (Some(user), Some(used)) = (from.get(shared), to.get(shared)) {
+            let folder = from[..shared].iter().fold(source.to_owned(), |folder, name| format!("{folder}/{name}"));
+            let place = format!("{} uses {}", from.join("::"), to.join("::"));
+            folders.entry(folder).or_default().entry(user.clone()).or_default().insert(used.clone(), place);
+        }
+    }
+
+    let mut problems = Vec::new();
+    for (folder, uses) in &folders {
+        problems.extend(cycles(uses).iter().map(|cycle| format!("{folder}: import cycle: {}", cycle.join("; "))));
+
+        let pairs = uses.iter().flat_map(|(user, all)| all.iter().map(move |(used, place)| (user, used, place)));
+        let broken = pairs.filter_map(|(user, used, place)| Some((broken_rule(folder, user, used)?, place)));
+        problems.extend(broken.map(|(rule, place)| format!("{folder}: {place}, but {rule}")));
+    }
+    problems
+}
+
+fn broken_rule(folder: &str, user: &str, used: &str) -> Option<String> {
+    if folder == "web/src/pages" {
+        return Some("pages don't use each other; move what they share to `widgets` or the model".into());
+    }
+
+    let (_, order) = ORDERS.iter().find(|(source, _)| *source == folder)?;
+    match [user, used].map(|module| order.split_whitespace().position(|name| name == module)) {
+        [Some(user), Some(used)] if used < user => None,
+        [Some(_), Some(_)] => Some(format!("`{used}` is a layer above `{user}`")),
+        _ => Some(format!("one of them is missing from the layers in {}", file!())),
+    }
+}
+
+/// The shortest cycle through each module that is not in an earlier one, as the places that make it.
+fn cycles(uses: &Uses) -> Vec<Vec<&str>> {
+    let (mut found, mut reported) = (Vec::new(), BTreeSet::new());
+    for start in uses.keys() {
+        let (mut ways, mut seen) = (vec![(start, Vec::new())], BTreeSet::new());
+        while !ways.is_empty() && !reported.contains(start) {
+            let (module, way) = ways.remove(0);
+            for (next, place) in uses.get(module).into_iter().flatten().filter(|(next, _)| seen.insert(*next)) {
+                let way = [way.clone(), vec![(next, place.as_str())]].concat();
+                if next == start {
+                    reported.extend(way.iter().map(|(module, _)| *module));
+                    found.push(way.iter().map(|(_, place)| *place).collect());
+                }
+                ways.push((next, way));
+            }
+        }
+    }
+    found
+}
+
+/// The integration tests of a crate are one program, so Cargo doesn't notice a new file.
+fn forgotten_tests(files: &[String]) -> Result<Vec<String>> {
+    let mut problems = Vec::new();
+    for folder in files.iter().filter_map(|file| file.strip_suffix("main.rs")).filter(|folder| folder.ends_with("/tests/")) {
+        let main = read_text(&root().join(folder).join("main.rs"))?;
+        let names = files.iter().filter_map(|file| file.strip_prefix(folder)?.strip_suffix(".rs"));
+        let modules = names.map(|name| name.trim_end_matches("/mod")).filter(|name| !name.contains('/') && *name != "main");
+        let forgotten = modules.filter(|name| !main.contains(&format!("mod {name};")));
+        problems.extend(forgotten.map(|name| format!("{folder}main.rs lacks `mod {name};`, so these tests don't run")));
+    }
+    Ok(problems)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn problems(source: &str, files: &[(&str, &str)]) -> Vec<String> {
+        let mut imports = Imports::default();
+        files.iter().for_each(|(file, text)| imports.add(file, text).unwrap());
+        module_problems(source, &imports)
+    }
+
+    #[test]
+    fn a_cycle_is_found_through_lists_macros_and_re_exports() {
+        for code in ["use crate::{b::{self, B}, c};", "fn f() { html! { <super::b::B/> } }", "use crate::Other;"] {
+            let files = [("lib.rs", "pub use b::B as Other;"), ("a.rs", code), ("b/mod.rs", ""), ("b/c.rs", "use crate::a::A;")];
+            assert_eq!(problems("src", &files), ["src: import cycle: a uses b; b::c uses a"], "{code}");
+        }
+    }
+
+    #[test]
+    fn tests_comments_and_visibilities_make_no_cycle() {
+        for code in ["#[cfg(test)] mod tests { use crate::b; }", "/// [`crate::b`]\nfn f() {}", "pub(in crate::b) fn f() {}"] {
+            assert_eq!(problems("src", &[("a.rs", code), ("b.rs", "use super::a::A;")]), [""; 0], "{code}");
+        }
+    }
+
+    #[test]
+    fn a_layer_uses_none_above_it_and_a_page_no_other() {
+        let pages = [("pages/lab.rs", "use crate::pages::live; use crate::widgets;"), ("pages/live.rs", ""), ("widgets.rs", "")];
+        let found = problems("web/src", &[&pages[..], &[("browser.rs", "use crate::widgets;")]].concat());
+        assert!(found.len() == 2 && found[0].contains("above `browser`") && found[1].contains("pages don't"), "{found:?}");
+    }
+}
