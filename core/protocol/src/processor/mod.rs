@@ -21,6 +21,7 @@ mod overlay;
 #[doc(hidden)]
 pub mod prep;
 pub mod read;
+mod removal;
 #[doc(hidden)]
 pub mod session;
 pub mod watch;

@@ -5,8 +5,8 @@
 //! transaction, so that the client's reply has its place in the order too. The checks are in the same order as in
 //! Apache's server, because the client gets the first error.
 
-use super::containers::Candidate;
 use super::overlay::{ChangeRecord, Draft, Overlay};
+use super::removal::Candidate;
 use crate::auth::{self, AclCache};
 use crate::collections::BTreeSet;
 use crate::config::{ContainerRules, Ensemble};

@@ -16,7 +16,7 @@ use crate::id::{Epoch, Zxid};
 use crate::lineage::{Lineage, Relation};
 use crate::protocol_event::StandDown;
 use crate::wire::notification::ServerState;
-use crate::zab::election::peers::PeerInfo;
+use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
 
 impl PeerState {

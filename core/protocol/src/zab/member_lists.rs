@@ -17,7 +17,7 @@ use crate::id::{ServerId, Zxid};
 use crate::protocol_event::StandDown;
 use crate::time::Instant;
 use crate::zab::election::ReceivedNotification;
-use crate::zab::election::peers::PeerInfo;
+use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
 
 /// Whether each quorum of `list` contains one of `servers`.

@@ -12,6 +12,7 @@
 //! they are synced. Apache's server does not always keep this order. Here it follows from the single ordered stream of
 //! [`Record`](crate::effect::Record)s and from waiting for `Synced`.
 
+mod comment_lines;
 mod data_loss;
 mod disk_lag;
 pub mod election;
@@ -26,6 +27,7 @@ pub mod learner;
 mod member_lists;
 mod own_lineage;
 mod patience;
+mod peer_info;
 mod reconfig;
 mod renamed;
 #[doc(hidden)]
@@ -56,10 +58,10 @@ use crate::wire::peer::PeerMsg;
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use comment_lines::Contact;
 use disk_integrity::DiskIntegrity;
 use disk_lag::DiskLag;
 use election::Election;
-use election::comment_lines::Contact;
 use election::first_hand::Doubts;
 use freshness::Freshness;
 use history::History;

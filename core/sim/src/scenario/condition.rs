@@ -1,6 +1,6 @@
 //! The conditions that a scenario waits for or expects.
 
-use crate::scenario::player::Facts;
+use crate::scenario::facts::Facts;
 use crate::scenario::{ClientName, RecipeCondition, Selector};
 use crate::sim::view::protocol::{Role, Stage};
 use crate::sim::view::{ClientView, DisplayState, ServerView, WorldView};

@@ -4,6 +4,7 @@
 mod anchor;
 mod anchoring;
 mod condition;
+mod facts;
 pub mod failed_run;
 mod fault;
 mod locator;

@@ -1,7 +1,7 @@
 //! Commands and conditions of scenarios for clients that run recipes.
 
 use crate::scenario::ClientName;
-use crate::scenario::player::Facts;
+use crate::scenario::facts::Facts;
 use crate::sim::command::Command;
 use crate::sim::view::{ClientView, WorldView};
 use alloc::format;

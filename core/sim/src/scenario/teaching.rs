@@ -1,7 +1,7 @@
 //! What a scenario has for a class besides its explanations: questions, challenges, and notes on where textbooks are
 //! less exact than the code.
 
-use crate::scenario::player::Facts;
+use crate::scenario::facts::Facts;
 use crate::scenario::{Condition, Text};
 use crate::sim::command::Command;
 use crate::sim::fault::Fault;

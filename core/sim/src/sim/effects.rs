@@ -3,7 +3,6 @@
 use crate::sim::World;
 use crate::sim::disk::{DiskDone, Loss, Media};
 use crate::sim::net::{ConnKind, Payload};
-use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
 use crate::sim::running_snapshot::Destination;
 use crate::sim::spec::Fidelity;
@@ -183,11 +182,8 @@ impl World {
         let process = &mut self.processes[index];
         process.continue_snapshots();
         process.set_timer();
-        if process.disk.begin_sync() {
-            let wait = process.sync_time.unwrap_or(self.spec.disk_sync).draw(&mut process.rng) + process.disk.extra;
-            let (server, run) = (process.id, process.run);
-            self.queue.push(self.now + wait, Due::DiskDone { server, run });
-        }
+        process.begin_sync(self.now, self.spec.disk_sync, &mut self.queue);
+
         self.checks.check_server(index, &self.processes);
         self.pass_commits_to_model();
         self.report_violations();

@@ -33,6 +33,8 @@ mod scene;
 #[cfg(test)]
 mod settings_tests;
 #[cfg(test)]
+mod stepping_tests;
+#[cfg(test)]
 mod tests;
 mod time_travel;
 mod timed_faults;
@@ -42,14 +44,16 @@ mod wording_tests;
 
 use crate::action::{Dialog, Target};
 use crate::settings::new_world;
+use lesson::OpenLesson;
 pub use lesson::Pause;
-pub use mode::Mode;
+use live::{Live, WhatIf};
 pub use navigation::{Onward, Position, Screen};
 pub use notice::Notice;
 pub use panels::OpenPanels;
 pub(crate) use recording::MAX_EDITED_MOMENT;
 pub use time_travel::TimeState;
 pub use welcome::Situation;
+use welcome::Welcome;
 use zebu_core::scenario::Setup;
 use zebu_core::shrink::Search;
 
@@ -121,6 +125,20 @@ pub struct State {
     labels: Labels,
     /// Somebody drags the slider: seconds since its last move.
     dragging: Option<f64>,
+}
+
+/// What the lab is doing, with the data that only this needs.
+pub enum Mode {
+    /// The first screen.
+    Welcome(Welcome),
+    /// Only events and commands move the simulation.
+    Free,
+    /// A lesson, a puzzle or a scenario file.
+    Lesson(Box<OpenLesson>),
+    /// Real servers, or their recordings.
+    Live(Box<Live>),
+    /// A simulation that has started from real servers.
+    WhatIf(WhatIf),
 }
 
 /// The default memory limit of a run, bytes.

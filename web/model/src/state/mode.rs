@@ -1,23 +1,10 @@
-//! What the lab is doing, with the data that only this needs.
+//! The data of the present mode.
 
-use crate::state::State;
 use crate::state::lesson::OpenLesson;
 use crate::state::live::{Live, WhatIf};
 use crate::state::welcome::Welcome;
+use crate::state::{Mode, State};
 use zebu_core::scenario::Run;
-
-pub enum Mode {
-    /// The first screen.
-    Welcome(Welcome),
-    /// Only events and commands move the simulation.
-    Free,
-    /// A lesson, a puzzle or a scenario file.
-    Lesson(Box<OpenLesson>),
-    /// Real servers, or their recordings.
-    Live(Box<Live>),
-    /// A simulation that has started from real servers.
-    WhatIf(WhatIf),
-}
 
 impl Mode {
     pub(super) fn welcome_mut(&mut self) -> Option<&mut Welcome> {

@@ -11,14 +11,14 @@
 //! Safety depends on none of this.
 
 use super::Election;
-use super::comment_lines::Contact;
 use crate::collections::BTreeSet;
 use crate::config::Config;
 use crate::effect::Effect;
 use crate::id::ServerId;
 use crate::time::Instant;
 use crate::wire::notification::{ServerState, Vote};
-use crate::zab::election::peers::PeerInfo;
+use crate::zab::comment_lines::Contact;
+use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -10,11 +10,11 @@
 //! needs one more quorum then, and a leader drops a change that is not in its history.
 
 use super::Election;
-use super::comment_lines::OPEN_CHANGE;
 use crate::config::Ensemble;
 use crate::id::Zxid;
 use crate::time::Instant;
-use crate::zab::election::peers::PeerInfo;
+use crate::zab::comment_lines::OPEN_CHANGE;
+use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, Role, StepContext};
 use alloc::format;
 use alloc::string::String;

@@ -51,13 +51,12 @@
 //! disk, and it compares their histories with its own again. So a wrong outcome costs time, but no data.
 
 mod admission;
-pub(super) mod comment_lines;
 mod contact;
 mod earlier;
 pub(super) mod first_hand;
 pub(super) mod future_member;
 mod joining;
-pub(super) mod peers;
+mod peers;
 mod retry;
 mod votes;
 

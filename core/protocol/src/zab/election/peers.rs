@@ -3,57 +3,15 @@
 //! Zab assumes that all servers have one history and one configuration. Operators can break both. The rules for that
 //! are in `foreign_data.rs`, `growth.rs` and `member_lists.rs`.
 
-use crate::config::Ensemble;
 use crate::id::ServerId;
-use crate::lineage::{Conflict, Lineage, Relation};
+use crate::lineage::{Lineage, Relation};
 use crate::time::Instant;
-use crate::wire::notification::{Notification, ServerState, Vote};
+use crate::wire::notification::{Notification, ServerState};
+use crate::zab::comment_lines::{Contact, open_change_in};
 use crate::zab::election::ReceivedNotification;
-use crate::zab::election::comment_lines::{Contact, open_change_in};
+use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, StepContext};
 use alloc::boxed::Box;
-
-/// What is known about another server.
-#[derive(Clone, Debug)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(in crate::zab) struct PeerInfo {
-    pub(in crate::zab) state: ServerState,
-    pub(in crate::zab) lineage: Lineage,
-    /// How its lineage compares with this server's.
-    pub(in crate::zab) relation: Relation,
-    /// Its members, if it has other voters than this server and there is no reconfiguration.
-    pub(in crate::zab) list: Option<Ensemble>,
-    /// Whether it said this after this server started.
-    pub(in crate::zab) is_fresh: bool,
-    /// Until when it counts as taking part in the election.
-    pub(in crate::zab) looking_until: Option<Instant>,
-    /// While this server leads: the round of pings that will disprove the epoch of this peer.
-    pub(in crate::zab) disproved_by: Option<u64>,
-    /// When its last notification came. `None` if its election port has refused a connection since.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) heard_at: Option<Instant>,
-    /// When it last sent a notification that explains why its quorum connection is silent.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) excused_at: Option<Instant>,
-    /// How it stands to this server, if it says so.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) contact: Option<Contact>,
-    /// Its last vote.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) vote: Option<Vote>,
-    /// The open change with which it could be elected, if it is a future member.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) next: Option<Box<Ensemble>>,
-}
-
-impl PeerInfo {
-    pub(in crate::zab) fn conflict(&self) -> Option<Conflict> {
-        match self.relation {
-            Relation::Foreign(conflict) => Some(conflict),
-            Relation::Shared | Relation::Unknown => None,
-        }
-    }
-}
 
 impl PeerState {
     /// Whether this server records what its peers say. That is always so, except in an earlier

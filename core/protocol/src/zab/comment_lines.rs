@@ -11,23 +11,23 @@ const CONTACT: &str = "#zebu.contact ";
 /// How the sender of a notification stands to its receiver.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(in crate::zab) struct Contact {
+pub(super) struct Contact {
     /// It has lately had a notification from the receiver.
-    pub(in crate::zab) hears: bool,
+    pub(super) hears: bool,
     /// It follows the receiver, or is free to.
-    pub(in crate::zab) backs: bool,
+    pub(super) backs: bool,
     /// Whether a quorum backs the sender. `None` while its election is too young to tell.
-    pub(in crate::zab) has_quorum: Option<bool>,
+    pub(super) has_quorum: Option<bool>,
     /// It has a quorum connection with the receiver, and a reason to be silent on it.
-    pub(in crate::zab) is_busy: bool,
+    pub(super) is_busy: bool,
     /// It has lost data, and counts for no quorum.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(in crate::zab) is_lost: bool,
+    pub(super) is_lost: bool,
 }
 
 impl Contact {
     /// Puts the line before the configuration of a notification.
-    pub(in crate::zab) fn attach(self, config: &str) -> String {
+    pub(super) fn attach(self, config: &str) -> String {
         let (hears, backs) = (u8::from(self.hears), u8::from(self.backs));
         let quorum = self.has_quorum.map_or("", |has| if has { " quorum=1" } else { " quorum=0" });
         let busy = if self.is_busy { " busy=1" } else { "" };
@@ -36,7 +36,7 @@ impl Contact {
     }
 
     /// Splits a text into the contact, if it has one, and the configuration.
-    pub(in crate::zab) fn detach(text: &str) -> (Option<Contact>, &str) {
+    pub(super) fn detach(text: &str) -> (Option<Contact>, &str) {
         let Some((line, config)) = text.strip_prefix(CONTACT).and_then(|rest| rest.split_once('\n')) else {
             return (None, text);
         };
@@ -61,7 +61,7 @@ impl Contact {
 pub(super) const OPEN_CHANGE: &str = "#zebu.next ";
 
 /// The open change in the text of a notification.
-pub(in crate::zab) fn open_change_in(text: &str) -> Option<Ensemble> {
+pub(super) fn open_change_in(text: &str) -> Option<Ensemble> {
     let words = text.lines().find_map(|line| line.strip_prefix(OPEN_CHANGE))?;
     Ensemble::parse(&words.replace(' ', "\n")).ok()
 }

@@ -1,0 +1,31 @@
+//! When a container or a TTL znode is due for removal.
+
+use crate::config::ContainerRules;
+use crate::tree::NodeKind;
+use crate::wire::snapshot_body::StatPersisted;
+
+/// The properties of a container or TTL node that decide whether it can be removed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate<'a> {
+    pub kind: NodeKind,
+    pub stat: &'a StatPersisted,
+    pub children: usize,
+}
+
+impl Candidate<'_> {
+    /// Whether the znode can be removed at `wall_ms`, by Apache's rule: it has no children, and either it had some
+    /// before or it was unused for too long. All times are from the leader's clock.
+    pub fn is_due(&self, rules: &ContainerRules, wall_ms: i64) -> bool {
+        let idle_ms = wall_ms.saturating_sub(self.stat.mtime);
+        match self.kind {
+            _ if self.children > 0 => false,
+            NodeKind::Container if self.stat.cversion > 0 => true,
+            NodeKind::Container => {
+                let most = i64::try_from(rules.never_used.as_millis()).unwrap_or(i64::MAX);
+                most > 0 && idle_ms > most
+            }
+            NodeKind::Ttl(ttl_ms) => ttl_ms != 0 && idle_ms > ttl_ms,
+            NodeKind::Persistent | NodeKind::Ephemeral(_) => false,
+        }
+    }
+}
