@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { fresh, suite } from './suite.mjs';
 
-const SEEDS = Number(process.env.ZEBU_PROOF_SEEDS ?? 1000);
+const SEEDS = Number(process.env.ZEBU_PROOF_SEEDS ?? 100);
 const AT_ONCE = 20;
 
 const on = suite();

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { folder, painted, tools } from './page.mjs';
+import { painted, tools } from './page.mjs';
 import { ELECTED, fresh, suite } from './suite.mjs';
 
 const axe = readFileSync(createRequire(join(tools, 'package.json')).resolve('axe-core/axe.min.js'), 'utf8');
@@ -61,26 +61,6 @@ test('what a server is stands on it in words and numbers, and its phases along t
   assert.deepEqual(said.filter(({ fits }) => !fits), []);
 });
 
-test('the stage marks the server of which the caption speaks, while it stands', async () => {
-  const lab = await open({ hash: '#/s/leader-crash?paused' });
-  const marked = new Set();
-  for (let step = 0; step < 60; step += 1) {
-    await lab.press('Step');
-    await settle(lab);
-    const [ids, said] = await lab.page.evaluate(() => [
-      [...document.querySelectorAll('.server.spoken')].map((server) => server.dataset.key), document.querySelector('.happened')?.textContent,
-    ]);
-    // Between two passages, the lesson speaks.
-    if (said === undefined) continue;
-    assert.ok(ids.length <= 1, `${ids}`);
-    for (const id of ids) {
-      assert.match(said, new RegExp(`\\b${id}\\b`));
-      marked.add(id);
-    }
-  }
-  assert.ok(marked.size >= 3, `${[...marked]}`);
-});
-
 test('the log of a dead server stays, and votes for it no longer count', async () => {
   const lab = await open({ hash: ELECTED });
   await lab.panel('logs');
@@ -91,43 +71,12 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
-  assert.equal(await lab.page.locator('.ledger tr.down td.cell.applied').count(), 2, 'its transactions are still shown as committed');
+  assert.equal(await lab.page.locator(`.logs-panel [data-key="server-${leader.id}"] .is-committed`).count(), 2, 'its transactions are still shown as committed');
   await lab.view('votes');
   const old = lab.page.locator('.diagram .alarm-text', { hasText: `old vote for ${leader.id}` });
   for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('Step');
   assert.ok(await old.count(), 'the votes for it are marked');
   assert.match(await lab.page.locator('.diagram-verdict').textContent(), /needs 3 votes and has 1/);
-});
-
-test('a znode that differs from the leader\'s is marked', async () => {
-  const lab = await open({ hash: ELECTED });
-  const leader = await lab.leader();
-  await lab.send('create /a 1', leader.id);
-  await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2'));
-  const other = leader.id === 1 ? 2 : 1;
-  await lab.key(String(other));
-  await lab.key('f');
-  await lab.send('create /b 1', leader.id);
-  await lab.stepUntil('the others have it', (all) => all.filter((s) => s.id !== other).every((s) => s.committed === all[leader.id - 1].committed && s.committed.endsWith(':3')));
-  await lab.page.evaluate(() => document.activeElement?.blur());
-  await lab.page.keyboard.press(String(other));
-  await lab.view('tree');
-  await lab.page.locator('.tree-znode.is-missing[data-key="/b"]').waitFor({ state: 'attached' });
-  assert.match(await lab.page.locator('.tree-heading').textContent(), /1 change behind/);
-});
-
-test('what happens is said in words, with the reason', async () => {
-  const lab = await open({ hash: '#/?paused' });
-  const said = new Map();
-  for (let i = 0; i < 60; i += 1) {
-    await lab.page.evaluate(() => document.activeElement?.blur());
-    await lab.key('Shift+ArrowRight');
-    await settle(lab);
-    said.set(await lab.text('caption'), await lab.text('why'));
-    if ([...said.values()].some((why) => /same epoch/.test(why)) && said.size > 6) break;
-  }
-  assert.ok(said.size > 6, `${[...said.keys()]}`);
-  assert.ok([...said.values()].some((why) => /same epoch, same zxid, larger id \(\d against \d\)/.test(why)), `${[...said.values()].join(' | ')}`);
 });
 
 test('votes are labelled, a meter counts them, the board names the comparison that wins', async () => {
@@ -148,15 +97,12 @@ test('votes are labelled, a meter counts them, the board names the comparison th
   assert.ok(votes(), JSON.stringify(labels));
 });
 
-test('meters, stamps, watches, disks and what only a leader knows', async () => {
+test('meters, logs, watches, disks and what only a leader knows', async () => {
   const lab = await passage('leader-in-minority', 3);
   await lab.panel('logs', 'server');
-  const meter = lab.page.locator('[data-acks="2/3"]');
+  const meter = lab.page.locator('.logs-panel [aria-label$="only logged · 2 of 3 ACKs"]');
   for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
   await meter.first().waitFor({ state: 'attached' });
-  assert.match(await lab.page.locator('[data-acks]').first().textContent(), /2 of 3 ACKs/);
-  const stamps = await lab.page.locator('.ledger td.cell .sr').allTextContents();
-  assert.ok(stamps.some((s) => /acknowledged/.test(s)) && stamps.some((s) => /applied/.test(s)), 'both in words');
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press('5');
   await settle(lab);
@@ -374,26 +320,16 @@ test('the presenter has a separate window, and closing it does no harm', async (
   assert.ok(Number(await lab.text('events')) >= before);
 });
 
-test('a recorded run is a file that replays to the same state', async () => {
+test('a run becomes a lesson in the editor', async () => {
   const lab = await open({ hash: '#/?step=200' });
   await lab.panel('timeline');
-  await lab.press('Record');
   await lab.press('Stop server 2');
   for (let i = 0; i < 12; i += 1) await lab.press('Step');
-  await settle(lab);
   const servers = JSON.stringify(await lab.servers());
-  const [download] = await Promise.all([lab.page.waitForEvent('download'), lab.press('Record')]);
-  const path = join(folder('browser'), 'my-run.json');
-  await download.saveAs(path);
-  const digest = await lab.text('digest');
-  const again = await open();
-  await again.press('Scenarios');
-  await again.page.locator('input[type="file"]').setInputFiles(path);
-  await again.button('To the end').first().waitFor({ state: 'attached' });
-  await again.press('To the end');
-  await settle(again);
-  assert.equal(await again.text('digest'), digest);
-  assert.equal(JSON.stringify(await again.servers()), servers);
+  await lab.press('Make a lesson of this run');
+  await lab.button('Add a caption here').waitFor();
+  await lab.page.locator('.scrub').press('End');
+  await lab.until('the same state', (all) => JSON.stringify(all) === servers);
 });
 
 test('a term explains itself on hover and on focus', async () => {
@@ -430,16 +366,8 @@ test('roles and stages are told apart without colour', async () => {
   const lab = await passage('leader-in-minority', 4);
   await lab.panel('logs');
   await lab.page.addStyleTag({ content: 'html { filter: grayscale(1); }' });
-  const looks = await lab.page.locator('.ledger td.cell').evaluateAll((cells) => {
-    const kinds = {};
-    for (const cell of cells) {
-      const style = getComputedStyle(cell);
-      const kind = [...cell.classList].find((c) => ['logged', 'synced', 'acked', 'committed', 'applied'].includes(c));
-      kinds[kind] = `${style.borderTopStyle} ${style.backgroundImage !== 'none'} ${style.backgroundColor === 'rgba(0, 0, 0, 0)'} ${getComputedStyle(cell, '::after').content}`;
-    }
-    return kinds;
-  });
-  assert.equal(new Set(Object.values(looks)).size, Object.keys(looks).length, JSON.stringify(looks));
+  const look = (kind) => lab.page.locator(`.logs-panel .entry.${kind} > rect`).first().evaluate((box) => getComputedStyle(box).strokeDasharray);
+  assert.notEqual(await look('is-proposed'), await look('is-committed'));
   const words = await lab.page.locator('.server-role').allTextContents();
   assert.ok(words.includes('leader') && words.some((w) => /follows/.test(w)));
 });

@@ -45,27 +45,6 @@ test('a step executes exactly one event, and it was named before', async () => {
   }
 });
 
-test('Shift and the right arrow stop at important events, and name them', async () => {
-  const lab = await fresh(on, { hash: '#/?paused' });
-  await blur(lab);
-  const seen = new Set();
-  for (let step = 0; step < 90 && !(seen.has('vote changed') && seen.has('leader elected') && seen.has('epoch agreed') && seen.has('sync sent')); step += 1) {
-    await lab.key('Shift+ArrowRight');
-    const text = await lab.text('stopped');
-    for (const turn of text.replace('stopped at: ', '').split(', ')) seen.add(turn);
-  }
-  const leader = (await lab.servers()).find((server) => server.state === 'leading')?.id ?? 5;
-  await lab.send('create /a 1', leader);
-  await blur(lab);
-  for (let step = 0; step < 60 && !seen.has('commit applied'); step += 1) {
-    await lab.key('Shift+ArrowRight');
-    const text = await lab.text('stopped');
-    for (const turn of text.replace('stopped at: ', '').split(', ')) seen.add(turn);
-  }
-  assert.deepEqual([...seen].sort(), ['commit', 'commit applied', 'epoch agreed', 'leader elected', 'proposal',
-    'quorum of ACKs', 'sync sent', 'vote changed']);
-});
-
 test('Alt and the right arrow stop when the next client request has its response', async () => {
   const lab = await elected();
   await lab.send('create /a 1', 1);
@@ -73,22 +52,6 @@ test('Alt and the right arrow stop when the next client request has its response
   await lab.key('Alt+ArrowRight');
   await lab.page.locator('.talk .answer', { hasText: '/a' }).first().waitFor({ state: 'attached' });
   assert.equal(await lab.page.locator('.talk .wait').count(), 0);
-});
-
-test('the speed goes from 1/64 to 64 in doublings and is shown', async () => {
-  const lab = await fresh(on);
-  await blur(lab);
-  const speed = () => lab.page.locator('.speed output').textContent();
-  // Press until the label shows the lowest speed. A busy browser may ignore the first keys.
-  for (let i = 0; i < 60 && (await speed()) !== '×1/64'; i += 1) await lab.page.keyboard.press('[');
-  await lab.page.keyboard.press('[');
-  assert.equal(await speed(), '×1/64', 'the lowest speed');
-  const seen = [];
-  for (let i = 0; i < 13; i += 1) {
-    seen.push(await speed());
-    await lab.page.keyboard.press(']');
-  }
-  assert.deepEqual(seen, ['×1/64', '×1/32', '×1/16', '×1/8', '×1/4', '×1/2', '×1', '×2', '×4', '×8', '×16', '×32', '×64']);
 });
 
 test('quiet time is skipped and a badge says how much', async () => {

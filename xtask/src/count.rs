@@ -97,7 +97,9 @@ pub fn junit(report: &str) -> (Count, String) {
     for case in report.split("<testcase").skip(1) {
         match case.split_once("<skipped") {
             _ if case.contains("<failure") || case.contains("<error") => count.failed += 1,
-            Some((_, why)) => skipped += &format!("{} ... skipped '{}'\n", attribute(case, "name"), attribute(why, "message")),
+            Some((_, why)) => {
+                skipped += &format!("{} ... skipped '{}'\n", attribute(case, "name"), attribute(why, "message"))
+            }
             None => count.passed += 1,
         }
     }

@@ -122,7 +122,12 @@ pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
     // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
     let mut command = cargo();
-    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args(["--no-default-features", "--", "-D", "warnings"]);
+    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args([
+        "--no-default-features",
+        "--",
+        "-D",
+        "warnings",
+    ]);
     outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
 }

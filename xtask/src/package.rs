@@ -14,7 +14,7 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{empty, read_text, root, target};
-use crate::{demo, lab, pgo, run, setup, checked, third_party};
+use crate::{checked, demo, lab, pgo, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 

@@ -58,5 +58,4 @@ impl ProgressLine {
         let erase = if std::io::stderr().is_terminal() { "\r\x1b[2K" } else { "" };
         say_error!("{erase}{:<14} {:>6.1} s  {result}", self.name, self.started.elapsed().as_secs_f64());
     }
-
 }

@@ -109,7 +109,10 @@ impl Plan<'_> {
             return Ok(ExitCode::SUCCESS);
         }
         if let Some(unknown) = args.only.iter().find(|name| all().all(|stage| stage.name != name.as_str())) {
-            bail!("unknown stage {unknown:?}; choose from {}", all().map(|stage| stage.name).collect::<Vec<_>>().join(", "));
+            bail!(
+                "unknown stage {unknown:?}; choose from {}",
+                all().map(|stage| stage.name).collect::<Vec<_>>().join(", ")
+            );
         }
 
         let began = Instant::now();

@@ -62,7 +62,11 @@ pub fn files() -> Result<Vec<String>> {
 pub fn changed_files() -> Result<Vec<String>> {
     let mut names = git_files(&["diff", "-z", "--name-only", "HEAD"])?;
     names.extend(git_files(&["ls-files", "-z", "--others", "--exclude-standard"])?);
-    if names.is_empty() { git_files(&["show", "-z", "--name-only", "--format=", "--first-parent", "HEAD"]) } else { Ok(names) }
+    if names.is_empty() {
+        git_files(&["show", "-z", "--name-only", "--format=", "--first-parent", "HEAD"])
+    } else {
+        Ok(names)
+    }
 }
 
 fn git_files(args: &[&str]) -> Result<Vec<String>> {

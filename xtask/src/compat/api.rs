@@ -43,7 +43,8 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
         command.args(["semver-checks", "--release-type", "minor"]);
         for (side, crates) in [("baseline", &released), ("current", &current)] {
             let file = home.join(format!("{side}-{name}.json"));
-            fs::write(&file, with_re_exports(name, crates)?.to_string()).with_context(|| format!("can't write {}", file.display()))?;
+            fs::write(&file, with_re_exports(name, crates)?.to_string())
+                .with_context(|| format!("can't write {}", file.display()))?;
             command.arg(format!("--{side}-rustdoc")).arg(file);
         }
         outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
@@ -56,9 +57,17 @@ fn check_out(home: &Path, progress: &ProgressLine) -> Result<PathBuf> {
     let (source, archive) = (empty(&home.join("released"))?, home.join("released.tar"));
 
     let mut git = Command::new("git");
-    run::require_success(git.current_dir(root()).args(["archive", &release, "--output"]).arg(&archive), progress, COMMAND_TIMEOUT)?;
+    run::require_success(
+        git.current_dir(root()).args(["archive", &release, "--output"]).arg(&archive),
+        progress,
+        COMMAND_TIMEOUT,
+    )?;
     // With their old times, Cargo would take the files of another release for unchanged.
-    run::require_success(Command::new("tar").arg("-mxf").arg(&archive).arg("-C").arg(&source), progress, COMMAND_TIMEOUT)?;
+    run::require_success(
+        Command::new("tar").arg("-mxf").arg(&archive).arg("-C").arg(&source),
+        progress,
+        COMMAND_TIMEOUT,
+    )?;
     Ok(source)
 }
 
@@ -72,7 +81,10 @@ fn document(source: &Path, built: &Path, progress: &ProgressLine) -> Result<BTre
     command.current_dir(source).env("CARGO_TARGET_DIR", built).args(["doc", "--locked", "--lib", "--no-deps"]);
     command.args(names.iter().map(|name| format!("-p{}", package(name))));
     command.arg("--features=zebu-core/checkpoint,zebu-server/recording,zebu-server/tls").env("RUSTC_BOOTSTRAP", "1");
-    command.env("RUSTDOCFLAGS", "-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow");
+    command.env(
+        "RUSTDOCFLAGS",
+        "-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow",
+    );
     run::require_success(&mut command, progress, COMMAND_TIMEOUT)?;
 
     let read = |name| Ok((name, serde_json::from_str(&read_text(&built.join(format!("doc/{name}.json")))?)?));

@@ -10,7 +10,7 @@ use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{run, setup, checked};
+use crate::{checked, run, setup};
 
 /// Runs the scripts against Apache ZooKeeper and Zebu. The run against Apache's server checks the scripts themselves.
 ///

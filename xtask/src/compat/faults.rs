@@ -11,7 +11,7 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{count, run, setup, checked};
+use crate::{checked, count, run, setup};
 
 /// The duration in seconds, unless `ZEBU_FAULTS_SECONDS` is set.
 const SECONDS: u64 = 240;

@@ -18,7 +18,7 @@ use crate::ports;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{read_text, root, target};
-use crate::{run, setup, checked};
+use crate::{checked, run, setup};
 
 /// The time limit of one test in seconds. It is longer than in kazoo's own CI, so that tests pass on a busy machine.
 const TEST_LIMIT: u32 = 180;

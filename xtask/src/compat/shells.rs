@@ -12,7 +12,7 @@ use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::root;
-use crate::{setup, checked};
+use crate::{checked, setup};
 
 /// Tests the C client's shell with Apache ZooKeeper and Zebu, through a server of each role.
 ///

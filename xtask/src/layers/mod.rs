@@ -30,7 +30,8 @@ const ORDERS: [(&str, &str); 3] = [
 ];
 
 /// Crates, each with one that it must not depend on.
-const APART: [(&str, &str); 3] = [("zebu-server", "zebu-sim"), ("zebu-lab-model", "yew"), ("zebu-lab-model", "web-sys")];
+const APART: [(&str, &str); 3] =
+    [("zebu-server", "zebu-sim"), ("zebu-lab-model", "yew"), ("zebu-lab-model", "web-sys")];
 
 /// For each module of a folder, the others that it uses, each with a place where it does.
 type Uses = BTreeMap<String, BTreeMap<String, String>>;
@@ -123,10 +124,13 @@ fn cycles(uses: &Uses) -> Vec<Vec<&str>> {
 /// The integration tests of a crate are one program, so Cargo doesn't notice a new file.
 fn forgotten_tests(files: &[String]) -> Result<Vec<String>> {
     let mut problems = Vec::new();
-    for folder in files.iter().filter_map(|file| file.strip_suffix("main.rs")).filter(|folder| folder.ends_with("/tests/")) {
+    for folder in
+        files.iter().filter_map(|file| file.strip_suffix("main.rs")).filter(|folder| folder.ends_with("/tests/"))
+    {
         let main = read_text(&root().join(folder).join("main.rs"))?;
         let names = files.iter().filter_map(|file| file.strip_prefix(folder)?.strip_suffix(".rs"));
-        let modules = names.map(|name| name.trim_end_matches("/mod")).filter(|name| !name.contains('/') && *name != "main");
+        let modules =
+            names.map(|name| name.trim_end_matches("/mod")).filter(|name| !name.contains('/') && *name != "main");
         let forgotten = modules.filter(|name| !main.contains(&format!("mod {name};")));
         problems.extend(forgotten.map(|name| format!("{folder}main.rs lacks `mod {name};`, so these tests don't run")));
     }
@@ -146,22 +150,36 @@ mod tests {
     #[test]
     fn a_cycle_is_found_through_lists_macros_and_re_exports() {
         for code in ["use crate::{b::{self, B}, c};", "fn f() { html! { <super::b::B/> } }", "use crate::Other;"] {
-            let files = [("lib.rs", "pub use b::B as Other;"), ("a.rs", code), ("b/mod.rs", ""), ("b/c.rs", "use crate::a::A;")];
+            let files = [
+                ("lib.rs", "pub use b::B as Other;"),
+                ("a.rs", code),
+                ("b/mod.rs", ""),
+                ("b/c.rs", "use crate::a::A;"),
+            ];
             assert_eq!(problems("src", &files), ["src: import cycle: a uses b; b::c uses a"], "{code}");
         }
     }
 
     #[test]
     fn tests_comments_and_visibilities_make_no_cycle() {
-        for code in ["#[cfg(test)] mod tests { use crate::b; }", "/// [`crate::b`]\nfn f() {}", "pub(in crate::b) fn f() {}"] {
+        for code in
+            ["#[cfg(test)] mod tests { use crate::b; }", "/// [`crate::b`]\nfn f() {}", "pub(in crate::b) fn f() {}"]
+        {
             assert_eq!(problems("src", &[("a.rs", code), ("b.rs", "use super::a::A;")]), [""; 0], "{code}");
         }
     }
 
     #[test]
     fn a_layer_uses_none_above_it_and_a_page_no_other() {
-        let pages = [("pages/lab.rs", "use crate::pages::live; use crate::widgets;"), ("pages/live.rs", ""), ("widgets.rs", "")];
+        let pages = [
+            ("pages/lab.rs", "use crate::pages::live; use crate::widgets;"),
+            ("pages/live.rs", ""),
+            ("widgets.rs", ""),
+        ];
         let found = problems("web/src", &[&pages[..], &[("browser.rs", "use crate::widgets;")]].concat());
-        assert!(found.len() == 2 && found[0].contains("above `browser`") && found[1].contains("pages don't"), "{found:?}");
+        assert!(
+            found.len() == 2 && found[0].contains("above `browser`") && found[1].contains("pages don't"),
+            "{found:?}"
+        );
     }
 }

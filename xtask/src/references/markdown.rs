@@ -54,7 +54,8 @@ impl Markdown {
     }
 
     fn add_html(&mut self, line: usize, html: &str) {
-        static ATTRIBUTE: LazyLock<Regex> = LazyLock::new(|| super::pattern(r#"\b(href|src|srcset|id|name)="([^"\s]+)"#));
+        static ATTRIBUTE: LazyLock<Regex> =
+            LazyLock::new(|| super::pattern(r#"\b(href|src|srcset|id|name)="([^"\s]+)"#));
         for captures in ATTRIBUTE.captures_iter(html) {
             match &captures[1] {
                 "id" | "name" => _ = self.anchors.insert(captures[2].into()),

@@ -68,8 +68,10 @@ const LINTS: &[Stage] = &[
 ];
 
 const FORMAT: Stage = Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
-const REFERENCES: Stage = Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
-const LAYERS: Stage = Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
+const REFERENCES: Stage =
+    Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
+const LAYERS: Stage =
+    Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
 
 /// The stages that build Zebu and run it, in this order.
 const TESTS: &[Stage] = &[

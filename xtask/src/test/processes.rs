@@ -52,7 +52,8 @@ pub(super) fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
 }
 
 pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
-    let (chromium, tools, python) = (setup::chromium(progress)?, setup::node_tools(progress)?, setup::python(progress)?);
+    let (chromium, tools, python) =
+        (setup::chromium(progress)?, setup::node_tools(progress)?, setup::python(progress)?);
     checked::lab_bytes(progress)?;
     let (zebu, dir) = (zebu_or(program, progress)?, test_dir("browser")?);
     let is_test = |name: &str| name.ends_with(".test.mjs");
@@ -107,6 +108,8 @@ fn in_two_turns(
 fn new_report(name: &str) -> Result<PathBuf> {
     let folder = target().join("test-reports");
     let report = folder.join(name).with_extension("xml");
-    fs::create_dir_all(&folder).and_then(|()| fs::write(&report, "")).with_context(|| format!("can't write {}", report.display()))?;
+    fs::create_dir_all(&folder)
+        .and_then(|()| fs::write(&report, ""))
+        .with_context(|| format!("can't write {}", report.display()))?;
     Ok(report)
 }

@@ -17,7 +17,13 @@ struct Part {
 const CORE: Part = Part {
     folders: &["core/", "static/scenarios/"],
     packages: &[
-        "-pzebu-core", "-pzebu-protocol", "-pzebu-client", "-pzebu-sim", "-pzebu-stream", "-pzebu-config-file", "-pzebu-live",
+        "-pzebu-core",
+        "-pzebu-protocol",
+        "-pzebu-client",
+        "-pzebu-sim",
+        "-pzebu-stream",
+        "-pzebu-config-file",
+        "-pzebu-live",
         "-pzebu-scenario-file",
     ],
 };
@@ -26,8 +32,13 @@ const SERVER: Part = Part { folders: &["native/"], packages: &["-pzebu", "-pzebu
 const XTASK: Part = Part { folders: &["xtask/"], packages: &["-pxtask"] };
 
 /// Parts of the names of tests that take ten seconds or more.
-const SLOW: [&str; 5] =
-    ["bench::", "elections::", "exhaustive::", "no_lesson_stalls_with_other_seeds", "a_bounded_memory_tells_until_when"];
+const SLOW: [&str; 5] = [
+    "bench::",
+    "elections::",
+    "exhaustive::",
+    "no_lesson_stalls_with_other_seeds",
+    "a_bounded_memory_tells_until_when",
+];
 
 impl Part {
     fn has_any_of(&self, files: &[String]) -> bool {
@@ -45,7 +56,12 @@ pub(super) fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     let (files, mut outcome) = (changed_files()?, Outcome::default());
     for part in parts_with(&files) {
         let mut command = cargo();
-        command.env("ZEBU_LAB", "none").arg("clippy").args(part.packages).args(["--all-targets", "--", "-D", "warnings"]);
+        command.env("ZEBU_LAB", "none").arg("clippy").args(part.packages).args([
+            "--all-targets",
+            "--",
+            "-D",
+            "warnings",
+        ]);
         outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
     }
 

@@ -1,0 +1,95 @@
+//! What the lab says and draws while someone steps through a run.
+
+use crate::action::{Action, View};
+use crate::state::State;
+use crate::texts::captions;
+use zebu_core::collections::BTreeSet;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::{ClientId, Command};
+
+const ELECTED: &str = "#/?step=300";
+
+fn create(state: &mut State, path: &str) {
+    state.act(Action::Ask { client: ClientId(0), via: None, line: format!("create {path} 1") });
+}
+
+fn connect(state: &mut State) {
+    state.act(Action::Command(Command::Connect { client: ClientId(0), server: state.leader().unwrap().id }));
+}
+
+fn step_until(state: &mut State, holds: impl Fn(&State) -> bool) {
+    assert!((0..1000).any(|_| state.reduce(Action::Step) && holds(state)));
+}
+
+fn drawn(state: &State, view: View) -> String {
+    format!("{:?}", state.scene().draw(view))
+}
+
+#[test]
+fn the_next_milestone_stops_at_each_kind_of_important_event_and_says_why() {
+    let (mut state, mut kinds, mut reasons) = (State::at("#/?paused"), BTreeSet::new(), String::new());
+    for _ in 0..150 {
+        if state.leader().is_some() && state.view.clients.is_empty() {
+            connect(&mut state);
+            create(&mut state, "/a");
+        }
+        state.act(Action::NextMilestone);
+        kinds.extend(state.stopped_at().iter().map(|milestone| format!("{milestone:?}")));
+        reasons
+            .extend(state.caption_entry().and_then(|entry| Some(captions::caption(&state.texts, &entry.what, 3)?.why)));
+        if kinds.len() == 8 {
+            break;
+        }
+    }
+
+    assert_eq!(kinds.len(), 8, "{kinds:?}");
+    assert!(reasons.contains("same epoch, same zxid, larger id ("), "{reasons}");
+}
+
+#[test]
+fn the_speed_doubles_from_a_64th_to_64() {
+    let mut state = State::at("#/?paused");
+    (0..20).for_each(|_| state.act(Action::Faster(-1)));
+    let speeds = (0..14).map(|_| (state.player().speed_text(), state.act(Action::Faster(1))).0);
+    assert_eq!(speeds.collect::<Vec<_>>().join(" "), "×1/64 ×1/32 ×1/16 ×1/8 ×1/4 ×1/2 ×1 ×2 ×4 ×8 ×16 ×32 ×64 ×64");
+}
+
+#[test]
+fn the_server_that_is_marked_is_named_in_the_caption() {
+    let (mut state, mut marked) = (State::at("#/s/leader-crash?paused"), BTreeSet::new());
+    for _ in 0..60 {
+        state.act(Action::Step);
+        let Some(event) = state.caption_entry().map(|entry| &entry.what) else { continue };
+        if let Some((server, caption)) = captions::subject(event).zip(captions::caption(&state.texts, event, 3)) {
+            assert!(caption.text.contains(&server.to_string()), "{server}: {}", caption.text);
+            marked.insert(server);
+        }
+    }
+    assert!(marked.len() >= 3, "{marked:?}");
+}
+
+#[test]
+fn a_znode_that_a_paused_server_lacks_is_marked() {
+    let mut state = State::at(ELECTED);
+    connect(&mut state);
+    create(&mut state, "/a");
+    step_until(&mut state, |state| state.view.servers.iter().all(|server| server.committed.counter() == 2));
+    state.act(Action::Command(Command::Pause { server: ServerId(1) }));
+    create(&mut state, "/b");
+    step_until(&mut state, |state| state.view.servers[1..].iter().all(|server| server.committed.counter() == 3));
+
+    state.act(Action::Select(ServerId(1)));
+    let tree = drawn(&state, View::Tree);
+    assert!(tree.contains("tree-znode is-missing") && tree.contains("1 change behind"), "{tree}");
+}
+
+#[test]
+fn the_logs_count_the_acks_of_each_open_proposal() {
+    let mut state = State::at(ELECTED);
+    connect(&mut state);
+    step_until(&mut state, |state| state.view.clients[0].connected);
+    (1..=3).for_each(|id| state.act(Action::Command(Command::Pause { server: ServerId(id) })));
+    ["/a", "/b"].into_iter().for_each(|path| create(&mut state, path));
+
+    step_until(&mut state, |state| drawn(state, View::Logs).matches("only logged · 2 of 3 ACKs").count() == 2);
+}
