@@ -3,6 +3,7 @@
 
 use crate::script::Script;
 use serde_json::{Value, json};
+use zebu_core::edition::Edition;
 
 const THREE: &[u8] = &[1, 2, 3];
 const FOUR: &[u8] = &[1, 2, 3, 4];
@@ -18,6 +19,14 @@ fn connect(script: &mut Script, server: u8) -> &mut Script {
 
 fn hold_next(kind: &str, from: u8) -> Value {
     json!({ "trouble": { "next-message": { "which": { "kind": kind, "from": from }, "act": "hold" } } })
+}
+
+fn hold_to(kind: &str, to: u8) -> Value {
+    json!({ "trouble": { "next-message": { "which": { "kind": kind, "to": to }, "act": "hold" } } })
+}
+
+fn release(which: Value) -> Value {
+    json!({ "trouble": { "message": { "which": which, "act": "release" } } })
 }
 
 /// Voters 1 to 3 and observer 4. Server 3 leads.
@@ -137,7 +146,7 @@ fn a_new_voter_leaves_an_elected_server_whose_disk_hangs_and_that_does_not_list_
 
     script.until(json!({ "state": { "at": 3, "is": "leading" } }));
     script.until(json!({ "state": { "at": 3, "is": "looking" } })).run(1200);
-    script.step(json!({ "expect": { "serving": "1,2,4" } })).play();
+    script.expect(json!({ "serving": "1,2,4" })).play();
 }
 
 #[test]
@@ -145,7 +154,7 @@ fn a_quorum_connection_that_silently_loses_an_answer_does_not_cost_init_limit() 
     for kind in ["ACKEPOCH", "ACK"] {
         let mut script = Script::running(json!({ "init_limit": 300 }), THREE);
         script.stop(THREE).press(hold_next(kind, 1)).start(&[1, 2]).run(4000);
-        script.step(json!({ "expect": { "serving": "1,2" } })).play();
+        script.expect(json!({ "serving": "1,2" })).play();
     }
 }
 
@@ -159,7 +168,7 @@ fn a_notification_that_passes_a_one_way_link_does_not_delay_the_election() {
     }
 
     script.until(json!({ "state": { "at": 5, "is": "looking" } })).run(1800);
-    script.step(json!({ "expect": { "serving": "1,2,4" } })).play();
+    script.expect(json!({ "serving": "1,2,4" })).play();
 }
 
 #[test]
@@ -184,4 +193,174 @@ fn an_emptied_server_with_the_old_member_list_does_not_keep_a_new_member_from_le
 
     script.press(json!({ "damage": { "server": 2, "what": "everything" } })).start_with(&[2], THREE);
     script.start(&[4]).start(&[1, 3]).write(&[1, 3, 4]).play();
+}
+
+#[test]
+fn a_server_that_has_looked_for_long_asks_for_the_leader_again_soon() {
+    let mut script = Script::running(json!({ "max_notification_ms": 60_000, "session_ms": 10_000 }), THREE);
+    // The leader's only answer is lost with its connection, and a follower's word is not enough.
+    script.stop(&[1]).press(json!({ "cut": { "from": 3, "to": 1 } })).start(&[1]).run(30_000);
+    script.press(json!("heal-all")).run(2500).expect(json!({ "serving": 1 })).play();
+}
+
+#[test]
+fn a_voter_without_a_candidate_joins_the_lower_round_of_the_others() {
+    let mut script = Script::running(json!({}), THREE);
+    script.write(THREE).stop(&[1]).press(json!({ "damage": { "server": 1, "what": "middle-of-log" } }));
+    // It loses its leader before it is repaired, and begins a second round.
+    script.press(hold_next("LEADERINFO", 3)).press(json!({ "restart": 1 })).run(500).stop(&[2, 3]).run(1000);
+    script.start(&[2]).write(&[1, 2]).play_in_both_elections();
+}
+
+#[test]
+fn a_future_voter_that_missed_the_open_change_joins_the_lower_round_of_the_others() {
+    for mut script in with_future_voter() {
+        script
+            .press(json!({ "pause": 1 }))
+            .press(hold_to("PROPOSAL", 4))
+            .operate(&[3], json!({ "reconfig": { "voters": FOUR } }));
+        script.until(json!({ "members": { "at": "2,3", "voters": THREE, "proposed": FOUR } })).run(100);
+        script.stop(THREE).step(json!({ "give": { "reset": { "a": 3, "b": 4 } } })).run(1000).start(&[2, 3]);
+        script
+            .until(json!({ "members": { "at": "2,3,4", "voters": FOUR } }))
+            .write(&[2, 3, 4])
+            .play_in_both_elections();
+    }
+}
+
+#[test]
+fn a_change_that_needs_a_server_without_the_history_is_refused() {
+    let mut script = Script::running(json!({ "reconfig": true }), THREE);
+    script.stop(&[1]).operate(&[4], json!({ "configure": { "voters": FOUR } }));
+    script.press(hold_to("NEWLEADER", 4)).press(json!({ "restart": 4 })).run(600);
+    script.operate(&[3], json!({ "reconfig": { "voters": FOUR } })).run(100);
+    script.stop(&[4]).write(&[2, 3]).play();
+}
+
+/// Server 4 has logged the change that adds it, and its ACK is needed but has not arrived.
+fn with_open_change() -> Script {
+    let mut script = Script::running(json!({ "reconfig": true }), THREE);
+    script.start_with(&[4], FOUR).write(FOUR).stop(&[1]).press(hold_next("ACK", 4));
+    script.operate(&[3], json!({ "reconfig": { "voters": FOUR } }));
+    script.until(json!({ "members": { "at": "2,3,4", "voters": THREE, "proposed": FOUR } })).run(100);
+    script
+}
+
+#[test]
+fn a_proposed_member_counts_its_own_vote() {
+    let mut script = with_open_change();
+    // It can't learn the result from the others.
+    script.stop(&[2, 3, 4]).press(json!({ "restart": "2,3,4" })).run(120).press(json!({ "pause": "2,3" })).run(300);
+    script.expect(json!({ "not": { "state": { "at": 4, "is": "looking" } } }));
+    script.press(json!({ "resume": "2,3" })).write(&[2, 3, 4]).play();
+}
+
+#[test]
+fn a_proposed_member_joins_the_leader_of_the_current_members_at_once() {
+    let mut script = with_open_change();
+    script
+        .stop(&[4])
+        .press(json!({ "restart": 4 }))
+        .run(150)
+        .expect(json!({ "state": { "at": 4, "is": "following" } }));
+    script.write(&[2, 3, 4]).expect(json!({ "leader": { "epoch": 1 } })).play();
+}
+
+#[test]
+fn a_read_between_two_writes_of_its_client_does_not_see_the_second() {
+    let mut script = Script::running(json!({}), &[1]);
+    // While the disk is busy, both writes would wait for the same sync.
+    connect(&mut script, 1).press(json!({ "disk-delay": { "server": 1, "ms": 200 } }));
+    script.press(ask("create /x 0")).run(50).press(ask("set /x 1")).press(ask("get /x")).press(ask("set /x 2"));
+    script.until(json!({ "answered": { "client": "A" } })).play();
+}
+
+#[test]
+fn a_read_that_follows_a_commit_comes_after_the_events_of_the_same_step() {
+    let mut script = Script::running(json!({}), &[1]);
+    connect(&mut script, 1).press(json!({ "connect": { "client": "B", "server": 1 } }));
+    script.press(ask("create /x 0")).press(ask("get -w /x")).run(300);
+
+    // One sync commits the write of A, for which its read waits, and that of B.
+    script.press(json!({ "disk-delay": { "server": 1, "ms": 200 } })).press(ask("create /a")).run(50);
+    script
+        .press(ask("create /b"))
+        .press(ask("get /x"))
+        .run(50)
+        .press(json!({ "ask": { "client": "B", "line": "set /x 1" } }));
+    script.until(json!({ "events": { "client": "A", "count": 1 } })).run(100).play();
+}
+
+#[test]
+fn a_write_on_a_former_connection_does_not_follow_later_ones() {
+    let mut script = Script::running(json!({}), THREE);
+    let (old, late) = (json!({ "client": "A", "with": "/old" }), json!({ "delay": { "millis": 600 } }));
+    connect(&mut script, 1).press(json!({ "trouble": { "next-message": { "which": old, "act": late } } }));
+    script.press(ask("create /old")).run(50);
+
+    // The client leaves and comes back. The old write arrives while the leader is asked about the session.
+    let via = |server, line| json!({ "ask": { "client": "A", "line": line, "via": server } });
+    script.press(via(2, "create /new")).until(json!({ "exists": { "at": "up", "path": "/new" } })).run(100);
+    script.press(json!({ "delay": { "from": 3, "to": 1, "ms": 500 } })).press(via(1, "get /new"));
+    script.run(2000).expect(json!({ "absent": { "at": "up", "path": "/old" } })).play();
+}
+
+#[test]
+fn a_server_may_lead_with_a_snapshot_of_uncommitted_history() {
+    let mut script = Script::running(json!({ "commit_log_count": 1, "snap_count": 2 }), THREE);
+    connect(script.stop(&[1]).write(&[2, 3]).write(&[2, 3]), 3).press(json!({ "cut": { "from": 3, "to": 2 } }));
+    script.press(ask("create /x")).run(100).stop(&[2, 3]).press(json!("heal-all"));
+
+    // Server 3 sends its tree with `/x`, and stops before it is established.
+    script.press(hold_next("ACK", 1)).press(json!({ "restart": "1,3" }));
+    script.until(json!({ "synced-by": { "at": 1, "kind": "SNAP" } })).run(100).stop(&[1, 3]);
+    script.start(&[1, 2]).write(&[1, 2]).expect(json!({ "exists": { "at": "1,2", "path": "/x" } })).play();
+}
+
+#[test]
+fn a_learner_may_truncate_what_its_leader_commits_in_the_meantime() {
+    let mut script = Script::running(json!({}), FIVE);
+    connect(script.stop(&[2]), 5)
+        .press(hold_next("ACK", 3))
+        .press(hold_next("ACK", 4))
+        .press(ask("create /x"))
+        .run(100);
+
+    // Server 1 comes back with the open proposal, which is committed while TRUNC is on its way.
+    script.press(hold_next("TRUNC", 5)).stop(&[1]).press(json!({ "restart": 1 })).run(500);
+    script.press(release(json!({ "kind": "ACK" }))).run(50).press(release(json!({ "kind": "TRUNC" })));
+    script.until(json!({ "synced-by": { "at": 1, "kind": "TRUNC" } })).write(&[1, 3, 4, 5]).play();
+}
+
+#[test]
+fn a_vote_from_before_a_truncation_does_no_harm() {
+    let mut script = Script::running(json!({}), FIVE);
+    connect(&mut script, 5).press(json!({ "cut": { "from": 5, "to": "1,2,3,4" } }));
+    script.press(ask("create /x")).run(100).stop(FIVE).press(json!("heal-all"));
+
+    // Server 1 remembers the vote for the longer log. Server 5 truncates it, but doesn't enter the new epoch.
+    script
+        .start(&[1, 5])
+        .press(json!({ "pause": 1 }))
+        .stop(&[5])
+        .start(&[2, 3, 4])
+        .until(json!({ "serving": "2,3,4" }));
+    script.press(hold_to("NEWLEADER", 5)).press(json!({ "restart": 5 }));
+    script.until(json!({ "synced-by": { "at": 5, "kind": "TRUNC" } })).run(100).stop(&[2, 3, 4, 5]);
+
+    script.step(json!({ "give": { "reset": { "a": 1, "b": 2 } } })).press(json!({ "resume": 1 })).run(100).start(&[5]);
+    script.start(&[2, 3, 4]).write(FIVE).expect(json!({ "absent": { "at": "all", "path": "/x" } })).play();
+}
+
+#[test]
+fn a_server_repeats_its_vote_however_often_it_hears_another() {
+    let mut script = Script::running(json!({}), FIVE);
+    // With its fast clock, server 1 repeats its vote more often than server 5.
+    script.stop(FIVE).press(json!({ "trouble": { "clock-rate": { "server": 1, "percent": 800 } } }));
+    script.start(&[1, 5]).run(5000).press(json!({ "delay": { "from": 5, "to": 1, "ms": 20_000 } }));
+
+    // Only a vote that was sent is in flight. With contacts, an inquiry would ask for it and hide the error.
+    let sent =
+        json!({ "trouble": { "message": { "which": { "kind": "VOTE", "from": 5, "to": 1 }, "act": "duplicate" } } });
+    script.run(2200).press(sent).play_in(Edition::Second);
 }

@@ -60,20 +60,6 @@ fn seeds_wipe_disks_end_elections_early_and_send_history_from_disks() {
     assert!(["Diff", "Snap"].iter().all(|kind| from_disk.get(*kind).is_some_and(|n| *n >= 5)), "{from_disk:?}");
 }
 
-/// Seeds that have found errors with reconfigurations and elections that end early.
-#[test]
-fn later_seeds_that_found_errors_stay_correct() {
-    for (seed, what) in [
-        (771, "a proposed member doesn't learn that the leader is decided, and asks too late"),
-        (1294, "a proposed member without a vote is in a later round than all others"),
-        (9766, "a proposed member that doesn't know it yet is in a later round than all others"),
-        (11_672, "a change needs a server that has nothing on its disk yet"),
-    ] {
-        let options = SweepOptions { reconfig: true, ..SweepOptions::default() };
-        assert_eq!(run_seed(seed, &options).violation, None, "seed {seed}: {what}");
-    }
-}
-
 /// Local sessions are known only to their server until they create an ephemeral znode.
 #[test]
 fn seeds_with_local_sessions_violate_no_invariant() {
@@ -104,40 +90,6 @@ fn seeds_with_reconfigurations_violate_no_invariant() {
         changes += versions.collect::<std::collections::BTreeSet<_>>().len();
     }
     assert!(committed > 24 * 50 && changes > 24 * 2, "{committed} transactions, {changes} changes");
-}
-
-/// A server that is only in the proposed configuration did not count its own vote, and never found the leader that the
-/// others had elected with it.
-#[test]
-fn a_proposed_member_counts_its_own_vote() {
-    let options = SweepOptions { reconfig: true, bare: true, ..SweepOptions::default() };
-    assert_eq!(run_seed(173, &options).violation, None);
-}
-
-/// A change needed the acknowledgement of a proposed member that was looking for the leader. It waited until a quorum
-/// of the proposed members follow, which included itself and a server that is an observer until the change is
-/// committed.
-#[test]
-fn a_proposed_member_joins_the_leader_of_the_current_members() {
-    let options = SweepOptions { reconfig: true, bare: true, ..SweepOptions::default() };
-    assert_eq!(run_seed(1121, &options).violation, None);
-}
-
-/// Seeds that have found errors, in the protocol or in the checks.
-#[test]
-fn seeds_that_found_errors_stay_correct() {
-    for (seed, what) in [
-        (2, "a read between two pipelined writes of its own client saw the second"),
-        (48, "a leader got its state by a SNAP of uncommitted history"),
-        (219, "a read in the middle of a step saw data before its event was sent"),
-        (1610, "a learner has to truncate transactions that its leader commits in the meantime"),
-        (9652, "a server is elected by an old vote, after its log was truncated"),
-        (12_825, "two servers repeat a worse vote so often that two with a better one never send theirs"),
-        (200_629, "a write on the old connection comes after the REVALIDATE of the new one"),
-    ] {
-        let options = SweepOptions { bare: true, ..SweepOptions::default() };
-        assert_eq!(run_seed(seed, &options).violation, None, "seed {seed}: {what}");
-    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Builds scenarios step by step, so that a test can vary roles and orders.
 
 use serde_json::{Value, json};
+use zebu_core::edition::Edition;
 use zebu_core::scenario::{Extras, Player, Scenario};
 
 /// A scenario that is being written.
@@ -47,6 +48,10 @@ impl Script {
         self.step(json!({ "until": { "condition": condition, "within_ms": 30_000 } }))
     }
 
+    pub fn expect(&mut self, condition: Value) -> &mut Script {
+        self.step(json!({ "expect": condition }))
+    }
+
     pub fn stop(&mut self, servers: &[u8]) -> &mut Script {
         self.press(json!({ "kill": at(servers) })).run(100)
     }
@@ -83,9 +88,20 @@ impl Script {
 
     /// Plays the script, and returns how many events that took.
     pub fn count_events(&self) -> u64 {
+        self.play_in(Edition::CURRENT)
+    }
+
+    /// Also plays it with relayed votes only. Rules 9 and 10 end a stall that another rule should have prevented.
+    pub fn play_in_both_elections(&self) {
+        self.play_in(Edition::Second);
+        self.play();
+    }
+
+    /// Plays it with the rules of an edition, and returns how many events that took.
+    pub fn play_in(&self, edition: Edition) -> u64 {
         let file = json!({ "name": "test", "title": { "en": "", "zh": "" }, "world": self.world, "steps": self.steps });
         let scenario: Scenario = serde_json::from_value(file.clone()).unwrap();
-        let mut player = Player::with_extras(scenario, Extras::default());
+        let mut player = Player::with_extras(scenario, Extras::default().in_edition(edition));
         let result = player.run_to_end();
         assert_eq!((player.world().violated(), result), (None, Ok(())), "\n{file}");
         player.world().events()
