@@ -1,4 +1,4 @@
-// The tree by mouse, keyboard and touch. What it draws is tested without a browser, in web/src/pictures/tree/tests.rs.
+// The tree by mouse, keyboard and touch. What it draws is tested without a browser, in web/model/src/pictures/tree/tests.rs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
