@@ -320,6 +320,17 @@ test('the presenter has a separate window, and closing it does no harm', async (
   assert.ok(Number(await lab.text('events')) >= before);
 });
 
+test('the log table shows all nine servers, and follows the size of the window', async () => {
+  const lab = await open({ hash: '#/?servers=9&step=900', viewport: { width: 1280, height: 720 } });
+  await lab.send('create /a 1', 9);
+  await lab.stepUntil('it is logged', (all) => all[8].logged === '1:2');
+  await lab.panel('logs');
+  const row = await lab.page.locator('.logs-panel [data-key="server-9"]').boundingBox();
+  assert.ok(row.y + row.height < (await lab.page.locator('.foot').boundingBox()).y);
+  await lab.page.setViewportSize({ width: 390, height: 844 });
+  await lab.page.waitForFunction(() => document.querySelector('.logs-panel svg').getScreenCTM().a > 0.9);
+});
+
 test('a run becomes a lesson in the editor', async () => {
   const lab = await open({ hash: '#/?step=200' });
   await lab.panel('timeline');
@@ -328,7 +339,6 @@ test('a run becomes a lesson in the editor', async () => {
   const servers = JSON.stringify(await lab.servers());
   await lab.press('Make a lesson of this run');
   await lab.button('Add a caption here').waitFor();
-  await lab.page.locator('.scrub').press('End');
   await lab.until('the same state', (all) => JSON.stringify(all) === servers);
 });
 

@@ -1,6 +1,7 @@
 //! The panels around the picture: what of the state each of them shows.
 
 use super::App;
+use crate::browser;
 use crate::pages::lab::faults::links::Links;
 use crate::pages::lab::faults::{Faults, timed};
 use crate::pages::lab::panels::checks::Checks;
@@ -28,6 +29,9 @@ use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::tree::differences;
 use zebu_lab_model::state::Mode;
 use zebu_lab_model::texts::{Key, captions, next_event};
+
+/// The share of the window's height that the logs may take.
+const LOGS_SHARE: f64 = 0.37;
 
 /// The most highlights in the list.
 const LANDMARKS: usize = 40;
@@ -116,7 +120,7 @@ impl App {
             Panel::Protocol => model::view(&state.texts, &state.view),
             Panel::Server => self.server_panel(),
             Panel::Logs => {
-                let drawing = state.scene().logs_panel();
+                let drawing = state.scene().logs_panel(browser::window_height() * LOGS_SHARE);
                 html! { <div class="logs-panel" style={format!("height:{:.0}px", drawing.size.1)}><Picture {drawing}/></div> }
             }
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },

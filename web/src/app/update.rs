@@ -142,7 +142,7 @@ impl App {
 
     fn schedule(&mut self, needs: Needs) {
         match needs {
-            Needs::Stage => {}
+            Needs::Stage => self.parts.this(Part::Lower),
             Needs::Timeline => self.parts.this(Part::Foot),
             Needs::Turn => {
                 self.parts.changed();

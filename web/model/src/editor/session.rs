@@ -194,6 +194,11 @@ impl Editor {
         self.save();
         self.load(state);
         self.select(None, state);
+
+        // A recording without captions would look empty at its start.
+        if let Some(draft) = self.draft.as_ref().filter(|draft| draft.passages.is_empty()) {
+            state.reduce(Action::Seek(draft.recording.end.max(draft.first_moment())));
+        }
     }
 
     fn delete(&mut self, number: u32) {
