@@ -27,7 +27,6 @@ const PATH: &str = "/x";
 pub struct Pane {
     /// Its scenario.
     pub name: &'static str,
-    /// Its protocol.
     pub protocol: Protocol,
     /// What a write costs in the same world without faults.
     pub cost: Option<WriteCost>,
@@ -60,7 +59,6 @@ impl Pane {
         Some(Pane { name, protocol, cost, timeline, times })
     }
 
-    /// The run at its present moment.
     pub fn timeline(&self) -> &Timeline {
         &self.timeline
     }
@@ -78,7 +76,6 @@ impl Pane {
         self.timeline.history().entries().iter()
     }
 
-    /// How it stands now.
     pub fn status(&self) -> RunStatus {
         let now = self.timeline.moment();
         let past = |e: &&Entry| e.event <= now;
@@ -117,7 +114,6 @@ impl Comparison {
         side
     }
 
-    /// The panes.
     pub fn panes(&self) -> &[Pane] {
         &self.panes
     }
@@ -132,7 +128,6 @@ impl Comparison {
         ((self.now - BEGIN as f64) / (self.end - BEGIN as f64).max(1.0)).clamp(0.0, 1.0)
     }
 
-    /// Whether it plays.
     pub fn is_playing(&self) -> bool {
         self.playing
     }
@@ -150,7 +145,6 @@ impl Comparison {
         self.speed
     }
 
-    /// Changes the speed within its limits.
     pub fn faster(&mut self, by: i8) {
         self.speed = self.speed.saturating_add(by).clamp(-2, 4);
     }
@@ -202,14 +196,12 @@ impl Comparison {
         self.seek(next)
     }
 
-    /// Back to the one before.
     pub fn step_back(&mut self) -> bool {
         self.playing = false;
         let before = self.moments().filter(|t| *t < self.now).reduce(f64::max).unwrap_or(0.0);
         self.seek(before.max(BEGIN as f64))
     }
 
-    /// To the end at once.
     pub fn run_to_end(&mut self) -> bool {
         self.playing = false;
         self.seek(self.end)

@@ -3,7 +3,6 @@
 /// Height of a line of text, in sizes of its letters: a browser's box of a text is that high.
 pub const LINE: f64 = 1.22;
 
-/// A place on the stage.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Point {
     /// From the left edge.
@@ -23,7 +22,6 @@ impl Point {
         Point { x: self.x + (to.x - self.x) * share, y: self.y + (to.y - self.y) * share }
     }
 
-    /// The distance to `other`.
     pub fn distance(self, other: Point) -> f64 {
         // Asked for every message in every frame: no stage is so large that the squares would not fit.
         let (x, y) = (self.x - other.x, self.y - other.y);
@@ -31,16 +29,11 @@ impl Point {
     }
 }
 
-/// A box on the stage.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Area {
-    /// Its left edge.
     pub left: f64,
-    /// Its upper edge.
     pub top: f64,
-    /// Its right edge.
     pub right: f64,
-    /// Its lower edge.
     pub bottom: f64,
 }
 
@@ -58,13 +51,11 @@ impl Area {
         self.bottom - self.top
     }
 
-    /// A box around a point.
     pub fn around(at: Point, width: f64, height: f64) -> Area {
         let (w, h) = (width / 2.0, height / 2.0);
         Area { left: at.x - w, top: at.y - h, right: at.x + w, bottom: at.y + h }
     }
 
-    /// Whether two boxes overlap.
     pub fn meets(&self, other: &Area) -> bool {
         self.left < other.right && other.left < self.right && self.top < other.bottom && other.top < self.bottom
     }
@@ -74,7 +65,6 @@ impl Area {
         Area { left: self.left - by, top: self.top - by, right: self.right + by, bottom: self.bottom + by }
     }
 
-    /// Whether a point lies in it.
     pub fn holds(&self, at: Point) -> bool {
         self.left <= at.x && at.x <= self.right && self.top <= at.y && at.y <= self.bottom
     }
@@ -96,7 +86,6 @@ impl Area {
         crosses(a, b, (self.left, self.top, self.right, self.bottom))
     }
 
-    /// Its middle.
     pub fn middle(&self) -> Point {
         Point { x: (self.left + self.right) / 2.0, y: (self.top + self.bottom) / 2.0 }
     }
@@ -110,7 +99,6 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// An empty stage.
     pub fn new(width: f64, height: f64) -> Taken {
         Taken { size: (width, height), areas: Vec::new() }
     }

@@ -6,10 +6,8 @@ use zebu_core::scenario::Run;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::{FirstVote, Protocol};
 
-/// Fewest and most voting servers.
 pub const SERVERS: (u32, u32) = (3, 9);
 
-/// Most observers.
 pub const OBSERVERS: u32 = 2;
 
 /// With this seed, three or five new servers elect their leader in one round, which is easiest to follow.
@@ -39,7 +37,6 @@ pub fn lesson_world(edition: Edition, lesson: &Run) -> WorldSpec {
     WorldSpec { seed, settles_early: false, first_vote: FirstVote::Old, history_from_disk: false, ..world }
 }
 
-/// The world of a new run.
 pub fn new_world() -> WorldSpec {
     WorldSpec {
         seed: SEED,

@@ -12,7 +12,6 @@ use zebu_lab_model::editor::{Edit, Editor};
 use zebu_lab_model::route::Route;
 use zebu_lab_model::state::{OpenPanels, State};
 
-/// The editor on the page.
 pub(super) struct Editing {
     editor: Editor,
     send: Callback<Edit>,

@@ -49,9 +49,7 @@ use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
 use zebu_lab_model::state::{Mode, Notice, OpenPanels, State, welcome};
 use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
 
-/// A message to the page component.
 pub enum Msg {
-    /// A change.
     Do(Action),
     /// The browser has gone to this address.
     Address(String),
@@ -70,7 +68,6 @@ pub enum Msg {
 /// Milliseconds between two texts of the live region during playback.
 const SPEECH: f64 = 2500.0;
 
-/// The page.
 pub struct App {
     state: State,
     address: AddressBar,
@@ -100,7 +97,6 @@ pub struct App {
     opened: Option<Panel>,
     /// What the surrounding page was last told: the moment, and whether the run plays.
     told: Option<(u64, bool)>,
-    /// The presenter's window.
     notes: Option<PresenterWindow>,
     timers: Timers,
     requests: Requests,
@@ -295,7 +291,6 @@ impl App {
         }
     }
 
-    /// The texts of the presenter's window.
     fn presenter_texts(&self) -> PresenterTexts {
         let t = &self.state.texts;
         let (words, scenario) = (self.words(), scenario(&self.state));

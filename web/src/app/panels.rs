@@ -33,7 +33,6 @@ use zebu_lab_model::texts::{Key, captions, next_event};
 /// The share of the window's height that the logs may take.
 const LOGS_SHARE: f64 = 0.37;
 
-/// The most highlights in the list.
 const LANDMARKS: usize = 40;
 
 impl App {
@@ -205,7 +204,6 @@ impl App {
         }
     }
 
-    /// The newest highlights, with their moments.
     fn highlights(&self) -> Vec<(u64, String)> {
         let newest = self.state.timeline().history().highlights().rev().take(LANDMARKS);
         let worded = newest.filter_map(|entry| {

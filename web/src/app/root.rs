@@ -18,7 +18,6 @@ pub fn start() {
     yew::Renderer::<Root>::new().render();
 }
 
-/// The page.
 #[component]
 pub fn Root() -> Html {
     let hash = use_state(browser::hash);

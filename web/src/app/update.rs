@@ -158,11 +158,9 @@ impl App {
 enum Needs {
     /// Nothing else.
     Stage,
-    /// The timeline.
     Timeline,
     /// The timeline and one part more: the next change comes soon.
     Turn,
-    /// Everything.
     All,
 }
 

@@ -7,9 +7,6 @@ use wasm_bindgen::closure::Closure;
 use zebu_lab_model::proof::log_digests;
 
 /// Makes the function available to the page's scripts.
-///
-/// # Errors
-/// The browser's error if it refuses.
 pub fn offer() -> Result<(), JsValue> {
     let call = Closure::<dyn Fn(u32, u32) -> String>::new(log_digests).into_js_value();
     let zebu = js_sys::Object::new();

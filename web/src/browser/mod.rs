@@ -32,7 +32,6 @@ fn document() -> Result<Document, String> {
     web_sys::window().and_then(|w| w.document()).ok_or_else(|| "no document".to_string())
 }
 
-/// The browser's reason for an error.
 pub fn words(error: JsValue) -> String {
     error.as_string().unwrap_or_else(|| format!("{error:?}"))
 }
@@ -42,7 +41,6 @@ pub fn hash() -> String {
     window().and_then(|w| w.location().hash().ok()).unwrap_or_default()
 }
 
-/// What the address asks for.
 pub fn route() -> Result<Route, RouteError> {
     Route::parse(&hash())
 }
@@ -156,7 +154,6 @@ pub fn copy(text: &str) -> bool {
     true
 }
 
-/// What has the focus.
 pub fn focus() -> zebu_lab_model::action::keyboard::Focus {
     use zebu_lab_model::action::keyboard::Focus;
     let Some(element) = window().and_then(|w| w.document()).and_then(|d| d.active_element()) else {
@@ -170,7 +167,6 @@ pub fn focus() -> zebu_lab_model::action::keyboard::Focus {
     }
 }
 
-/// Whether a media query holds.
 pub fn media(query: &str) -> bool {
     Media::of(query).holds()
 }
@@ -179,12 +175,10 @@ pub fn media(query: &str) -> bool {
 pub struct Media(Option<web_sys::MediaQueryList>);
 
 impl Media {
-    /// The query.
     pub fn of(query: &str) -> Media {
         Media(window().and_then(|w| w.match_media(query).ok().flatten()))
     }
 
-    /// Whether it holds now.
     pub fn holds(&self) -> bool {
         self.0.as_ref().is_some_and(web_sys::MediaQueryList::matches)
     }
@@ -195,7 +189,6 @@ pub fn language() -> String {
     stored("zebu-language").or_else(|| window().and_then(|w| w.navigator().language())).unwrap_or_default()
 }
 
-/// A stored choice.
 pub fn stored(key: &str) -> Option<String> {
     window()?.local_storage().ok()??.get_item(key).ok()?
 }
@@ -221,7 +214,6 @@ pub fn set_root(name: &str, value: Option<&str>) {
     };
 }
 
-/// Sets the page's title.
 pub fn set_title(title: &str) {
     if let Some(document) = window().and_then(|w| w.document()) {
         document.set_title(title);
@@ -233,14 +225,12 @@ pub fn clock() -> f64 {
     window().and_then(|w| w.performance()).map_or(0.0, |p| p.now())
 }
 
-/// Brings an element into sight.
 pub fn scroll_to(selector: &str) {
     if let Some(element) = find(selector) {
         element.scroll_into_view();
     }
 }
 
-/// Gives the focus to an element.
 pub fn give_focus(selector: &str) {
     if let Some(Err(why)) = find(selector).and_then(|element| element.dyn_ref().map(HtmlElement::focus)) {
         log_error(&why);
@@ -289,7 +279,6 @@ pub fn follow_pointer(id: &'static str) -> Option<EventListener> {
     }))
 }
 
-/// Opens the browser's dialog for printing.
 pub fn print() {
     if let Some(window) = window() {
         // A browser that can't print does nothing.

@@ -7,9 +7,6 @@ use web_sys::{
 };
 
 /// The rules of the page's styles, for a picture that stands alone.
-///
-/// # Errors
-/// Why the browser refuses.
 fn styles() -> Result<String, String> {
     let mut css = String::new();
     let sheets = document()?.style_sheets();
@@ -36,9 +33,6 @@ pub fn stage() -> Result<Element, String> {
 }
 
 /// The colour of the page behind the stage.
-///
-/// # Errors
-/// Why the browser refuses.
 pub fn paper() -> Result<String, String> {
     let window = web_sys::window().ok_or("no window")?;
     let body = document()?.body().ok_or("no page")?;
@@ -81,9 +75,6 @@ fn keep_text_widths(shown: &Element, copy: &Element) -> Result<(), String> {
 }
 
 /// A canvas that nobody sees.
-///
-/// # Errors
-/// Why the browser refuses.
 pub fn canvas(width: f64, height: f64) -> Result<(HtmlCanvasElement, CanvasRenderingContext2d), String> {
     let canvas: HtmlCanvasElement =
         document()?.create_element("canvas").map_err(words)?.dyn_into().map_err(|_| "no canvas".to_string())?;
@@ -95,9 +86,6 @@ pub fn canvas(width: f64, height: f64) -> Result<(HtmlCanvasElement, CanvasRende
 }
 
 /// Saves the stage as it is now.
-///
-/// # Errors
-/// Why the browser refuses.
 pub fn save_stage(png: bool) -> Result<(), String> {
     const SHARP: f64 = 2.0;
     if !png {

@@ -5,7 +5,6 @@ use web_sys::{Document, Window};
 /// What the window says, line by line: the id of each place with its text.
 pub type PresenterTexts = Vec<(&'static str, String)>;
 
-/// The window.
 pub struct PresenterWindow {
     window: Window,
 }

@@ -3,7 +3,6 @@
 use crate::browser;
 use zebu_lab_model::lessons::progress::{ANSWERS, FINISHED, Progress, SOLVED, names};
 
-/// Everything that is remembered.
 pub fn load() -> Progress {
     Progress::read(browser::stored)
 }
@@ -13,7 +12,6 @@ pub fn finish(name: &str) {
     add(FINISHED, name);
 }
 
-/// Remembers that a puzzle was solved.
 pub fn solve(name: &str) {
     add(SOLVED, name);
 }

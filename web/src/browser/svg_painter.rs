@@ -6,9 +6,6 @@ use web_sys::{CanvasRenderingContext2d, CssStyleDeclaration, Element, Path2d, Sv
 use zebu_lab_model::film::outline::{outline, pixels};
 
 /// Paints `svg` at the top left of the canvas, `scale` times as large as on the page.
-///
-/// # Errors
-/// Why the browser refuses.
 pub fn paint(context: &CanvasRenderingContext2d, svg: &Element, scale: f64) -> Result<(), JsValue> {
     let window = web_sys::window().ok_or("no window")?;
     Painter { context, window, scale }.children(svg, 1.0)

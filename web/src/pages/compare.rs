@@ -33,7 +33,6 @@ const TYPE: f64 = 16.0;
 /// The slider's places.
 const PLACES: f64 = 1000.0;
 
-/// A message to the page component.
 pub enum Msg {
     /// A frame, at this time of the browser in milliseconds.
     Frame(f64),
@@ -41,7 +40,6 @@ pub enum Msg {
     Do(Action),
     /// The clock to a place, 0 to 1.
     Place(f64),
-    /// To the end at once.
     End,
     /// A pane's scenario alone.
     Alone(&'static str),
@@ -53,7 +51,6 @@ pub enum Msg {
     Resized((f64, f64)),
 }
 
-/// The page.
 pub struct ComparePage {
     texts: Rc<Texts>,
     /// The texts of each pane, with the terms of its protocol.
@@ -402,7 +399,6 @@ fn result_name(RunStatus { outcome, .. }: &RunStatus) -> &'static str {
     }
 }
 
-/// The results of one protocol.
 fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let RunStatus { outcome, crashed, answered } = status;
     let after = |at: Instant| crashed.map(|c| t.duration(at.0.saturating_sub(c.0)));

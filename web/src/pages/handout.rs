@@ -14,22 +14,17 @@ use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
-/// Properties of [`Handout`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// The lesson's name.
     pub name: String,
 }
 
-/// A message to the page.
 pub enum Msg {
     /// Show the answers, or hide them.
     Answers(bool),
-    /// Another language.
     Language(Lang),
 }
 
-/// The page.
 pub struct Handout {
     texts: Rc<Texts>,
     lesson: Option<Run>,

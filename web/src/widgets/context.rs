@@ -19,7 +19,6 @@ impl Lab {
     }
 }
 
-/// The context of the page.
 #[hook]
 pub fn use_lab() -> Lab {
     use_context::<Lab>().expect("each page provides the context")

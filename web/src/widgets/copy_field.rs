@@ -6,22 +6,17 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`CopyField`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// What it is.
     pub label: String,
-    /// The text.
     pub value: String,
     /// The most important one of a dialog.
     #[prop_or_default]
     pub primary: bool,
-    /// For tests.
     #[prop_or_default]
     pub testid: Option<&'static str>,
 }
 
-/// A text to be copied.
 #[component]
 pub fn CopyField(props: &Props) -> Html {
     let Props { label, value, primary, testid } = props;

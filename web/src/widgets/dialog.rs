@@ -11,17 +11,14 @@ use zebu_lab_model::action::keyboard::KEYS;
 use zebu_lab_model::state::Notice;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Frame`].
 #[derive(Properties, PartialEq)]
 pub struct FrameProps {
-    /// Its title.
     pub title: String,
     #[prop_or_default]
     pub class: Classes,
     /// What stands beside the title.
     #[prop_or_default]
     pub tools: Html,
-    /// What is in it.
     pub children: Html,
 }
 

@@ -7,10 +7,8 @@ use zebu_lab_model::route::readable;
 use zebu_lab_model::sharing::links::{self, Reach, reach};
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Embedding`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// The address of the page.
     pub page: String,
     /// What opens this moment: the text after `#`.
     pub moment: String,

@@ -33,7 +33,6 @@ pub struct Props {
     pub is_classroom: bool,
 }
 
-/// The top bar.
 #[component]
 pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
     let Lab { texts: t, send } = use_lab();

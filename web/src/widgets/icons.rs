@@ -12,22 +12,18 @@ fn icon(path: &'static str, filled: bool) -> Html {
     }
 }
 
-/// Play.
 pub fn play() -> Html {
     icon("M4 2.2v11.6c0 .5.6.8 1 .5l8.4-5.8c.4-.3.4-.8 0-1L5 1.7C4.6 1.4 4 1.7 4 2.2z", true)
 }
 
-/// Pause.
 pub fn pause() -> Html {
     icon("M3.5 2h3v12h-3zM9.5 2h3v12h-3z", true)
 }
 
-/// Step.
 pub fn step() -> Html {
     icon("M3 2.5 10 8l-7 5.5zM11.5 2.5h2v11h-2z", true)
 }
 
-/// Step back.
 pub fn back() -> Html {
     icon("M13 2.5 6 8l7 5.5zM2.5 2.5h2v11h-2z", true)
 }
@@ -42,7 +38,6 @@ pub fn kill() -> Html {
     icon("M8 1.8v6M4.3 4a5.6 5.6 0 1 0 7.4 0", false)
 }
 
-/// Restart.
 pub fn restart() -> Html {
     icon("M13.5 8a5.5 5.5 0 1 1-1.7-4M13.5 1.5V5H10", false)
 }
@@ -52,17 +47,14 @@ pub fn course() -> Html {
     icon("M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", true)
 }
 
-/// The leader.
 pub fn crown() -> Html {
     icon("M2 14 .8 6 5 9l3-5 3 5 4.2-3L14 14z", true)
 }
 
-/// Search.
 pub fn search() -> Html {
     icon("M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0M10.5 10.5 14 14", false)
 }
 
-/// Close.
 pub fn close() -> Html {
     icon("M3.5 3.5l9 9M12.5 3.5l-9 9", false)
 }
@@ -77,7 +69,6 @@ pub fn plug() -> Html {
     icon("M2 14l3-3M14 2l-3 3M5 8.5 8.5 5 11 7.5 7.5 11z", false)
 }
 
-/// Light and dark.
 pub fn theme() -> Html {
     html! {
         <svg class="icon" viewBox="0 0 16 16" width="16" height="16" aria-hidden="true" focusable="false">
@@ -97,7 +88,6 @@ pub fn leave_frame() -> Html {
     icon("M2 5.5h3.5V2M10.5 2v3.5H14M14 10.5h-3.5V14M5.5 14v-3.5H2", false)
 }
 
-/// The sign on a panel's button.
 pub fn panel(panel: Panel) -> Html {
     let path = match panel {
         Panel::Clients => "M2 2.5h12V11H7l-3 3v-3H2z",

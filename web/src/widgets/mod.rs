@@ -27,17 +27,13 @@ use zebu_lab_model::texts::{Key, Texts};
 /// Sends an action to the page.
 pub type Dispatch = Callback<Action>;
 
-/// Properties of [`Button`].
 #[derive(Properties, PartialEq)]
 pub struct ButtonProps {
     /// Its accessible name.
     pub label: AttrValue,
-    /// What it does.
     pub action: Action,
-    /// Style class.
     #[prop_or_default]
     pub class: Classes,
-    /// Can't be pressed now.
     #[prop_or_default]
     pub disabled: bool,
     /// What it shows; its name, if nothing else.
@@ -51,7 +47,6 @@ pub struct ButtonProps {
     pub pressed: Option<bool>,
 }
 
-/// A button that sends an action.
 #[component]
 pub fn Button(props: &ButtonProps) -> Html {
     let send = context::use_lab().send;

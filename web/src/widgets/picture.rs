@@ -8,7 +8,6 @@ use zebu_lab_model::drawing::{Anchor, Drawing, Group, Shape, ShapeKind, glide};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::servers::Stage;
 
-/// Properties of [`Picture`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub drawing: Drawing,
@@ -20,7 +19,6 @@ pub struct Props {
     pub children: Html,
 }
 
-/// A picture.
 pub struct Picture {
     shown: Rc<Group>,
     /// Runs only while something moves.

@@ -6,12 +6,9 @@ use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts};
 
-/// Properties of [`Controls`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// It plays.
     pub playing: bool,
-    /// The speed as text.
     pub speed: String,
     /// There is something before this moment.
     pub past: bool,
@@ -20,7 +17,6 @@ pub struct Props {
     pub is_short: bool,
 }
 
-/// The playback controls.
 #[component]
 pub fn Controls(props: &Props) -> Html {
     let Props { playing, speed, past, is_short } = props;
@@ -50,7 +46,6 @@ pub fn Controls(props: &Props) -> Html {
     }
 }
 
-/// The button that plays or pauses.
 pub fn play_button(texts: &Texts, is_playing: bool, class: &'static str) -> Html {
     let (label, action, icon) = if is_playing {
         (texts.t(Key::PlayPause), Action::Pause, icons::pause())

@@ -7,10 +7,8 @@ use zebu_lab_model::sharing::links::{Reach, reach};
 use zebu_lab_model::sharing::qr_code::{self, Code};
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`QrCode`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// The address of the page.
     pub page: String,
     /// What opens this moment: the text after `#`.
     pub moment: String,

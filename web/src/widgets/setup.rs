@@ -13,7 +13,6 @@ use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::captions::rule_key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
-/// Properties of [`Setup`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// What the world is made of now.
@@ -29,7 +28,6 @@ fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) 
     (RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule), PublishedBug::named(&chosen))
 }
 
-/// The settings of the ensemble.
 #[component]
 pub fn Setup(props: &Props) -> Html {
     let Props { spec, bug } = props;

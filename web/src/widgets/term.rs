@@ -4,14 +4,11 @@ use crate::widgets::context::use_lab;
 use yew::prelude::*;
 use zebu_lab_model::texts::glossary::{explanation, parts};
 
-/// Properties of [`TextWithTerms`].
 #[derive(Properties, PartialEq)]
 pub struct TextWithTermsProps {
-    /// What is said.
     pub text: String,
 }
 
-/// A text.
 #[component]
 pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
     let TextWithTermsProps { text } = props;

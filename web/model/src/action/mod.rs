@@ -23,14 +23,10 @@ use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::timed_fault::FaultCommand;
 
-/// The open dialog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialog {
-    /// Keys and signs.
     Help,
-    /// A page of the course.
     Course(Page),
-    /// The ensemble's make-up.
     Setup,
     /// This run as a link, a file, a picture.
     Share,
@@ -41,13 +37,10 @@ pub enum Dialog {
 /// What was clicked on the stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// A server.
     Server(ServerId),
     /// The link between two.
     Link(ServerId, ServerId),
-    /// A message in transit.
     Message(u64),
-    /// A client.
     Client(ClientId),
     /// The site of the deployment with this index.
     Site(usize),
@@ -56,7 +49,6 @@ pub enum Target {
 /// What a student can ask for in a puzzle, besides moves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PuzzleAction {
-    /// The next hint.
     Hint,
     /// Back to the start of the student's turn, without any move.
     TryAgain,
@@ -73,11 +65,8 @@ pub enum Action {
     Frame(f64, usize),
     /// Something about the puzzle on the stage.
     Puzzle(PuzzleAction),
-    /// Play.
     Play,
-    /// Pause.
     Pause,
-    /// Play or pause.
     Toggle,
     /// One event.
     Step,
@@ -91,7 +80,6 @@ pub enum Action {
     SeekPlace(f32),
     /// Speed, relative.
     Faster(i8),
-    /// A command to the simulated world.
     Command(Command),
     /// Schedule or end a timed fault.
     Fault(FaultCommand),
@@ -113,19 +101,15 @@ pub enum Action {
         /// As typed.
         line: String,
     },
-    /// Another ensemble, from its beginning.
     Setup {
         /// Voting servers.
         servers: u32,
-        /// Observers.
         observers: u32,
-        /// The seed.
         seed: u64,
         /// A rule broken from the beginning.
         broken: Option<BrokenRule>,
         /// A bug that all servers have.
         bug: Option<PublishedBug>,
-        /// Which protocol the servers run.
         protocol: Protocol,
         /// Its members may change.
         reconfig: bool,
@@ -134,53 +118,43 @@ pub enum Action {
     Reset,
     /// The part of the address after `#`.
     Route(String),
-    /// A scenario.
     Scenario(String),
     /// The text in the course's search field has changed.
     SearchLessons(String),
-    /// Forget which answers were given.
     ForgetAnswers,
     /// To free mode. The run of the first screen goes on there.
     Leave,
     /// To the scenario's next step; at once, if it is already playing towards it.
     NextScenarioStep,
-    /// To the scenario's previous step.
     PreviousScenarioStep,
     /// Take back what the lesson didn't plan.
     BackToLesson,
     /// To the scenario's end at once.
     RunToEnd,
-    /// Select a server.
     Select(ServerId),
     /// Open or close the menu of something on the stage.
     Menu(Option<Target>),
-    /// Open or close a dialog.
     Open(Option<Dialog>),
-    /// Open a panel.
     Show(Panel),
-    /// Close a panel.
     Hide(Panel),
-    /// Kill or restart the selected server.
     KillSelected,
-    /// Pause or resume the selected server.
     FreezeSelected,
-    /// Change the language.
     Language(Lang),
     /// Only the picture, or everything.
     StageMode,
     /// Show all tools beside a lesson, or only the lesson.
     Tools,
-    /// A choice about the picture.
     View(ViewAction),
     /// Reconfigure: servers that join (or change their role), and servers that leave.
-    Members { join: Vec<(ServerId, MemberKind)>, leave: Vec<ServerId> },
-    /// An action about filming.
+    Members {
+        join: Vec<(ServerId, MemberKind)>,
+        leave: Vec<ServerId>,
+    },
     Film(Filming),
     /// The presenter's window.
     Notes,
     /// Open the run so far in the lesson editor.
     Record,
-    /// A scenario file that was opened.
     OpenFile(String),
     /// Search for a short run in which this rule or bug loses a write.
     Search(Option<BrokenRule>, Option<PublishedBug>),
@@ -190,11 +164,8 @@ pub enum Action {
     Black,
     /// Start or cancel the lasso.
     Lasso,
-    /// An action of time travel.
     Time(TimeAction),
-    /// Something in the live mode.
     Live(LiveAction),
-    /// Close the notice.
     Dismiss,
     /// The stage has this size now.
     Resize(f64, f64),
@@ -202,7 +173,6 @@ pub enum Action {
     Continue,
 }
 
-/// An action of time travel.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TimeAction {
     /// Play on to a goal at once.
@@ -211,17 +181,11 @@ pub enum TimeAction {
     Skip(u32),
     /// Stop on the way.
     Stop,
-    /// Switch to another branch.
     Branch(u32),
-    /// Undo the last command.
     Undo,
-    /// Bookmark this moment.
     Mark,
-    /// Rename a bookmark.
     Rename(usize, String),
-    /// Delete a bookmark.
     Unmark(usize),
-    /// Go to a bookmark.
     GoMark(usize),
     /// Compare the current branch with another one.
     Compare(u32),
@@ -237,25 +201,20 @@ pub enum TimeAction {
     PictureFailed(String),
 }
 
-/// An action about filming.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Filming {
     /// Film so many seconds from here on.
     Start(u32),
     /// That is enough: save what there is.
     Enough,
-    /// Drop the film.
     Drop,
     /// It is saved: length in tenths of a second, and bytes.
     Saved(u32, usize),
-    /// The browser refuses.
     Failed(String),
 }
 
-/// A change of the live mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveAction {
-    /// Show the real servers.
     Open,
     /// Steps have arrived.
     Received(Vec<u8>),
@@ -263,7 +222,6 @@ pub enum LiveAction {
     Failed(String),
     /// A command was refused for this reason.
     Refused(String),
-    /// Open a saved capture.
     OpenFile(Vec<u8>),
     /// Go to the newest step, and keep up with it.
     Follow,
@@ -271,7 +229,6 @@ pub enum LiveAction {
     Replay,
     /// Start a simulation from this moment.
     WhatIf,
-    /// Start that simulation again.
     Restart,
     /// Open the deployment of this moment in Explore.
     Explore,

@@ -8,7 +8,6 @@ pub enum Panel {
     Members,
     /// The settings and states of a compared protocol.
     Protocol,
-    /// The selected server.
     Server,
     Logs,
     Events,

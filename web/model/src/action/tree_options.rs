@@ -26,7 +26,6 @@ pub enum TreeAction {
     Reset,
 }
 
-/// The viewer's choices.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TreeOptions {
     /// The choice holds until a lesson highlights something else.
@@ -76,7 +75,6 @@ impl TreeOptions {
         }
     }
 
-    /// What is searched for.
     pub(crate) fn query(&self) -> Option<&str> {
         self.search.as_deref().map(str::trim).filter(|query| !query.is_empty())
     }

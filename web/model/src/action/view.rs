@@ -5,7 +5,6 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::spec::Protocol;
 
-/// Which picture is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum View {
     /// Servers, clients, links and messages.
@@ -94,7 +93,6 @@ impl View {
         }
     }
 
-    /// Its name for people.
     pub fn title(self, texts: &Texts) -> String {
         texts.named(&format!("view.{}", self.name()))
     }

@@ -10,26 +10,20 @@ use zebu_scenario_file::saved_run::{Geometry, Places};
 /// An event that was picked: where, and at which moment of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pick {
-    /// Where it happened.
     pub place: Place,
     /// After so many moves.
     pub moment: u64,
 }
 
-/// A change of the view options.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ViewAction {
     /// What the middle shows.
     Show(View),
-    /// A choice in the tree.
     Tree(TreeAction),
-    /// Pick an event, or none.
     Pick(Option<Pick>),
     /// An answer to a question: the scenario's name, the step, the choice.
     Answer(String, usize, usize),
-    /// The legend.
     Legend,
-    /// A black screen, and back.
     Black,
     /// The pointer as a large dot.
     Laser,
@@ -48,29 +42,21 @@ pub enum ViewAction {
 /// How the run is shown.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ViewOptions {
-    /// What the middle shows.
     pub view: View,
     /// What the lesson points at.
     pub highlight: Highlight,
-    /// The choices in the tree.
     pub tree: TreeOptions,
-    /// The picked event.
     pub pick: Option<Pick>,
     /// Answers by scenario and step.
     pub answers: BTreeMap<(String, usize), usize>,
-    /// The legend is open.
     pub legend: bool,
-    /// The screen is black.
     pub black: bool,
-    /// The pointer is a large dot.
     pub laser: bool,
     /// The servers show zxids and phases.
     pub details: bool,
     /// How the servers stand.
     pub geometry: Geometry,
-    /// Servers that were dragged.
     pub moved: BTreeMap<ServerId, (f64, f64)>,
-    /// The challenge was given up.
     pub given_up: bool,
     /// How often the challenge was begun.
     pub attempts: u32,
@@ -97,7 +83,6 @@ impl Default for ViewOptions {
 }
 
 impl ViewOptions {
-    /// Changes it.
     pub fn choose(&mut self, choice: ViewAction) {
         match choice {
             ViewAction::Show(view) => (self.view, self.tree.opened) = (view, None),
@@ -129,7 +114,6 @@ impl ViewOptions {
         Places { geometry: self.geometry, moved }
     }
 
-    /// Takes the layout from a link.
     pub fn take_places(&mut self, places: &Places) {
         self.choose(ViewAction::Geometry(places.geometry));
         for (id, x, y) in &places.moved {

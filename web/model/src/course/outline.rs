@@ -62,7 +62,6 @@ pub fn main_lessons() -> impl Iterator<Item = &'static str> {
     CHAPTERS.iter().flat_map(|chapter| chapter.main.lessons())
 }
 
-/// The chapter of a lesson.
 pub fn chapter_of(lesson: &str) -> Option<&'static Chapter> {
     CHAPTERS.iter().find(|chapter| chapter.lessons().any(|name| name == lesson))
 }

@@ -10,7 +10,6 @@ pub struct PlacedText {
     pub size: f64,
 }
 
-/// All texts of a drawing.
 pub fn texts(drawing: &Drawing) -> Vec<PlacedText> {
     let mut found = Vec::new();
     collect(&drawing.root, Point::default(), &mut found);

@@ -11,10 +11,8 @@ use crate::action::Action;
 use crate::geometry::{Area, Point};
 use std::rc::Rc;
 
-/// A whole picture.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Drawing {
-    /// Width and height.
     pub size: (f64, f64),
     /// Its label is the accessible name of the picture.
     pub root: Rc<Group>,
@@ -25,7 +23,6 @@ pub struct Drawing {
 pub struct Group {
     /// Unique among its siblings. A group that keeps its key moves to its new place; others fade in or out.
     pub key: String,
-    /// Style classes.
     pub class: String,
     /// The origin of its contents, from the origin of its parent.
     pub at: Point,
@@ -39,14 +36,12 @@ pub struct Group {
     pub groups: Vec<Rc<Group>>,
 }
 
-/// A shape with its style classes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shape {
     pub class: &'static str,
     pub kind: ShapeKind,
 }
 
-/// The geometry of a shape.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShapeKind {
     /// A box with rounded corners.
@@ -58,7 +53,6 @@ pub enum ShapeKind {
         at: Point,
         radius: f64,
     },
-    /// Straight lines through these points.
     Line(Vec<Point>),
     /// A cubic Bézier curve.
     Curve([Point; 4]),
@@ -81,7 +75,6 @@ pub enum Anchor {
     End,
 }
 
-/// A point.
 pub fn point(x: f64, y: f64) -> Point {
     Point { x, y }
 }
@@ -118,7 +111,6 @@ impl Group {
         self
     }
 
-    /// Adds a style class.
     pub fn class(mut self, class: &str) -> Group {
         self.class.push(' ');
         self.class.push_str(class);

@@ -42,7 +42,6 @@ pub fn entry(key: &str, area: Area, size: f64, state: EntryState, content: &str)
 const SLOT: f64 = 1.55;
 const THRESHOLD: f64 = 0.5;
 
-/// The width of a [`meter`].
 pub fn meter_width(slots: usize, size: f64) -> f64 {
     (slots as f64 * SLOT + THRESHOLD) * size
 }
@@ -103,7 +102,6 @@ pub fn client(client: &ClientView, size: f64) -> Group {
     disc
 }
 
-/// Adds a cross.
 pub fn cross(group: &mut Group, class: &'static str, at: Point, radius: f64) {
     group.line(class, &[at.moved(-radius, -radius), at.moved(radius, radius)]);
     group.line(class, &[at.moved(-radius, radius), at.moved(radius, -radius)]);

@@ -31,7 +31,6 @@ pub struct Draft {
 pub struct Passage {
     pub end: u64,
     pub caption: Text,
-    /// The name of its view.
     pub view: String,
     /// As a file had it.
     pub highlight: Value,

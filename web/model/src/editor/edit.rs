@@ -7,7 +7,6 @@ use serde_json::Value;
 use zebu_core::scenario::{Question, Text};
 use zebu_core::sim::spec::Protocol;
 
-/// A request to the editor.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Edit {
     ShowDrafts,

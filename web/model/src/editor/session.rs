@@ -24,7 +24,6 @@ const MAX_UNDONE: usize = 100;
 /// How many moves ahead an important event is looked for.
 const LOOK_AHEAD: u64 = 2000;
 
-/// What is in front.
 #[derive(Debug, PartialEq)]
 pub enum Screen {
     Drafts(Vec<(u32, Option<Draft>)>),
@@ -38,7 +37,6 @@ pub enum Screen {
     },
 }
 
-/// The editor.
 pub struct Editor {
     drafts: Drafts,
     pub draft: Option<Draft>,
@@ -76,7 +74,6 @@ impl Editor {
         editor
     }
 
-    /// Carries out a request.
     pub fn apply(&mut self, edit: Edit, state: &mut State) {
         state.reduce(Action::Time(TimeAction::Stop));
         state.menu = None;

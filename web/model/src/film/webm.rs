@@ -5,14 +5,12 @@
 /// Milliseconds of a cluster: its frames count from its beginning in 16 bits.
 const CLUSTER: u64 = 5_000;
 
-/// An encoded picture of a film.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
     /// When it is shown, in milliseconds from the beginning.
     pub at: u64,
     /// Whether it can be decoded without the frames before it.
     pub key: bool,
-    /// The frame.
     pub data: Vec<u8>,
     /// What its numbers mean, if the encoder says so.
     pub colours: Option<Colours>,

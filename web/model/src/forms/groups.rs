@@ -3,12 +3,9 @@
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 
-/// What is wrong with typed groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupsError {
-    /// This is no server here.
     NoServer(String),
-    /// A server stands twice.
     Twice(ServerId),
     /// Less than two groups.
     TooFew,

@@ -15,13 +15,11 @@ use zebu_core::wire::notification::Vote;
 /// A server, and what is known about it.
 #[derive(PartialEq)]
 pub struct Inspected {
-    /// The server.
     pub server: ServerView,
     /// Znodes that differ from the leader's, and the leader; `None` if there is nobody to compare with.
     pub differs: Option<(usize, ServerId)>,
     /// The clients of this world with their sessions.
     pub owners: Vec<(SessionId, String)>,
-    /// Simulated time.
     pub now: Instant,
     /// Of a real server, whose view has only a part of the tree.
     pub totals: Option<Totals>,

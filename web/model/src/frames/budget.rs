@@ -7,9 +7,7 @@ pub const MOVES_MS: (f64, f64) = (5.0, 40.0);
 /// Milliseconds between two drawings of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameRate {
-    /// At normal speed.
     Normal,
-    /// Playback runs fast.
     Fast,
     /// The run goes to a distant moment.
     Far,

@@ -8,9 +8,7 @@ use std::cell::{Cell, RefCell};
 pub enum Part {
     /// The panels beside the picture.
     Drawer,
-    /// The table of logs.
     Lower,
-    /// The timeline.
     Foot,
 }
 
@@ -36,7 +34,6 @@ impl<T: Clone> RenderSchedule<T> {
         self.stale.contains(&true)
     }
 
-    /// Draws all of them next time.
     pub fn all(&mut self) {
         self.due = [const { Cell::new(true) }; PARTS];
         self.stale = [false; PARTS];

@@ -8,7 +8,6 @@ use zebu_core::collections::BTreeSet;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 
-/// The copy.
 pub struct Ahead {
     driver: Driver,
     moment: u64,

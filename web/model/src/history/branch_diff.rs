@@ -19,14 +19,11 @@ const DIFFERENCE_WITHIN: u64 = 200;
 pub struct Comparison {
     /// How many moves both share; all of them, if nothing differs.
     pub same: u64,
-    /// Both sides.
     pub sides: [Side; 2],
 }
 
-/// One of the two branches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Side {
-    /// Its number.
     pub branch: u32,
     /// The moment that shows the first difference.
     pub moment: u64,
@@ -92,7 +89,6 @@ pub(crate) fn at(branch: &Branch, moment: u64) -> Option<(u64, Driver)> {
     Some((runner.moment, runner.driver))
 }
 
-/// Compares two branches of one run.
 pub(crate) fn branches(a: &Branch, b: &Branch) -> Option<Comparison> {
     let upto = a.end().min(b.end());
     // Only commands can make a difference: before the first different one, both branches are the same.

@@ -41,7 +41,6 @@ pub(crate) struct Branch {
 }
 
 impl Branch {
-    /// A branch from the very beginning.
     pub fn fresh(id: u32) -> Branch {
         Branch { id, scenario_steps: vec![0], ..Branch::default() }
     }
@@ -55,7 +54,6 @@ impl Branch {
         branch
     }
 
-    /// Forgets what came after a moment.
     pub fn forget_after(&mut self, moment: u64) {
         self.frontier = self.frontier.min(moment);
         self.history.forget_after(moment);
@@ -88,12 +86,10 @@ impl Branch {
         self.history.bytes() + self.checkpoints.len() * clone + self.digests.len() * 24
     }
 
-    /// Where it ends.
     pub fn end(&self) -> u64 {
         self.frontier.max(self.wanted)
     }
 
-    /// What the page shows of it.
     pub fn view(&self, current: bool) -> BranchView {
         BranchView {
             id: self.id,
@@ -114,11 +110,8 @@ pub struct BranchView {
     pub id: u32,
     /// It is the one that is shown.
     pub current: bool,
-    /// The branch that it started from.
     pub parent: Option<u32>,
-    /// At which moment.
     pub from: u64,
-    /// Its last moment.
     pub end: u64,
     /// The length of its timeline, as far as it was played.
     pub length: f32,

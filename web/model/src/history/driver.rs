@@ -13,7 +13,6 @@ use zebu_core::sim::{self, CommandError, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 
-/// One move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moved {
     /// Nothing that a viewer has to see.
@@ -22,7 +21,6 @@ pub struct Moved {
     pub starts_step: bool,
 }
 
-/// How a scenario ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScenarioOutcome {
     /// As expected, with this digest of its trace.
@@ -88,7 +86,6 @@ impl Driver {
         if let Mover::Real(world) = &self.player { Some(world.mirror()) } else { None }
     }
 
-    /// A run with its steps.
     pub fn playing(run: Run) -> Driver {
         let begins = run.steps().first().is_some_and(|step| step.note.is_some());
         Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::of(run)))) }
@@ -104,7 +101,6 @@ impl Driver {
         Driver { referee, ..self }
     }
 
-    /// The referee of a puzzle.
     pub fn referee(&self) -> Option<&Referee> {
         self.referee.as_ref()
     }
@@ -114,7 +110,6 @@ impl Driver {
         self.referee().filter(|referee| referee.start.is_some()).map(|referee| referee.verdict)
     }
 
-    /// The world.
     pub fn world(&self) -> &dyn World {
         match &self.player {
             Mover::Free(world) => &**world,
@@ -123,7 +118,6 @@ impl Driver {
         }
     }
 
-    /// The scenario, if there is one.
     pub fn scenario(&self) -> Option<&Run> {
         match &self.player {
             Mover::Free(_) | Mover::Recording(_) | Mover::Real(_) => None,

@@ -13,31 +13,24 @@ use zebu_core::sim::view::protocol::Stage;
 use zebu_core::time::Instant;
 use zebu_core::wire::notification::ServerState;
 
-/// One listed event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Entry {
     /// The moment of the run.
     pub event: u64,
-    /// When.
     pub at: Instant,
-    /// How much it matters.
     pub importance: Importance,
-    /// What.
     pub what: Rc<TraceEvent>,
 }
 
 /// What a server was doing during a part of the timeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// Not running.
     Down,
-    /// In an election.
     Looking,
     /// Agreeing on an epoch: discovery.
     Joining,
     /// Agreeing on the history: synchronisation.
     Syncing,
-    /// Broadcasting.
     Broadcast,
     /// A compared protocol's own stage.
     Model(Stage),
@@ -48,15 +41,11 @@ pub enum Activity {
 pub struct Band {
     /// After this many events.
     pub from: u64,
-    /// The activity.
     pub doing: Activity,
-    /// It leads.
     pub leads: bool,
-    /// In which epoch.
     pub epoch: Epoch,
 }
 
-/// The index.
 #[derive(Clone, Debug, Default)]
 pub struct History {
     entries: Vec<Entry>,
@@ -74,7 +63,6 @@ const QUIET_ROOM: f32 = 0.06;
 const MICROS_PER_PLACE: f32 = 10_000.0;
 
 impl History {
-    /// Records an executed event.
     pub fn record_event(&mut self, quiet: bool, records: &[TraceRecord], event: u64) {
         let last = self.places.last().copied().unwrap_or(0.0);
         self.places.push(last + if quiet { QUIET_ROOM } else { 1.0 });
@@ -130,13 +118,11 @@ impl History {
         &self.flow
     }
 
-    /// About how many bytes it takes.
     pub fn bytes(&self) -> usize {
         let entry = size_of::<Entry>() + size_of::<TraceEvent>() + 40;
         self.entries.len() * entry + self.places.len() * size_of::<f32>() + self.flow.bytes()
     }
 
-    /// Forgets everything after `event` events.
     pub fn forget_after(&mut self, event: u64) {
         self.flow.forget_after(event);
         self.entries.truncate(self.entries.partition_point(|e| e.event <= event));
@@ -168,7 +154,6 @@ impl History {
         self.entries.iter().filter(|e| e.importance == Importance::Highlight)
     }
 
-    /// The activities of each server.
     pub fn bands(&self) -> &BTreeMap<ServerId, Vec<Band>> {
         &self.bands
     }
@@ -181,7 +166,6 @@ impl History {
         }
     }
 
-    /// The length of the timeline.
     pub fn length(&self) -> f32 {
         self.places.last().copied().unwrap_or(0.0)
     }

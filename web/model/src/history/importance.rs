@@ -36,7 +36,6 @@ impl Importance {
     }
 }
 
-/// How important `event` is.
 pub fn importance(event: &TraceEvent) -> Importance {
     match event {
         TraceEvent::Sent { .. } | TraceEvent::Delivered { .. } | TraceEvent::Lost { .. } => Importance::Quiet,
@@ -121,7 +120,6 @@ fn note_importance(note: &ProtocolEvent, at: ServerId) -> Importance {
     }
 }
 
-/// How much a step matters.
 fn step_importance(step: StepKind) -> Importance {
     match step {
         StepKind::DecidesCommit

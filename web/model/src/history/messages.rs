@@ -9,7 +9,6 @@ use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::Place;
 use zebu_core::time::Instant;
 
-/// How a message ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// It was handled, at this moment of the run.
@@ -23,11 +22,8 @@ pub enum End {
 pub struct SentMessage {
     /// Its number in the world.
     pub id: u64,
-    /// From.
     pub from: Place,
-    /// To.
     pub to: Place,
-    /// Its type.
     pub kind: Rc<str>,
     /// Its key field.
     pub label: Rc<str>,
@@ -52,13 +48,9 @@ impl SentMessage {
 pub struct Counts {
     /// Messages sent, heartbeats too.
     pub sent: u32,
-    /// Heartbeats among them.
     pub heartbeats: u32,
-    /// Messages handled.
     pub delivered: u32,
-    /// Messages that never arrive.
     pub lost: u32,
-    /// Syncs of disks.
     pub syncs: u32,
     /// Records made durable by them.
     pub records: u32,
@@ -68,14 +60,11 @@ pub struct Counts {
     pub waited: u64,
 }
 
-/// An answered write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Write {
     /// When it was answered, as a moment of the run.
     pub moment: u64,
-    /// The client.
     pub client: ClientId,
-    /// The request.
     pub line: String,
     /// The response time, microseconds.
     pub micros: u64,
@@ -93,7 +82,6 @@ pub enum Side {
 }
 
 impl Side {
-    /// Its style class.
     pub fn class(self) -> &'static str {
         match self {
             Side::Cause => "cause",
@@ -147,7 +135,6 @@ impl Light {
 /// The newest messages that are looked at for causes and effects.
 const LOOKED_AT: usize = 4000;
 
-/// The index.
 #[derive(Clone, Debug, Default)]
 pub struct Flow {
     messages: Vec<SentMessage>,
@@ -233,13 +220,11 @@ impl Flow {
         }
     }
 
-    /// About how many bytes it takes.
     pub fn bytes(&self) -> usize {
         let (message, count) = (size_of::<SentMessage>() + 40, size_of::<(u64, Counts)>());
         self.messages.len() * message + self.counts.len() * count + self.writes.len() * (size_of::<Write>() + 32)
     }
 
-    /// Forgets everything after `moment` moves.
     pub fn forget_after(&mut self, moment: u64) {
         self.messages.truncate(self.messages.partition_point(|m| m.sent <= moment));
         self.open.clear();
@@ -301,7 +286,6 @@ impl Flow {
     }
 }
 
-/// Whether the request is a write.
 fn is_write(line: &str) -> bool {
     let verb = line.split_whitespace().next().unwrap_or("");
     matches!(verb, "create" | "set" | "delete" | "multi" | "setAcl")

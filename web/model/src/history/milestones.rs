@@ -8,19 +8,14 @@ use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 /// An important event of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Milestone {
-    /// A server adopted a better vote.
     VoteChanged,
-    /// A server knows its leader.
     LeaderDecided,
     /// A quorum has promised the epoch.
     EpochAgreed,
     /// A leader sends a learner the missing transactions.
     SyncSent,
-    /// A transaction was proposed.
     Proposal,
-    /// A quorum has acknowledged it.
     QuorumOfAcks,
-    /// The leader commits it.
     Commit,
     /// A learner has applied it.
     Applied,
@@ -39,7 +34,6 @@ impl Milestone {
         Milestone::Applied,
     ];
 
-    /// The key of its name.
     pub fn text_key(self) -> Key {
         match self {
             Milestone::VoteChanged => Key::TimeTravelTurnVote,

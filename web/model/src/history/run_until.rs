@@ -10,32 +10,25 @@ use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::DisplayState;
 use zebu_core::time::Instant;
 
-/// The condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Goal {
     /// A moment of the branch.
     Moment(u64),
-    /// So many more moves.
     Moves(u64),
     /// The next milestone, or the next step of the scenario.
     Milestone,
     /// The next event with a caption, or a new verdict in a puzzle.
     Caption,
-    /// A client gets a response.
     Reply,
     /// A leader of a later epoch than this is established.
     Leader(Epoch),
-    /// This server has committed this transaction.
     Committed(Zxid, ServerId),
-    /// An invariant is violated.
     Broken,
     /// This message has arrived, or is lost.
     Message(u64),
     /// All that is due up to this instant has happened.
     Passed(Instant),
-    /// The scenario's next step.
     ScenarioStep,
-    /// The scenario's end.
     End,
 }
 
@@ -51,7 +44,6 @@ const NEXT_CAPTION: u64 = 1_000;
 /// A run towards a goal.
 #[derive(Clone, Debug)]
 pub struct RunUntil {
-    /// The goal.
     pub goal: Goal,
     start: u64,
     left: u64,
@@ -61,18 +53,15 @@ pub struct RunUntil {
 /// The result of one part of the run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunResult {
-    /// The goal is not reached yet.
     Unfinished,
     /// The goal is reached; with the milestones, if that was the goal.
     Reached(Vec<Milestone>),
     /// The goal was not reached within the limit.
     NotFound,
-    /// Nothing will ever happen again.
     Idle,
 }
 
 impl RunUntil {
-    /// Starts at the current moment.
     pub fn new(goal: Goal, timeline: &Timeline) -> RunUntil {
         let left = match goal {
             // The instant comes for certain, however high the load is.
@@ -84,7 +73,6 @@ impl RunUntil {
         RunUntil { goal, start: timeline.moment(), left, verdict: timeline.driver().verdict() }
     }
 
-    /// Gives up after so many moves.
     pub fn at_most(self, moves: u64) -> RunUntil {
         RunUntil { left: moves, ..self }
     }
@@ -130,7 +118,6 @@ impl RunUntil {
         }
     }
 
-    /// Makes at most so many moves.
     pub fn advance(&mut self, timeline: &mut Timeline, moves: u64) -> RunResult {
         if self.holds_now(timeline) {
             return RunResult::Reached(Vec::new());

@@ -22,7 +22,6 @@ use zebu_core::sim::trace::TraceRecord;
 use zebu_core::time::Instant;
 use zebu_scenario_file::saved_run::BranchLog;
 
-/// Moves between two checkpoints.
 const CHECKPOINT_EVERY: u64 = 64;
 
 /// The most checkpoints. When there are more, every second of the older ones is dropped.
@@ -54,17 +53,13 @@ pub struct Timeline {
     measured: (Instant, Option<Measurements>),
 }
 
-/// The result of one move.
 #[derive(Clone, Debug)]
 pub struct StepResult {
-    /// The move.
     pub moved: Moved,
-    /// Its records.
     pub records: Vec<TraceRecord>,
 }
 
 impl Timeline {
-    /// A run from its beginning.
     pub fn new(driver: Driver) -> Timeline {
         let mut timeline = Timeline {
             driver,
@@ -103,12 +98,10 @@ impl Timeline {
         timeline
     }
 
-    /// The world as it is now.
     pub fn world(&self) -> &dyn World {
         self.driver.world()
     }
 
-    /// The driver.
     pub fn driver(&self) -> &Driver {
         &self.driver
     }
@@ -136,7 +129,6 @@ impl Timeline {
         (self.world().now(), self.world().simulation().and_then(|world| world.measurements()))
     }
 
-    /// The index of the branch.
     pub fn history(&self) -> &History {
         &self.branch.history
     }
@@ -166,7 +158,6 @@ impl Timeline {
         self.branch.bytes(clone) + self.resting.values().map(|branch| branch.bytes(clone)).sum::<usize>()
     }
 
-    /// The number of the current branch.
     pub fn branch(&self) -> u32 {
         self.branch.id
     }

@@ -41,7 +41,6 @@ impl Entry {
     }
 }
 
-/// All lessons that are loaded.
 pub struct Catalog(Vec<Entry>);
 
 impl Catalog {

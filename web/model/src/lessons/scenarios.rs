@@ -18,7 +18,6 @@ static EARLIER: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/earlier-sc
 /// The names and texts of those that were loaded.
 static LOADED: OnceLock<Vec<(String, String)>> = OnceLock::new();
 
-/// Whether all scenarios are here.
 pub fn are_complete() -> bool {
     FILES.len() > 1 || LOADED.get().is_some()
 }
@@ -62,7 +61,6 @@ fn read(text: &str) -> Option<Run> {
     zebu_scenario_file::read_bundled(text).ok().map(|file| file.run)
 }
 
-/// All scenarios that can be read.
 pub fn all() -> Vec<Run> {
     names().filter_map(find).collect()
 }

@@ -40,7 +40,6 @@ pub struct Storyboard {
     passages: Vec<Show>,
 }
 
-/// The picture of one passage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Show {
     pub view: View,
@@ -50,7 +49,6 @@ pub struct Show {
 /// What is wrong with a `"show"`, as a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShowError {
-    /// The key of the text.
     pub key: Key,
     /// What the text's placeholders stand for.
     pub values: Vec<(&'static str, String)>,

@@ -5,7 +5,6 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::origin::Assumption;
 
-/// One or two sentences.
 pub fn describe(t: &Texts, assumption: &Assumption, deployment: &Deployment) -> String {
     let nothing = String::new();
     let (key, about) = match assumption {

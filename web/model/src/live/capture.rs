@@ -21,12 +21,9 @@ const PIECE_BYTES: usize = 1 << 20;
 /// The recordings of an ensemble usually begin within this time, and are copied within it.
 const TOGETHER: std::time::Duration = std::time::Duration::from_secs(30);
 
-/// A capture.
 #[derive(Default)]
 pub struct Capture {
-    /// Its latest header.
     pub header: Header,
-    /// The steps in order.
     pub steps: Vec<ExtendedStep>,
     /// The state for a simulation, if that was sent instead of steps.
     pub origin: Option<(Origin, Settings)>,

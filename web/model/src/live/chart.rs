@@ -5,7 +5,6 @@ use crate::texts::{Key, Texts};
 use std::ops::Range;
 use zebu_live::incidents::{Chronicle, Incident, Kind, Load, Writes};
 
-/// The most columns of a series.
 const MAX_COLUMNS: i64 = 240;
 
 /// A part of the past, with a marked moment. Times are milliseconds since 1970.

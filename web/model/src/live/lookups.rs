@@ -8,7 +8,6 @@ use zebu_live::incidents::Chronicle;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::Details;
 
-/// The kinds of questions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topic {
     Tree,
@@ -20,7 +19,6 @@ pub enum Topic {
 }
 
 impl Topic {
-    /// All of them.
     pub const ALL: [Topic; 5] = [Topic::Tree, Topic::Znode, Topic::Applications, Topic::Incidents, Topic::Part];
 }
 
@@ -35,7 +33,6 @@ pub struct Question {
 /// `None` until the first answer.
 pub type Answer<T> = Option<Known<Rc<T>>>;
 
-/// The latest answers.
 #[derive(Default)]
 pub struct Lookups {
     pub tree: Answer<Branches>,

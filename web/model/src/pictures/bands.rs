@@ -17,7 +17,6 @@ pub struct Stretch {
     pub word: Option<Key>,
 }
 
-/// What is drawn.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Model {
     pub bands: Vec<(ServerId, Vec<Stretch>)>,

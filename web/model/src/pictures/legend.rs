@@ -30,10 +30,8 @@ const SIGNS: [(&str, &[&str]); 22] = [
     ("lit", &["server", "lit"]),
 ];
 
-/// The legend of a picture.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Legend {
-    /// The names of the signs.
     pub signs: Vec<&'static str>,
     /// The types of the messages between servers.
     pub kinds: BTreeSet<String>,

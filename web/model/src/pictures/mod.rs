@@ -53,7 +53,6 @@ pub struct Scene<'a> {
     pub is_asking: bool,
     pub selected: ServerId,
     pub texts: &'a Texts,
-    /// Width and height of the picture.
     pub size: (f64, f64),
     /// No text is smaller. Without room, a picture says less.
     pub smallest_type: f64,
@@ -69,7 +68,6 @@ impl Scene<'_> {
         QuorumRule(self.world.weighted_members())
     }
 
-    /// Draws this moment.
     pub fn draw(&self, view: View) -> Drawing {
         let left_out = knowledge::without_details(self.mirror.filter(|_| view.needs_stream()));
         if left_out.is_empty() {

@@ -56,7 +56,6 @@ fn server(id: i64) -> ServerView {
     }
 }
 
-/// The view.
 pub fn five() -> WorldView {
     let client = |id, waiting: Option<&str>| ClientView {
         id: ClientId(id),

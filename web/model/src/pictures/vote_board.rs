@@ -7,14 +7,10 @@ use zebu_core::protocol_event::VoteCriterion;
 use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::wire::notification::Vote;
 
-/// One server's vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VoterRow {
-    /// The voter.
     pub voter: ServerId,
-    /// The vote.
     pub vote: Vote,
-    /// It is the best vote.
     pub best: bool,
     /// Its voter already follows or leads, and doesn't wait for its candidate to end the same election.
     pub settled: bool,
@@ -22,7 +18,6 @@ pub struct VoterRow {
     pub void: bool,
 }
 
-/// All votes of an election.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Board {
     /// The votes, by voter.
@@ -31,7 +26,6 @@ pub struct Board {
     pub decided: Option<(Vote, Vote, VoteCriterion)>,
     /// How many servers have the best vote.
     pub have: usize,
-    /// How many are needed.
     pub need: usize,
 }
 

@@ -15,7 +15,6 @@ pub const HINTS: usize = 2;
 /// For each client, the world in which the student last let it send a request.
 pub(super) type LastRequests = BTreeMap<ClientId, Rc<WorldView>>;
 
-/// A built-in puzzle.
 pub struct Puzzle {
     pub name: &'static str,
     /// The solution with the fewest known moves.
@@ -32,7 +31,6 @@ pub struct Puzzle {
     pub(super) is_missed: fn(&WorldView) -> bool,
 }
 
-/// A step of a solution.
 #[derive(Clone, Copy)]
 pub enum SolutionStep {
     /// Press "Next event" until this holds.

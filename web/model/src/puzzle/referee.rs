@@ -16,7 +16,6 @@ const SECOND: u64 = 1_000_000;
 /// How long a command gets to have its effect: time for a timeout, a failed election and another one.
 const PATIENCE: u64 = 10 * SECOND;
 
-/// How an attempt stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Open,
@@ -36,7 +35,6 @@ pub enum Miss {
     Forbidden,
 }
 
-/// Why a command isn't allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
     Fault,

@@ -5,13 +5,11 @@
 use zebu_core::sim::deployment::{Deployment, DeploymentError, Preset};
 use zebu_scenario_file::{base64url, from_base64url};
 
-/// The most deployments on the page.
 pub const MAX_DEPLOYMENTS: usize = 2;
 
 /// More than the largest valid deployment needs.
 const MAX_PART_LENGTH: usize = 100_000;
 
-/// Why an address has no deployments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkError {
     /// It is cut short or was changed.

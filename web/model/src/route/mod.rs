@@ -33,7 +33,6 @@ pub enum Route {
     Explore(Vec<Deployment>),
 }
 
-/// Why an address can't be opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RouteError {
     /// This part can't be understood.
@@ -81,7 +80,6 @@ impl Route {
         RunAddress { path: path.map(|path| path.name.into()), ..start }.into()
     }
 
-    /// A saved run with this link.
     pub fn saved(link: String) -> Route {
         RunAddress::new(Source::Saved { link, scenario: None }).into()
     }

@@ -97,9 +97,7 @@ pub fn embedded(page: &str, lang: &str, scenario: Option<&str>, hash: &str) -> S
 /// From where the address of a page can be opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// It is a file.
     File,
-    /// Only from the same computer.
     ThisComputer,
     /// Also from others.
     Network,

@@ -7,7 +7,6 @@ use std::fmt::Write;
 /// a phone's camera has about 160 pixels for a code as high as the picture, and needs three for each square.
 const MAX_SQUARES: usize = 49;
 
-/// A code to be drawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Code {
     /// Squares along a side, without the white border of four that it needs.

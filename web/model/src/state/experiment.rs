@@ -25,7 +25,6 @@ const START_MOVES: u64 = 2000;
 const SLOW_MOTION: i8 = -4;
 
 impl State {
-    /// The deployment that runs.
     pub fn deployment(&self) -> Option<&Deployment> {
         self.timeline.world().simulation()?.deployment()
     }

@@ -41,11 +41,9 @@ impl OpenLesson {
 /// Which passages of a lesson start by themselves if nobody does anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guide {
-    /// None.
     Off,
     /// The first one, so that a newcomer sees what a lesson is.
     First,
-    /// All.
     All,
 }
 
@@ -65,7 +63,6 @@ pub(super) fn leaves_guide(action: &Action) -> bool {
 pub struct Pause {
     moment: u64,
     asks: bool,
-    /// How long it takes.
     pub seconds: f64,
 }
 
@@ -74,7 +71,6 @@ pub struct Pause {
 pub struct Passage<'a> {
     /// Its number, from 1.
     pub number: usize,
-    /// How many there are.
     pub count: usize,
     /// The lesson waits, and this is the step that comes next.
     pub next: Option<&'a RunStep>,

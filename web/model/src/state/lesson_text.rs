@@ -11,7 +11,6 @@ use zebu_core::sim::view::{DisplayState, ServerView};
 /// What the caption area shows of a scenario.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScenarioText {
-    /// Its title.
     pub title: String,
     /// What the lesson is about, or what the last passage has shown. Empty while a passage is played.
     pub note: String,
@@ -21,29 +20,23 @@ pub struct ScenarioText {
     pub minutes_left: usize,
     /// Its steps have not yet ended.
     pub has_steps: bool,
-    /// It has ended as planned.
     pub is_finished: bool,
     /// Why its own steps have failed.
     pub failure: Option<String>,
     /// How things stand, if the run has left the plan.
     pub interruption: Option<String>,
-    /// It can go on.
     pub more: bool,
     /// The lesson to continue with, once this one is over.
     pub next_lesson: Option<Onward>,
-    /// The next question.
     pub question: Option<Question>,
     /// The answer to the last one.
     pub answer: Option<Answer>,
-    /// What to do.
     pub hint: Option<String>,
-    /// It is at its beginning.
     pub begins: bool,
     /// What a textbook says, and what the code does.
     pub textbook: Option<(String, String)>,
     /// The steps lead to a puzzle.
     pub prepares_puzzle: bool,
-    /// A challenge.
     pub challenge: Option<Challenge>,
 }
 

@@ -47,12 +47,9 @@ pub enum Connection {
     Complete,
 }
 
-/// The state of the live mode.
 #[derive(Default)]
 pub struct Live {
-    /// The steps.
     pub capture: Rc<RefCell<Capture>>,
-    /// Where they come from.
     pub connection: Connection,
     /// Whether the picture keeps up with the newest step.
     pub follows: bool,
@@ -71,7 +68,6 @@ pub struct Live {
 }
 
 impl Live {
-    /// Whether the servers take commands.
     pub fn has_controls(&self) -> bool {
         self.connection == Connection::Open && self.capture.borrow().header.source == Source::Demo
     }
@@ -86,7 +82,6 @@ impl Live {
         self.connection == Connection::Complete
     }
 
-    /// Whether the picture shows the present.
     pub fn is_now(&self) -> bool {
         self.follows && self.is_connected()
     }

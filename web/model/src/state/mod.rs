@@ -70,7 +70,6 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::sim::label::Labels;
 use zebu_core::sim::view::{DisplayState, Flight, WorldView};
 
-/// The state of the page.
 pub struct State {
     timeline: Timeline,
     player: Player,
@@ -85,37 +84,27 @@ pub struct State {
     /// What the run began with. An address can give a lesson another seed than its own.
     setup: Setup,
     mode: Mode,
-    /// All texts.
     pub texts: Rc<Texts>,
     /// The server that inspector and tree show.
     pub selected: ServerId,
     /// The server, link or message whose menu is open.
     pub menu: Option<Target>,
-    /// The open dialog.
     pub dialog: Option<Dialog>,
     /// The place in the course.
     pub navigation: navigation::Navigation,
-    /// The open panels.
     pub panels: OpenPanels,
-    /// The lab is inside another page.
     pub is_embedded: bool,
     /// Only the picture.
     pub stage_mode: bool,
     /// All tools are shown beside a lesson.
     pub tools: bool,
-    /// The current notice.
     pub notice: Option<Notice>,
-    /// Width and height of the stage.
     pub size: (f64, f64),
     /// The last change was a jump in time.
     pub jumped: bool,
-    /// What was chosen about the picture.
     pub view_options: ViewOptions,
-    /// The lasso is active.
     pub lasso: bool,
-    /// The state of time travel.
     pub time: TimeState,
-    /// A search under way.
     search: Option<Search>,
     /// The memory limit of the run, bytes.
     memory_limit: usize,
@@ -129,7 +118,6 @@ pub struct State {
 
 /// What the lab is doing, with the data that only this needs.
 pub enum Mode {
-    /// The first screen.
     Welcome(Welcome),
     /// Only events and commands move the simulation.
     Free,
@@ -163,7 +151,6 @@ impl State {
         self.arrive();
     }
 
-    /// The text of the notice.
     pub(crate) fn notice_text(&self) -> String {
         self.notice.as_ref().map(|notice| notice.text(&self.texts)).unwrap_or_default()
     }
@@ -217,12 +204,10 @@ impl State {
         &self.timeline
     }
 
-    /// Playback.
     pub fn player(&self) -> &Player {
         &self.player
     }
 
-    /// What the world is made of.
     pub fn spec(&self) -> &WorldSpec {
         self.setup.spec()
     }
@@ -232,7 +217,6 @@ impl State {
         self.dragging.is_some()
     }
 
-    /// The servers' ids.
     pub fn servers(&self) -> Vec<ServerId> {
         self.view.servers.iter().map(|s| s.id).collect()
     }

@@ -33,7 +33,6 @@ impl State {
         if let Mode::Lesson(lesson) = &self.mode { Some(lesson) } else { None }
     }
 
-    /// The run of the open lesson.
     pub fn scenario(&self) -> Option<&Run> {
         self.open_lesson().map(|open| &open.lesson.run)
     }

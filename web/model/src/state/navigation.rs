@@ -16,7 +16,6 @@ use zebu_scenario_file::saved_run::SavedRun;
 #[derive(Default)]
 pub struct Navigation {
     pub(super) path: Option<&'static Path>,
-    /// The text in the search field.
     pub query: String,
 }
 

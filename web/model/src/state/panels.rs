@@ -56,7 +56,6 @@ impl State {
         }
     }
 
-    /// The panels on the page.
     pub fn shown_panels(&self) -> Vec<Panel> {
         self.panels.0.iter().copied().filter(|panel| self.has_panels() && self.offers(*panel)).collect()
     }

@@ -30,7 +30,6 @@ impl Question {
     }
 }
 
-/// The question that is asked now.
 pub fn current_question(state: &State) -> Option<Question> {
     let scenario = state.scenario()?;
     let (step, asked) = state.question()?;
@@ -45,12 +44,9 @@ pub fn current_question(state: &State) -> Option<Question> {
     })
 }
 
-/// Whether somebody was right.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// The right answer.
     Right,
-    /// Another answer.
     Wrong,
     /// No answer.
     Open,
@@ -59,7 +55,6 @@ pub enum Verdict {
 /// The answer to a question, after the passage that has shown it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
-    /// Whether the viewer was right.
     pub verdict: Verdict,
     pub answer: String,
     pub because: String,

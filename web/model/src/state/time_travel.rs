@@ -38,20 +38,17 @@ pub(super) enum Return {
     Instant(zebu_core::time::Instant),
 }
 
-/// The state of time travel.
 #[derive(Default)]
 pub struct TimeState {
     pending: Option<PendingRun>,
     pub(super) scene: SceneMemory,
     /// The milestones at which the last run stopped, and the moment.
     stopped: Option<(u64, Vec<Milestone>)>,
-    /// Named moments.
     pub bookmarks: Vec<Bookmark>,
     /// The moment the pointer is over, and the world then.
     pub preview: Option<(u64, Rc<WorldView>)>,
     /// The last comparison of two branches.
     pub comparison: Option<Rc<Comparison>>,
-    /// The faults that are still active.
     pub active_faults: Rc<ActiveFaults>,
     /// The next events, while paused.
     pub upcoming: Rc<Vec<Upcoming>>,

@@ -35,10 +35,8 @@ const MAX_RECOVERY_TIME: u64 = 15_000_000;
 /// More events than the first election or a write takes.
 const MAX_EVENTS: usize = 2_000;
 
-/// The state of the first screen.
 #[derive(Default)]
 pub struct Welcome {
-    /// Seconds until the next write.
     rest: f64,
     /// Seconds since the visitor's last action.
     unattended: f64,
@@ -49,7 +47,6 @@ pub struct Welcome {
     pub offers_ways: bool,
 }
 
-/// How the ensemble is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Situation {
     /// The first leader leads all servers.

@@ -390,7 +390,6 @@ pub fn decided(t: &Texts, by: VoteCriterion, winner: &Vote, other: &Vote) -> Str
     }
 }
 
-/// The key of a phase's name.
 pub fn phase_key(phase: PhaseName) -> Key {
     match phase {
         PhaseName::Election => Key::PhaseElection,

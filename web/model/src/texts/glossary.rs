@@ -10,14 +10,11 @@ pub enum Field {
     Zab,
     /// Two-phase and three-phase commit.
     AtomicCommit,
-    /// Paxos.
     Paxos,
-    /// Raft.
     Raft,
 }
 
 impl Field {
-    /// The field of a protocol.
     pub fn of(protocol: Protocol) -> Field {
         match protocol {
             Protocol::ZooKeeper | Protocol::PaperZab => Field::Zab,
@@ -136,7 +133,6 @@ const TERMS: &[Term] = &[
 /// A piece of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// What is written.
     pub text: String,
     /// The term it is, as the last part of its key.
     pub term: Option<&'static str>,

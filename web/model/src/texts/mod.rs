@@ -26,19 +26,15 @@ use zebu_core::id::ServerId;
 use zebu_core::scenario::Text;
 use zebu_core::sim::spec::Protocol;
 
-/// One sentence and one reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caption {
-    /// What happened.
     pub text: String,
     /// Why, or what it means; may be empty.
     pub why: String,
 }
 
-/// The languages of the lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lang {
-    /// English.
     En,
     /// Chinese, simplified characters.
     Zh,
@@ -50,7 +46,6 @@ impl Lang {
         if tag.to_ascii_lowercase().starts_with("zh") { Lang::Zh } else { Lang::En }
     }
 
-    /// The tag for the page's `lang`.
     pub fn tag(self) -> &'static str {
         match self {
             Lang::En => "en",
@@ -58,7 +53,6 @@ impl Lang {
         }
     }
 
-    /// The other language.
     pub fn other(self) -> Lang {
         match self {
             Lang::En => Lang::Zh,
@@ -75,14 +69,11 @@ impl Lang {
     }
 }
 
-/// All texts of one language.
 #[derive(Debug)]
 pub struct Texts {
-    /// Which language.
     pub lang: Lang,
     /// Whose terms are used.
     pub field: Field,
-    /// Whether they are about real servers.
     pub is_real: bool,
     /// Whether they tell a run as the sale of a seat, without any term.
     pub is_about_seat: bool,
@@ -101,7 +92,6 @@ impl PartialEq for Texts {
 }
 
 impl Texts {
-    /// The texts of `lang`.
     pub fn load(lang: Lang) -> Rc<Texts> {
         Texts::about(lang, Protocol::ZooKeeper)
     }

@@ -5,7 +5,6 @@ use zebu_core::sim::fault::Upcoming;
 use zebu_core::sim::view::{Flight, Place, WorldView};
 use zebu_core::status::Deadline;
 
-/// A place's name.
 pub fn place(t: &Texts, place: Place) -> String {
     match place {
         Place::Server(id) => t.fill(Key::PlaceServer, &[("id", &id)]),
@@ -65,7 +64,6 @@ pub fn text(t: &Texts, view: &WorldView) -> Option<String> {
     Some(t.fill(key, &[("place", &at)]))
 }
 
-/// A deadline's name.
 pub fn deadline_key(deadline: Deadline) -> Key {
     match deadline {
         Deadline::Notifications => Key::DeadlineNotifications,

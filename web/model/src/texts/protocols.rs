@@ -42,7 +42,6 @@ pub fn stage(t: &Texts, model: &ProtocolView) -> String {
     t.t(stage_key(model.stage))
 }
 
-/// The key of a stage's name.
 pub fn stage_key(stage: Stage) -> Key {
     match stage {
         Stage::Idle => Key::ProtocolStageIdle,
@@ -80,7 +79,6 @@ pub fn fact(t: &Texts, (fact, value): &(Fact, String)) -> String {
     format!("{} {value}", t.t(fact_key(*fact)))
 }
 
-/// The key of a fact's name.
 pub fn fact_key(fact: Fact) -> Key {
     match fact {
         Fact::Transaction => Key::ProtocolFactTransaction,
@@ -129,7 +127,6 @@ pub fn protocol_key(protocol: Protocol) -> &'static str {
     known.unwrap_or(if let Protocol::Raft { .. } = protocol { "raft" } else { "paxos" })
 }
 
-/// A protocol's name.
 pub fn protocol(t: &Texts, protocol: Protocol) -> String {
     t.named(&format!("protocol.name.{}", protocol_key(protocol)))
 }

@@ -4,7 +4,6 @@ use crate::texts::{Key, Texts};
 use zebu_core::recipe::{Event, Kind, Loss, State};
 use zebu_core::sim::command::{ClientId, Command};
 
-/// A recipe's name.
 pub fn kind(t: &Texts, kind: Kind) -> String {
     t.t(match kind {
         Kind::Config => Key::RecipeConfig,
@@ -25,7 +24,6 @@ pub fn kind(t: &Texts, kind: Kind) -> String {
     })
 }
 
-/// The state of a recipe.
 pub fn state(t: &Texts, state: State) -> String {
     t.t(match state {
         State::Away => Key::RecipeStateAway,
@@ -131,7 +129,6 @@ pub fn command(t: &Texts, command: &Command) -> Option<(String, String)> {
     })
 }
 
-/// The key of an error's text.
 pub fn error_key(code: &str) -> Option<Key> {
     Some(match code {
         "client-frozen" => Key::RecipeErrClientFrozen,

@@ -39,7 +39,6 @@ const LABELS: [(&str, Key); 11] = [
 
 const NAMES: [&str; 6] = ["value", "second", "changed", "bytes", "children", "session"];
 
-/// A client error in words.
 pub fn error(t: &Texts, error: ZkError) -> String {
     t.named(&format!("response.error.{error:?}"))
 }

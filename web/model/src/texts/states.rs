@@ -14,7 +14,6 @@ pub fn state_word(state: DisplayState) -> &'static str {
     }
 }
 
-/// The key of a state's name.
 pub fn state_key(state: DisplayState) -> Key {
     match state {
         DisplayState::Looking => Key::StateLooking,

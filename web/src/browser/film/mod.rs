@@ -54,11 +54,9 @@ const SIZES: (f64, f64, f64) = (22.0, 17.0, 104.0);
 pub enum Taken {
     /// A picture, or the error that prevented it.
     Picture(Result<Frame, String>),
-    /// The encoder has finished.
     Finished(Result<(), String>),
 }
 
-/// A film that is being made.
 pub struct Film {
     canvas: HtmlCanvasElement,
     context: CanvasRenderingContext2d,
@@ -81,9 +79,6 @@ pub struct Film {
 
 impl Film {
     /// A film of so many seconds. `news` passes on what happens to [`Film::add`].
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn start(seconds: u32, news: Callback<Taken>) -> Result<Film, String> {
         let bounds = picture::stage()?.get_bounding_client_rect();
         let (width, height) = (bounds.width(), bounds.height());
@@ -121,9 +116,6 @@ impl Film {
     }
 
     /// Playback stands where the next picture is to be taken: of the stage, and of these words.
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn shoot(&mut self, under: &Words) -> Result<(), String> {
         self.paint(under).map_err(words)?;
         let at = self.painted * EACH;
@@ -175,9 +167,6 @@ impl Film {
     }
 
     /// Ends the film. [`Taken::Finished`] follows when all its pictures are there.
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn finish(&mut self) -> Result<(), String> {
         self.finishing = true;
         match &self.encoder {
@@ -190,7 +179,6 @@ impl Film {
         }
     }
 
-    /// Takes a picture in.
     pub fn add(&mut self, frame: Frame) {
         self.frames.push(frame);
         if std::mem::take(&mut self.busy) && self.finishing {
@@ -206,9 +194,6 @@ impl Film {
     }
 
     /// Saves what there is. Seconds and bytes.
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn save(&self) -> Result<(f64, usize), String> {
         let film = webm::film(self.canvas.width(), self.canvas.height(), EACH, &self.frames);
         files::save("zebu.webm", &film, "video/webm")?;

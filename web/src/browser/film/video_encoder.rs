@@ -29,7 +29,6 @@ fn object(entries: &[(&str, JsValue)]) -> Object {
     object
 }
 
-/// Calls a method.
 fn call(of: &JsValue, name: &str, arguments: &Array) -> Result<JsValue, JsValue> {
     let method: Function = Reflect::get(of, &name.into())?.dyn_into()?;
     Reflect::apply(&method, of, arguments)
@@ -70,15 +69,11 @@ impl VideoEncoder {
         Some(VideoEncoder { encoder, picture, _output: output, _error: error })
     }
 
-    /// Pictures that wait to be encoded.
     pub fn waiting(&self) -> usize {
         number(&self.encoder, "encodeQueueSize") as usize
     }
 
     /// Takes the picture on the canvas for this time of the film, in milliseconds.
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn encode(&self, canvas: &HtmlCanvasElement, at: u64, key: bool) -> Result<(), JsValue> {
         let time = object(&[("timestamp", JsValue::from_f64(at as f64 * 1000.0))]);
         let picture = Reflect::construct(&self.picture, &Array::of2(canvas, &time))?;
@@ -89,9 +84,6 @@ impl VideoEncoder {
     }
 
     /// Encodes what waits, and calls `done` then.
-    ///
-    /// # Errors
-    /// Why the browser refuses.
     pub fn finish(&self, done: Callback<Result<(), String>>) -> Result<(), JsValue> {
         let flushed: js_sys::Promise = call(&self.encoder, "flush", &Array::new())?.dyn_into()?;
         let failed = done.clone();

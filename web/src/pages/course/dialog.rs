@@ -23,7 +23,6 @@ thread_local! {
     static INDEX: Index = Index::read();
 }
 
-/// Properties of [`Course`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub page: Page,

@@ -8,7 +8,6 @@ use zebu_lab_model::editor::draft::{Field, words};
 use zebu_lab_model::editor::edit::{Change, Edit};
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
-/// Makes controls that send edits.
 #[derive(Clone, PartialEq)]
 pub struct Controls {
     pub texts: Rc<Texts>,

@@ -18,7 +18,6 @@ use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
 
-/// Draws the editor.
 pub struct Page<'a> {
     editor: &'a Editor,
     state: &'a State,

@@ -20,7 +20,6 @@ thread_local! {
     static UNSAVED: RefCell<Vec<Unsaved>> = const { RefCell::new(Vec::new()) };
 }
 
-/// The browser's local storage.
 pub struct BrowserStorage;
 
 impl Storage for BrowserStorage {

@@ -38,7 +38,6 @@ use zebu_scenario_file::import::ImportError;
 /// The browser keeps the latest address under this key, for a visit without a deployment.
 const LATEST: &str = "zebu-deployments";
 
-/// The page Explore.
 pub struct ExplorePage {
     lab: Lab,
     /// One or two.
@@ -60,13 +59,11 @@ struct Import {
     importer: Importer,
 }
 
-/// Properties of [`ExplorePage`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub hash: String,
 }
 
-/// A message to [`ExplorePage`].
 pub struct Input(Source);
 
 enum Source {

@@ -15,12 +15,9 @@ use zebu_lab_model::texts::{Key, Texts, captions, protocols};
 /// Values that are listed; the rest are counted.
 const VALUES: usize = 24;
 
-/// Properties of [`BranchDiff`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// What was found.
     pub found: Rc<Comparison>,
-    /// What the branches are called.
     pub names: [String; 2],
     /// Acknowledgements that commit.
     pub need: usize,
@@ -59,7 +56,6 @@ fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
     rows
 }
 
-/// The dialog that compares two branches.
 #[component]
 pub fn BranchDiff(props: &Props) -> Html {
     let Props { found, names, need } = props;

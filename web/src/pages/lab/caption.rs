@@ -16,7 +16,6 @@ use zebu_lab_model::texts::{Caption as Words, Key, Texts};
 /// A caption of more bytes gets smaller type, to fit its band.
 const LONG: usize = 80;
 
-/// Properties of [`Caption`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// What happened and why.
@@ -77,7 +76,6 @@ fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
     }
 }
 
-/// Properties of [`Steps`].
 #[derive(Properties, PartialEq)]
 pub struct StepsProps {
     pub scenario: ScenarioText,

@@ -28,7 +28,6 @@ pub fn question_card(t: &Texts, question: &Question) -> Html {
     }
 }
 
-/// The answer as a card.
 pub fn answer_card(t: &Texts, answer: &Answer) -> Html {
     let (verdict, text) = match answer.verdict {
         Verdict::Right => ("right", t.t(Key::LessonQuestionRight)),
@@ -56,7 +55,6 @@ pub fn textbook_card(t: &Texts, says: &str, does: &str) -> Html {
     }
 }
 
-/// The challenge as a card.
 pub fn challenge_card(t: &Texts, challenge: &Challenge) -> Html {
     let rule = if challenge.broken { None } else { Some(BrokenRule::CommitWithoutQuorum) };
     let switch = if challenge.broken { t.t(Key::ChallengeMend) } else { t.t(Key::ChallengeBreak) };

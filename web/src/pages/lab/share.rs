@@ -15,18 +15,14 @@ use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
 
-/// A file to be saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileKind {
     /// Run and events.
     Json,
-    /// For ShiViz.
     ShiViz,
-    /// For Mermaid.
     Mermaid,
 }
 
-/// Properties of [`Share`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// The run as a part of an address.
@@ -39,7 +35,6 @@ pub struct Props {
     pub file: Callback<FileKind, (String, String)>,
 }
 
-/// The dialog that shares a run.
 #[component]
 pub fn Share(props: &Props) -> Html {
     let Props { link, short, scenario, file } = props;

@@ -9,7 +9,6 @@ use zebu_lab_model::live::knowledge;
 use zebu_lab_model::texts::states::state_word;
 use zebu_lab_model::texts::{Key, protocols};
 
-/// One row.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TwinRow {
     id: ServerId,
@@ -20,7 +19,6 @@ pub struct TwinRow {
     protocol: Option<ProtocolView>,
 }
 
-/// Properties of [`StageText`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// Servers in order of id.
@@ -35,7 +33,6 @@ pub struct Props {
     pub trace: Option<u64>,
 }
 
-/// The rows of a view.
 pub fn rows(view: &WorldView, mirror: Option<&Mirror>) -> Vec<TwinRow> {
     view.servers
         .iter()
@@ -49,7 +46,6 @@ pub fn rows(view: &WorldView, mirror: Option<&Mirror>) -> Vec<TwinRow> {
         .collect()
 }
 
-/// The text version of the stage.
 #[component]
 pub fn StageText(props: &Props) -> Html {
     let Props { rows, digest, events, time, trace } = props;

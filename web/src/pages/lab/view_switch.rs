@@ -9,7 +9,6 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, View};
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`ViewSwitch`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub shown: View,

@@ -10,7 +10,6 @@ use zebu_lab_model::lessons::scenarios::FIRST;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Invitation`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub leader: Option<ServerId>,

@@ -13,7 +13,6 @@ use zebu_live::applications::{Applications, Rate};
 use zebu_live::locks::{self, Contender, Lock, Locks, Wish};
 use zebu_live::unknown::Gathered;
 
-/// The whole view.
 pub fn view(state: &State) -> Html {
     let t = &state.texts;
     let sections = match state.live().filter(|live| live.is_now()).map(|live| &live.lookups.applications) {

@@ -27,7 +27,6 @@ const SLACK_MS: i64 = 3000;
 /// The most incidents in the list.
 const LISTED: usize = 40;
 
-/// The whole view.
 pub fn view(state: &State) -> Html {
     let (t, Some(live)) = (&state.texts, state.live()) else { return Html::default() };
     let content = match &live.lookups.incidents {
@@ -52,7 +51,6 @@ struct Props {
     is_loading: bool,
 }
 
-/// The viewer's choices.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Choice {
     cursor: Option<i64>,

@@ -18,7 +18,6 @@ use zebu_live::znodes::{Change, ChangeKind, Details, WatchKind, Watcher, Znode};
 /// The entries of a list that are always shown.
 const UNFOLDED: usize = 3;
 
-/// The sections of the popover.
 pub fn view(t: &Texts, answer: &Answer<Details>) -> Html {
     let details = match answer {
         None => return remark(t.t(Key::LiveReading)),

@@ -12,7 +12,6 @@ pub enum Refusal {
     DamagedLink,
     UnreadableFile,
     NoDeployment,
-    /// The message of the JSON reader.
     Json(String),
     Configuration(ImportError),
     Deployment(DeploymentError),

@@ -118,7 +118,6 @@ pub struct Way {
     pub idle: bool,
 }
 
-/// The pace of a passage.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Pace {
     from: u64,
@@ -149,7 +148,6 @@ struct Kind(Discriminant<TraceEvent>, Option<Discriminant<ProtocolEvent>>, Optio
 /// An event that could get a caption.
 #[derive(Clone, Copy)]
 struct Event {
-    /// How much it matters.
     weight: u8,
     /// It is the first of its kind in the passage.
     first: bool,

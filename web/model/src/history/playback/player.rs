@@ -22,7 +22,6 @@ const HOLD_UNDER_LOAD: f64 = 0.3;
 /// The slowest speed, as a power of two.
 pub const SLOWEST: i8 = -6;
 
-/// The fastest.
 pub const FASTEST: i8 = 6;
 
 /// The way of the playhead from one move to the next.
@@ -76,7 +75,6 @@ pub struct Player {
 /// What a frame brought.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Frame {
-    /// Moves made.
     pub moves: usize,
     /// A passage of the scenario is over, and playback has paused.
     pub ends_passage: bool,
@@ -102,7 +100,6 @@ impl Player {
         }
     }
 
-    /// Whether it plays.
     pub fn is_playing(&self) -> bool {
         self.playing
     }
@@ -122,7 +119,6 @@ impl Player {
         (self.playing && self.skipped > 400_000).then_some(self.skipped)
     }
 
-    /// Plays or pauses.
     pub fn set_playing(&mut self, playing: bool) {
         self.playing = playing;
         self.skipped = 0;
@@ -139,7 +135,6 @@ impl Player {
         self.told
     }
 
-    /// Sets the speed, within its limits.
     pub fn set_speed(&mut self, speed: i8) {
         self.speed = speed.clamp(SLOWEST, FASTEST);
     }
@@ -182,7 +177,6 @@ impl Player {
         self.told = if is_old { Told::Nothing } else { Told::Event(moment) };
     }
 
-    /// One move at once.
     pub fn step(&mut self, timeline: &mut Timeline) -> Option<StepResult> {
         let from = self.head();
         let happened = timeline.step()?;

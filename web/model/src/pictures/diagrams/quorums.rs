@@ -23,7 +23,6 @@ pub enum Decision<'a> {
 pub struct Quorum<'a> {
     pub decision: Decision<'a>,
     pub members: Vec<ServerId>,
-    /// The events before the decision.
     pub earlier: &'a [Entry],
 }
 

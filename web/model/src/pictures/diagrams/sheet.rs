@@ -15,9 +15,7 @@ pub struct Sheet<'a> {
     pub scene: &'a Scene<'a>,
     /// The type size, which is also the unit of all distances.
     pub size: f64,
-    /// The type size of details.
     pub small: f64,
-    /// The room that is still free.
     pub free: Area,
     /// Signs stand in for words, as on a phone.
     pub is_narrow: bool,
@@ -140,7 +138,6 @@ impl<'a> Sheet<'a> {
     }
 }
 
-/// The empty root of a diagram.
 pub fn root(view: View) -> Group {
     Group::new(view.name(), "diagram")
 }
@@ -162,7 +159,6 @@ pub fn line(area: Area, index: usize, count: usize) -> Area {
     Area::new(area.left, area.top + height * index as f64, area.width(), height)
 }
 
-/// The same area further down.
 pub fn lowered(area: Area, by: f64) -> Area {
     Area { top: area.top + by, bottom: area.bottom + by, ..area }
 }

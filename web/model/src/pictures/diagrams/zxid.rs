@@ -11,7 +11,6 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::Zxid;
 
-/// The most zxids that are compared.
 const MAX_COUNT: usize = 3;
 
 pub fn draw(scene: &Scene<'_>) -> Group {

@@ -62,7 +62,6 @@ impl Density {
     }
 }
 
-/// How a message is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Look {
     /// Filled: asks for something.
@@ -74,7 +73,6 @@ pub enum Look {
 }
 
 impl Look {
-    /// Its style class.
     pub fn class(self) -> &'static str {
         match self {
             Look::Request => "request",
@@ -89,13 +87,10 @@ impl Look {
 pub struct Sprite {
     /// The flight.
     pub id: u64,
-    /// How it is drawn.
     pub look: Look,
     /// Its text; empty for a tick or a plain disc.
     pub text: String,
-    /// Its epoch's colour.
     pub colour: &'static str,
-    /// It will not arrive.
     pub lost: bool,
     /// Cause or effect of what is picked.
     pub lit: Option<Side>,
@@ -156,7 +151,6 @@ impl Shown {
 /// A message gets its text back when it has so many pixels more than it needs: it must not flicker.
 const MARGIN: f64 = 3.0;
 
-/// How time is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Motion {
     /// Messages glide.
@@ -397,7 +391,6 @@ impl Layer {
         self.crowd
     }
 
-    /// Every sprite with its slot.
     pub fn sprites(&self) -> impl Iterator<Item = (usize, &Sprite)> + '_ {
         self.sprites.values().map(|(slot, sprite)| (*slot, sprite))
     }

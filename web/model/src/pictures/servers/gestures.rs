@@ -14,7 +14,6 @@ use zebu_core::sim::command::Command;
 /// Pixels. A shorter movement is a click or a tap.
 const SHORTEST: f64 = 12.0;
 
-/// The most points of a stroke.
 const MAX_LENGTH: usize = 1_000;
 
 /// A movement with a pressed pointer.

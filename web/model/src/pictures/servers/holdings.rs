@@ -13,7 +13,6 @@ use zebu_core::sim::load::LOAD_ZNODE;
 use zebu_core::sim::view::protocol::{Fact, Role, Stage};
 use zebu_core::sim::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
-/// The most entries on a card.
 const ENTRIES: usize = 3;
 
 /// The znode that the story is about: the one that the lesson names, or else the one that was written last.

@@ -61,7 +61,6 @@ pub fn is_voter(server: &ServerView) -> bool {
         && server.protocol.as_ref().is_none_or(|protocol| protocol.role != Role::Proposer)
 }
 
-/// The servers of one island.
 pub(super) struct Island<'a> {
     pub servers: Vec<&'a ServerView>,
     /// The one that leads the latest epoch, or tries to.

@@ -72,7 +72,6 @@ impl Detail {
 /// A client, and the server beside which it stands.
 pub(super) type Seat = (ClientId, Option<ServerId>);
 
-/// Everything that a layout depends on.
 #[derive(Clone, PartialEq)]
 pub(super) struct Request {
     size: (f64, f64),
@@ -132,7 +131,6 @@ pub struct ClientPlace {
     pub has_words: bool,
 }
 
-/// One try.
 #[derive(Clone, Copy)]
 struct Choice {
     detail: Detail,
@@ -374,7 +372,6 @@ impl Request {
 }
 
 impl Layout {
-    /// A server's card.
     pub fn server(&self, id: ServerId) -> Option<Area> {
         self.servers.iter().find(|(server, _)| *server == id).map(|(_, area)| *area)
     }
@@ -407,7 +404,6 @@ impl Layout {
         })
     }
 
-    /// The room that the cards take.
     pub(super) fn taken(&self) -> Taken {
         let mut taken = Taken::new(self.size.0, self.size.1);
         self.servers.iter().for_each(|(_, card)| taken.area(*card));

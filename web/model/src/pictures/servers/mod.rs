@@ -65,7 +65,6 @@ pub struct Stage {
     pub lit: BTreeMap<u64, Side>,
     pub has_controls: bool,
     pub shows_zxids: bool,
-    /// The type size of messages.
     pub message_type: f64,
     /// The pairs of servers between which something can pass.
     open_links: Vec<(ServerId, ServerId)>,

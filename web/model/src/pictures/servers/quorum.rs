@@ -14,7 +14,6 @@ use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::protocol::{Fact, StepKind};
 use zebu_core::sim::view::{ConfigView, DisplayState, MembersView, ServerView};
 
-/// One count.
 struct Tally {
     /// Its text is `quorum.KIND`, or `quorum.KIND.short`.
     kind: &'static str,

@@ -48,7 +48,6 @@ impl Diagram {
         Drawing { size: (width, self.height), root: Rc::new(root) }
     }
 
-    /// What is picked, in words.
     pub fn describe(&self, texts: &Texts, pick: Pick, need: usize) -> String {
         let told = self.dots.iter().find(|dot| dot.pick == pick).and_then(|dot| caption(texts, &dot.what, need));
         let message = self.lines.iter().find(|line| line.pick == pick).map(|line| line.text.clone());
@@ -153,7 +152,6 @@ fn message(texts: &Texts, line: &MessageEdge, pick: Option<Pick>) -> Group {
     pressed
 }
 
-/// The corners of an arrow's tip.
 fn tip(from: Point, to: Point) -> [Point; 3] {
     let (sin, cos) = (to.y - from.y).atan2(to.x - from.x).sin_cos();
     let corner = |aside: f64| to.moved(-9.0 * cos - aside * sin, -9.0 * sin + aside * cos);

@@ -44,21 +44,16 @@ pub struct Wait {
     pub has_label: bool,
 }
 
-/// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It was handled.
     Arrived,
-    /// It is under way.
     Flying,
     /// It is held by a cut link.
     Held,
-    /// It never arrives.
     Lost,
 }
 
 impl Fate {
-    /// Its style class.
     pub fn class(self) -> &'static str {
         match self {
             Fate::Arrived => "arrived",
@@ -69,23 +64,18 @@ impl Fate {
     }
 }
 
-/// A message's line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MessageEdge {
-    /// The message.
     pub id: u64,
-    /// Where it left.
     pub from: (f64, f64),
     /// Where it arrived, or would.
     pub to: (f64, f64),
-    /// Its end.
     pub fate: Fate,
     /// Type and key field.
     pub text: String,
     /// The middle of its text, where it is written: of several messages of a kind that leave together only at the first,
     /// and only where nothing else stands.
     pub tag: Option<(f64, f64)>,
-    /// Its epoch's colour.
     pub colour: &'static str,
     /// Cause or effect of what is picked.
     pub lit: Option<Side>,
@@ -96,41 +86,30 @@ pub struct MessageEdge {
 /// An important event on its lane.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Dot {
-    /// Where.
     pub at: (f64, f64),
     /// What is picked by pressing it.
     pub pick: Pick,
     /// The most important event of its moment.
     pub what: Rc<TraceEvent>,
-    /// It is a highlight.
     pub highlight: bool,
     /// Cause or effect of what is picked.
     pub lit: Option<Side>,
 }
 
-/// One lane.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Lane {
-    /// Whose.
     pub place: Place,
-    /// Its height.
     pub y: f64,
 }
 
-/// The diagram.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagram {
-    /// Width.
     pub width: f64,
-    /// Height.
     pub height: f64,
     /// Lanes from above.
     pub lanes: Vec<Lane>,
-    /// The servers that don't run now.
     pub stopped: Vec<ServerId>,
-    /// Messages.
     pub lines: Vec<MessageEdge>,
-    /// Important events.
     pub dots: Vec<Dot>,
     /// The time scale: places with their times, newest first.
     pub ticks: Vec<(f64, Instant)>,
@@ -140,7 +119,6 @@ pub struct Diagram {
     pub now: f64,
     /// Causes and effects of what is picked, over all that was drawn.
     pub counted: (usize, usize),
-    /// Size of the texts.
     pub text: f64,
 }
 

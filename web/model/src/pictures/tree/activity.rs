@@ -43,7 +43,6 @@ pub(super) struct Request<'a> {
     pub is_stale: bool,
 }
 
-/// One client.
 pub(super) struct Activity<'a> {
     pub client: &'a ClientView,
     /// `None` if its recipe says more.

@@ -41,7 +41,6 @@ pub(super) struct Placed {
     size: (f64, f64),
 }
 
-/// A znode in the picture.
 pub(super) struct Shown<'a> {
     pub znode: &'a Znode,
     pub placed: &'a Placed,
@@ -55,7 +54,6 @@ pub(super) struct Layout {
     pub placed: Vec<Placed>,
     pub detail: Detail,
     pub width: f64,
-    /// The height of each row.
     pub rows: Vec<f64>,
 }
 

@@ -49,7 +49,6 @@ const NARROWEST_PANEL: f64 = 9.0;
 /// The most znodes that are drawn because some server lags.
 const MAX_LAGGING: usize = 10;
 
-/// Draws the tree.
 pub(super) fn draw(scene: &Scene<'_>) -> Group {
     let mut root = Group::new(View::Tree.name(), "tree-picture");
     let Some(facts) = Facts::new(scene) else { return scene.sentence(View::Tree, &scene.texts.t(Key::ZnodesNone)) };

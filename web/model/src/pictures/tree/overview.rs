@@ -15,7 +15,6 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
 use zebu_core::stream::Presence;
 
-/// The small trees.
 pub(super) struct Overview<'a> {
     pub facts: &'a Facts<'a>,
     pub selection: &'a Selection,

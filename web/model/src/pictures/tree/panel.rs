@@ -35,7 +35,6 @@ pub(super) struct Fit {
     clients: f64,
 }
 
-/// A panel as it was drawn.
 pub(super) struct Drawn {
     pub group: Group,
     pub layout: Layout,

@@ -48,7 +48,6 @@ impl<'a> Replica<'a> {
         Replica::all(scene).into_iter().max_by_key(rank)
     }
 
-    /// The number of all its znodes.
     pub fn znode_count(&self, scene: &Scene<'_>) -> usize {
         let reported = scene.mirror.and_then(|mirror| knowledge::znode_count(mirror, self.server.id));
         reported.map_or(self.tree.len(), |count| count as usize)

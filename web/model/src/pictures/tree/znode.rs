@@ -21,9 +21,7 @@ const VALUE: usize = 40;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Presence {
     Present,
-    /// It was just created.
     New,
-    /// It was just deleted.
     Deleted,
     /// The leader has it.
     Missing,

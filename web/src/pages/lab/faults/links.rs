@@ -11,16 +11,13 @@ use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::groups;
 use zebu_lab_model::texts::{Key, Texts};
 
-/// Properties of [`Links`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// All servers.
     pub servers: Vec<ServerId>,
     /// Those that vote, for the suggested partition.
     pub voters: Vec<ServerId>,
     /// Links in an unusual state.
     pub links: Vec<LinkView>,
-    /// The lasso is active.
     pub lasso: bool,
 }
 
@@ -30,7 +27,6 @@ impl Props {
     }
 }
 
-/// The table of links.
 #[component]
 pub fn Links(props: &Props) -> Html {
     let Props { servers, voters, lasso, .. } = props;

@@ -37,13 +37,10 @@ const KINDS: [&str; 14] = [
     "INFORM",
 ];
 
-/// Messages that are listed.
 const MESSAGES: usize = 14;
 
-/// Properties of [`Faults`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// All servers.
     pub servers: Vec<ServerId>,
     /// The one whose disk, clock and timer are meant.
     pub selected: ServerId,
@@ -58,7 +55,6 @@ fn button(label: String, fault: Fault) -> Html {
     html! { <Button class="small" {label} action={Action::Command(Command::Fault(fault))}/> }
 }
 
-/// The pane of faults.
 #[component]
 pub fn Faults(props: &Props) -> Html {
     let Props { selected, .. } = props;
@@ -174,7 +170,6 @@ fn server(t: &Texts, props: &Props) -> Html {
     }
 }
 
-/// A message in a few words.
 pub fn message_name(f: &Flight) -> String {
     let end = |place: Place| match place {
         Place::Server(id) => id.to_string(),
@@ -205,7 +200,6 @@ fn messages(t: &Texts, props: &Props) -> Html {
     }
 }
 
-/// The menu of a message.
 pub fn message_menu(t: &Texts, f: &Flight, held: bool) -> Html {
     let one = |act: MessageAct| {
         let label = faults::act(t, act);
@@ -227,10 +221,8 @@ pub fn message_menu(t: &Texts, f: &Flight, held: bool) -> Html {
     }
 }
 
-/// Properties of [`RuleForm`].
 #[derive(Properties, PartialEq)]
 pub struct RuleProps {
-    /// All servers.
     pub servers: Vec<ServerId>,
 }
 
@@ -287,14 +279,12 @@ pub fn RuleForm(props: &RuleProps) -> Html {
     }
 }
 
-/// Properties of [`ChaosForm`].
 #[derive(Properties, PartialEq)]
 pub struct ChaosProps {
     /// Its seed, while it goes on.
     pub running: Option<u64>,
 }
 
-/// The form that starts random faults.
 #[component]
 pub fn ChaosForm(props: &ChaosProps) -> Html {
     let ChaosProps { running } = props;
@@ -321,10 +311,8 @@ pub fn ChaosForm(props: &ChaosProps) -> Html {
     }
 }
 
-/// Properties of [`LinkForm`].
 #[derive(Properties, PartialEq)]
 pub struct LinkProps {
-    /// Its ends.
     pub ends: (ServerId, ServerId),
     /// What it has now: extra latency, jitter, loss, copies.
     pub now: [u32; 4],

@@ -73,9 +73,7 @@ impl Subject {
 
 #[derive(Properties, PartialEq)]
 pub(super) struct Props {
-    /// What can be chosen.
     pub subjects: Vec<Subject>,
-    /// All servers and sites.
     pub locations: Vec<Location>,
 }
 

@@ -12,7 +12,6 @@ use zebu_lab_model::texts::Key;
 const SESSIONS: [Rule; 4] =
     [Rule::SessionOrder, Rule::EphemeralsFollowSessions, Rule::WatchOnce, Rule::AnswerIsCommitted];
 
-/// Properties of [`Checks`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// Each with the reason if it is broken.
@@ -23,7 +22,6 @@ pub struct Props {
     pub moments: Vec<(Rule, u64)>,
 }
 
-/// The invariants.
 #[component]
 pub fn Checks(props: &Props) -> Html {
     let Props { checks, diverged, moments } = props;

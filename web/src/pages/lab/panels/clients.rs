@@ -11,12 +11,9 @@ use zebu_core::sim::view::ClientView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts, members, responses};
 
-/// Properties of [`Clients`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// All of them.
     pub clients: Vec<ClientView>,
-    /// The servers to choose from.
     pub servers: Vec<ServerId>,
     /// The name of the next new one.
     pub free: ClientId,
@@ -28,7 +25,6 @@ pub struct Props {
 
 const LINES: usize = 3;
 
-/// The clients.
 #[component]
 pub fn Clients(props: &Props) -> Html {
     let Props { clients, servers, free, left, recipes } = props;

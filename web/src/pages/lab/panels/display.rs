@@ -9,13 +9,11 @@ use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::texts::Key;
 use zebu_scenario_file::saved_run::Geometry;
 
-/// Properties of [`Display`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub options: ViewOptions,
 }
 
-/// The options.
 #[component]
 pub fn Display(Props { options }: &Props) -> Html {
     let Lab { texts: t, send } = use_lab();

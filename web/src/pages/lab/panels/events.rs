@@ -8,10 +8,8 @@ use zebu_lab_model::history::importance::Importance;
 use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::captions::caption;
 
-/// The newest entries that are drawn.
 pub const SHOWN: usize = 60;
 
-/// Properties of [`EventList`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// Oldest first.
@@ -22,7 +20,6 @@ pub struct Props {
     pub need: usize,
 }
 
-/// The list of events.
 #[component]
 pub fn EventList(props: &Props) -> Html {
     let Props { entries, now, need } = props;

@@ -5,10 +5,8 @@ use yew::prelude::*;
 use zebu_lab_model::history::messages::{Counts, Write};
 use zebu_lab_model::texts::Key;
 
-/// The newest writes that are listed.
 const LISTED: usize = 12;
 
-/// Properties of [`Figures`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// Up to this moment.
@@ -22,7 +20,6 @@ pub fn listed(writes: &[Write]) -> Vec<Write> {
     writes.get(writes.len().saturating_sub(LISTED)..).unwrap_or_default().to_vec()
 }
 
-/// The figures.
 #[component]
 pub fn Figures(props: &Props) -> Html {
     let Props { counts: c, writes } = props;

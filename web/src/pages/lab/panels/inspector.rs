@@ -11,13 +11,11 @@ use zebu_lab_model::forms::inspector::{Fact, Inspected, LISTED, facts, news};
 use zebu_lab_model::pictures::vote_board::Board;
 use zebu_lab_model::texts::{Key, Texts};
 
-/// Properties of [`Inspector`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub inspected: Inspected,
 }
 
-/// The inspector of one server.
 #[component]
 pub fn Inspector(Props { inspected }: &Props) -> Html {
     let Inspected { server: s, now, .. } = inspected;

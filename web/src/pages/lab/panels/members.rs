@@ -13,7 +13,6 @@ use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::members::{change, config, kind};
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Members`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// All servers, members or not.
@@ -28,7 +27,6 @@ const CHOICES: [(&str, Key, Option<MemberKind>); 3] = [
     ("none", Key::MembersNone, None),
 ];
 
-/// The pane of members.
 #[component]
 pub fn Members(props: &Props) -> Html {
     let Props { servers, members } = props;

@@ -11,7 +11,6 @@ use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::recipes::{example, order};
 use zebu_lab_model::texts::{Key, Texts, recipes};
 
-/// Properties of [`RecipeForm`].
 #[derive(Properties, PartialEq)]
 pub struct FormProps {
     /// The clients that can start one.
@@ -20,7 +19,6 @@ pub struct FormProps {
     pub free: ClientId,
 }
 
-/// The form that starts a recipe.
 #[component]
 pub fn RecipeForm(props: &FormProps) -> Html {
     let FormProps { clients, free } = props;
@@ -96,14 +94,11 @@ pub fn RecipeForm(props: &FormProps) -> Html {
     }
 }
 
-/// Properties of [`RecipeRow`].
 #[derive(Properties, PartialEq)]
 pub struct RowProps {
-    /// The client.
     pub client: ClientView,
 }
 
-/// A client's recipe.
 #[component]
 pub fn RecipeRow(props: &RowProps) -> Html {
     let RowProps { client: c } = props;

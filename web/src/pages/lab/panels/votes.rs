@@ -11,7 +11,6 @@ pub(super) fn cells(t: &Texts, have: usize, need: usize) -> Html {
     html! { if !t.is_weighted { <span class="cells" aria-hidden="true">{ for (0..need).map(cell) }</span> } }
 }
 
-/// The votes as a table.
 pub fn table(t: &Texts, board: &Board) -> Html {
     html! {
         <div class="ballots" data-testid="ballots">

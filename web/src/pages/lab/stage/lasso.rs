@@ -9,12 +9,10 @@ use zebu_lab_model::forms::lasso::partition;
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Lasso`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// Where the servers are.
     pub servers: Vec<(ServerId, Point)>,
-    /// Size of the stage.
     pub size: (f64, f64),
 }
 

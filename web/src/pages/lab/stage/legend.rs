@@ -13,13 +13,11 @@ use zebu_lab_model::geometry::{Area, Point};
 use zebu_lab_model::pictures::legend::Legend as Model;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`Legend`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub legend: Model,
 }
 
-/// The legend.
 #[component]
 pub fn Legend(Props { legend }: &Props) -> Html {
     let t = use_lab().texts;

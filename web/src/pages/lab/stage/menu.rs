@@ -23,16 +23,12 @@ use zebu_lab_model::texts::{Key, Texts, capital, failures};
 const WIDTH: f64 = 280.0;
 const DISTANCE: f64 = 60.0;
 
-/// Properties of [`Menu`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// Of what.
     pub target: Target,
     /// Where that is on the stage.
     pub at: Point,
-    /// Size of the stage.
     pub size: (f64, f64),
-    /// The picture.
     pub view: Rc<WorldView>,
     /// What was done to links and messages.
     pub active_faults: Rc<ActiveFaults>,
@@ -44,7 +40,6 @@ pub struct Props {
     pub free_client: ClientId,
     /// The target, if it is a site.
     pub site: Option<Location>,
-    /// The part about timed faults.
     pub timed_faults: Html,
     /// What a puzzle offers in place of the usual content.
     pub puzzle_moves: Option<Html>,
@@ -52,7 +47,6 @@ pub struct Props {
     pub real: Html,
 }
 
-/// The menu.
 #[component]
 pub fn Menu(props: &Props) -> Html {
     let Props { target, at, size, view, active_faults, .. } = props;

@@ -16,7 +16,6 @@ use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::servers::Stage as Model;
 use zebu_lab_model::pictures::servers::gestures::Gesture;
 
-/// Properties of [`Stage`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub stage: Rc<Model>,
@@ -26,7 +25,6 @@ pub struct Props {
     pub packets: NodeRef,
 }
 
-/// The stage.
 #[component]
 pub fn Stage(Props { stage, glides, packets }: &Props) -> Html {
     let Lab { texts, send } = use_lab();

@@ -11,12 +11,9 @@ use zebu_lab_model::action::view_options::{Pick, ViewAction};
 use zebu_lab_model::pictures::spacetime::Diagram;
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`SpaceTime`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// What to draw.
     pub diagram: Rc<Diagram>,
-    /// What is picked.
     pub pick: Option<Pick>,
     /// Acknowledgements that commit.
     pub need: usize,

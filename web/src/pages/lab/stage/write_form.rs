@@ -12,7 +12,6 @@ use zebu_lab_model::forms::request::{is_running, next_value, read, write};
 use zebu_lab_model::pictures::servers::islands;
 use zebu_lab_model::texts::{Key, Texts};
 
-/// Properties of [`WriteForm`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub client: ClientId,
@@ -23,7 +22,6 @@ pub struct Props {
     pub view: Rc<WorldView>,
 }
 
-/// The form.
 #[component]
 pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
     let Lab { texts: t, send } = use_lab();

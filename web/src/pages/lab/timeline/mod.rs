@@ -12,12 +12,9 @@ use zebu_lab_model::texts::Key;
 /// With more servers than this the bands are too thin for words.
 const THICK: usize = 7;
 
-/// Properties of [`TimelineBar`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// What is drawn.
     pub model: Model,
-    /// This moment.
     pub now: u64,
     /// The last one played.
     pub frontier: u64,
@@ -27,7 +24,6 @@ pub struct Props {
     pub preview: Html,
 }
 
-/// The timeline.
 #[component]
 pub fn TimelineBar(props: &Props) -> Html {
     let Props { model, now, frontier, time, preview } = props;

@@ -95,14 +95,11 @@ pub fn future(t: &Texts, upcoming: &[Upcoming], flights: &[Flight], now: u64) ->
 /// The value of a highlight that has no moment, only a summary.
 const INCIDENT: &str = "incident";
 
-/// Properties of [`TimeMenu`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// All servers.
     pub servers: Vec<ServerId>,
     /// The epoch that a new leader has to pass.
     pub epoch: Epoch,
-    /// Named moments.
     pub bookmarks: Vec<Bookmark>,
     /// Highlights to jump to, newest first: moment and words.
     pub highlights: Vec<(u64, String)>,

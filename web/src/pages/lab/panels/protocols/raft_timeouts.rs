@@ -12,12 +12,10 @@ use zebu_lab_model::forms::raft_timeouts::effect;
 use zebu_lab_model::route::{RunAddress, Settings, Source, TIMEOUT};
 use zebu_lab_model::texts::Key;
 
-/// Properties of [`RaftTimeouts`].
 #[derive(Properties, PartialEq)]
 pub struct Props {
     /// The options of this run.
     pub options: RaftOptions,
-    /// The number of servers.
     pub servers: usize,
 }
 
@@ -66,7 +64,6 @@ fn value_of(slider: Option<HtmlInputElement>) -> Option<u32> {
     slider?.value().parse().ok()
 }
 
-/// Starts a run with these options.
 fn begin(RaftOptions { seed, timeout_ms }: RaftOptions, servers: usize, send: &Dispatch) {
     let (servers, protocol) = (u32::try_from(servers).ok(), Protocol::Raft { timeout_ms, broken: None });
     let route = RunAddress::new(Source::Free(Settings { servers, protocol, seed: Some(seed), ..Settings::default() }));
