@@ -24,8 +24,8 @@ after(() => closeAll({ host, browser }));
 async function run(kind, line) {
   const form = lab.page.locator('.recipe-form');
   await form.evaluate((details) => (details.open = true));
-  const fresh = await lab.page.getByTestId('recipe-client').locator('option').last().getAttribute('value');
-  await lab.page.getByTestId('recipe-client').selectOption(fresh, { force: true });
+  const fresh = await lab.page.locator('.recipe-form select').first().locator('option').last().getAttribute('value');
+  await lab.page.locator('.recipe-form select').first().selectOption(fresh, { force: true });
   await lab.page.getByTestId('recipe-kind').selectOption(kind, { force: true });
   await lab.page.getByTestId('recipe-line').fill(line, { force: true });
   await form.locator('button[type=submit]').dispatchEvent('click');

@@ -4,8 +4,6 @@ use super::{App, Msg};
 use crate::browser;
 use crate::pages::editor::storage::BrowserStorage;
 use crate::pages::editor::{Page, focus_after};
-use wasm_bindgen::JsCast;
-use web_sys::HtmlElement;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::editor::{Edit, Editor};
@@ -65,10 +63,6 @@ impl App {
     }
 
     pub(super) fn move_editor_focus(&mut self) {
-        let selector = self.editing.as_mut().and_then(|editing| editing.focus.take());
-        let element = selector.and_then(|selector| web_sys::window()?.document()?.query_selector(selector).ok()?);
-        if let Some(Err(why)) = element.map(|element| element.unchecked_into::<HtmlElement>().focus()) {
-            browser::log_error(&why);
-        }
+        self.editing.as_mut().and_then(|editing| editing.focus.take()).into_iter().for_each(browser::give_focus);
     }
 }

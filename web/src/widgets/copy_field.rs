@@ -18,8 +18,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn CopyField(props: &Props) -> Html {
-    let Props { label, value, primary, testid } = props;
+pub fn CopyField(Props { label, value, primary, testid }: &Props) -> Html {
     let t = &use_lab().texts;
     let (field, copied) = (use_node_ref(), use_state(|| false));
     let copy = {

@@ -18,8 +18,7 @@ pub struct Props {
 
 /// What to paste into a page.
 #[component]
-pub fn Embedding(props: &Props) -> Html {
-    let Props { page, moment, scenario } = props;
+pub fn Embedding(Props { page, moment, scenario }: &Props) -> Html {
     let t = &use_lab().texts;
     let reach = reach(page);
     // The address of a file means nothing elsewhere, but its name does, if the file is beside the page.

@@ -5,6 +5,7 @@ pub mod context;
 pub mod copy_field;
 pub mod dialog;
 pub mod embedding;
+pub mod forms;
 pub mod header;
 pub mod icons;
 pub mod kept;

@@ -18,8 +18,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Controls(props: &Props) -> Html {
-    let Props { playing, speed, past, is_short } = props;
+pub fn Controls(Props { playing, speed, past, is_short }: &Props) -> Html {
     let t = &use_lab().texts;
     html! {
         <div class="transport" role="group">

@@ -18,8 +18,7 @@ pub struct Props {
 
 /// The QR code. If the link is too long for one, it explains that and offers the link of the lesson.
 #[component]
-pub fn QrCode(props: &Props) -> Html {
-    let Props { page, moment, lesson } = props;
+pub fn QrCode(Props { page, moment, lesson }: &Props) -> Html {
     let t = &use_lab().texts;
     let large = use_state(|| false);
     let reach = reach(page);

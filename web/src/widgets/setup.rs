@@ -2,7 +2,8 @@
 
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::dialog::Frame;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use crate::widgets::forms::{on_submit, value_of};
+use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::config::BrokenRule;
 use zebu_core::sim::{PublishedBug, WorldSpec};
@@ -24,37 +25,31 @@ pub struct Props {
 
 /// The rule or the bug that is selected in their list.
 fn chosen_mistake(list: &NodeRef) -> (Option<BrokenRule>, Option<PublishedBug>) {
-    let chosen = list.cast::<HtmlSelectElement>().map(|list| list.value()).unwrap_or_default();
+    let chosen = value_of(list);
     (RULES.iter().find(|(name, _)| *name == chosen).map(|(_, rule)| *rule), PublishedBug::named(&chosen))
 }
 
 #[component]
-pub fn Setup(props: &Props) -> Html {
-    let Props { spec, bug } = props;
+pub fn Setup(Props { spec, bug }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let (servers, observers, seed, rule) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
     let (protocol, reconfig) = (use_node_ref(), use_node_ref());
-    let onsubmit = {
-        let (send, servers, observers, seed, rule) =
-            (send.clone(), servers.clone(), observers.clone(), seed.clone(), rule.clone());
-        let (protocol, reconfig) = (protocol.clone(), reconfig.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let value = |node: &NodeRef| node.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-            let (broken, bug) = chosen_mistake(&rule);
-            let run = protocol.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
-            send.emit(Action::Setup {
-                protocol: PROTOCOLS.iter().find(|(name, _)| *name == run).map(|(_, p)| *p).unwrap_or_default(),
-                // What is no number is refused like one out of range.
-                servers: value(&servers).trim().parse().unwrap_or(0),
-                observers: value(&observers).trim().parse().unwrap_or(u32::MAX),
-                seed: seed_of(&value(&seed)),
-                broken,
-                bug,
-                reconfig: reconfig.cast::<HtmlInputElement>().is_some_and(|i| i.checked()),
-            });
-        })
-    };
+    let (fields, mistake, switch) =
+        ([&protocol, &servers, &observers, &seed].map(NodeRef::clone), rule.clone(), reconfig.clone());
+    let onsubmit = on_submit(send, move || {
+        let ([protocol, servers, observers, seed], (broken, bug)) =
+            (fields.each_ref().map(value_of), chosen_mistake(&mistake));
+        [Action::Setup {
+            protocol: PROTOCOLS.iter().find(|(name, _)| *name == protocol).map(|(_, p)| *p).unwrap_or_default(),
+            // What is no number is refused like one out of range.
+            servers: servers.trim().parse().unwrap_or(0),
+            observers: observers.trim().parse().unwrap_or(u32::MAX),
+            seed: seed_of(&seed),
+            broken,
+            bug,
+            reconfig: switch.cast::<HtmlInputElement>().is_some_and(|i| i.checked()),
+        }]
+    });
     let search = {
         let rule = rule.clone();
         send.reform(move |_: MouseEvent| {

@@ -10,8 +10,7 @@ pub struct TextWithTermsProps {
 }
 
 #[component]
-pub fn TextWithTerms(props: &TextWithTermsProps) -> Html {
-    let TextWithTermsProps { text } = props;
+pub fn TextWithTerms(TextWithTermsProps { text }: &TextWithTermsProps) -> Html {
     let t = &use_lab().texts;
     html! {
         { for parts(t.lang, text).into_iter().map(|part| match part.term.filter(|_| !t.is_about_seat) {
@@ -29,8 +28,7 @@ struct TermProps {
 
 /// The explanation is in the page only while it is asked for, so that nothing reads it out unasked.
 #[component]
-fn Term(props: &TermProps) -> Html {
-    let TermProps { word, term } = props;
+fn Term(TermProps { word, term }: &TermProps) -> Html {
     let t = &use_lab().texts;
     let open = use_state(|| false);
     let set = |to: bool| {

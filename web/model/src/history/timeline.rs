@@ -505,13 +505,9 @@ mod tests {
     fn commands_are_replayed_at_their_moments() {
         let mut t = run(3, 400);
         t.command(Command::Kill { server: ServerId(5) }).unwrap();
-        for _ in 0..200 {
-            t.step().unwrap();
-        }
+        until(&mut t, 600);
         t.command(Command::Restart { server: ServerId(5) }).unwrap();
-        for _ in 0..300 {
-            t.step().unwrap();
-        }
+        until(&mut t, 900);
         let end = (t.moment(), t.digest());
         for to in [10, 399, 400, 401, 599, 600, 601, 128, 0, end.0] {
             t.seek(to);
@@ -530,9 +526,7 @@ mod tests {
         t.command(Command::Kill { server: ServerId(1) }).unwrap();
         assert_eq!(t.frontier(), 20);
         assert!(t.history().entries().len() < told);
-        while t.moment() < 400 {
-            t.step().unwrap();
-        }
+        until(&mut t, 400);
         assert_ne!(t.digest(), end);
         assert_eq!(t.diverged(), None);
     }
@@ -550,10 +544,7 @@ mod tests {
 
     #[test]
     fn a_long_run_keeps_few_checkpoints() {
-        let mut t = run(1, 0);
-        for _ in 0..(CHECKPOINT_EVERY * (CHECKPOINTS as u64 + 40)) {
-            t.step().unwrap();
-        }
+        let mut t = run(1, CHECKPOINT_EVERY as usize * (CHECKPOINTS + 40));
         assert!(t.branch.checkpoints.len() <= CHECKPOINTS + 1);
         t.seek(5);
         assert_eq!(t.moment(), 5);

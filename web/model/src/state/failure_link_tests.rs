@@ -3,7 +3,6 @@
 use crate::action::{Action, TimeAction};
 use crate::history::driver::ScenarioOutcome;
 use crate::state::State;
-use crate::texts::Lang;
 use serde_json::{Value, json};
 use zebu_core::config::BrokenRule;
 use zebu_core::scenario::failed_run::{FailedRun, fragment};
@@ -12,11 +11,7 @@ use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::sweep::{Sweep, SweepOptions};
 
 fn open(action: Action) -> State {
-    let mut state = State::new(Lang::En);
-    state.reduce(action);
-    while state.goal().is_some() {
-        state.reduce(Action::Frame(0.016, 60));
-    }
+    let state = State::after(action);
     assert_eq!(state.notice.as_ref().map(|notice| notice.text(&state.texts)), None);
     assert!(!state.player().is_playing());
     assert_eq!(violations(&state), []);

@@ -141,8 +141,7 @@ mod tests {
         sender.act(KILL);
         sender.act(Action::RunToEnd);
 
-        let mut state = State::new(Lang::En);
-        state.act(Action::Route(format!("#/r/{}", sender.run().to_link())));
+        let mut state = State::after(Action::Route(format!("#/r/{}", sender.run().to_link())));
         assert_silent(&state);
         let told = lesson_text::scenario(&state).unwrap().interruption.unwrap();
         assert_eq!(told, "Server 3 leads now. Stopped: servers 4 and 5.");

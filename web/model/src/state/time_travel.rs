@@ -285,30 +285,13 @@ mod tests {
     use zebu_core::sim::command::Command;
     use zebu_scenario_file::saved_run::Geometry;
 
-    fn state() -> State {
-        let mut s = State::new(Lang::En);
-        s.reduce(Action::Pause);
-        s
-    }
-
-    fn finish(s: &mut State) {
-        for _ in 0..10_000 {
-            if s.goal().is_none() {
-                return;
-            }
-            s.reduce(Action::Frame(0.016, 60));
-        }
-        panic!("the journey does not end");
-    }
-
     fn go(s: &mut State, goal: Goal) {
-        s.reduce(Action::Time(TimeAction::Until(goal)));
-        finish(s);
+        s.act(Action::Time(TimeAction::Until(goal)));
     }
 
     #[test]
     fn a_link_opens_at_the_same_digest_with_its_branches_and_bookmarks() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         go(&mut s, Goal::Moves(900));
         s.reduce(Action::Time(TimeAction::Mark));
         s.reduce(Action::Command(Command::Kill { server: ServerId(5) }));
@@ -323,14 +306,14 @@ mod tests {
         let mut other = State::new(Lang::Zh);
         other.reduce(Action::Route(format!("#/r/{link}")));
         assert!(other.goal().is_some(), "a long way is cut into pieces");
-        finish(&mut other);
+        other.arrive();
         assert_eq!(
             (other.digest.unwrap(), other.timeline().moment(), other.notice_text()),
             (digest, moment, String::new())
         );
         assert_eq!(other.time.bookmarks, s.time.bookmarks);
         other.reduce(Action::Time(TimeAction::Branch(1)));
-        finish(&mut other);
+        other.arrive();
         assert_eq!(other.digest.unwrap(), old);
         assert_eq!(other.timeline().diverged(), None);
         assert_eq!(other.records().len(), {
@@ -341,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_link_holds_the_layout_of_the_servers_and_rejects_invalid_ones() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         s.reduce(Action::View(ViewAction::Geometry(Geometry::Row)));
         s.reduce(Action::View(ViewAction::Move(ServerId(4), (0.25, 0.75))));
         let run = s.run();
@@ -363,7 +346,7 @@ mod tests {
 
     #[test]
     fn another_branch_is_compared_and_gone_to() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         go(&mut s, Goal::Moves(300));
         s.reduce(Action::Seek(200));
         s.reduce(Action::Command(Command::Kill { server: ServerId(1) }));
@@ -379,7 +362,7 @@ mod tests {
 
     #[test]
     fn an_invalid_link_shows_a_notice_and_a_working_page() {
-        let good = state().run();
+        let good = State::after(Action::Pause).run();
         let wrong_digest = SavedRun::new(good.setup.clone(), good.script.clone(), 0, Some(5)).to_link();
         let mut foreign = good.to_json();
         foreign["v"] = 99.into();
@@ -396,7 +379,7 @@ mod tests {
             assert!(s.notice_text().contains(words), "{}", s.notice_text());
             assert_eq!(s.view.servers.len(), 5, "there is something to go on with");
         }
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         s.reduce(Action::Time(TimeAction::Import(foreign)));
         assert!(s.notice_text().contains("99"), "{}", s.notice_text());
         assert_eq!(s.scenario().map(|l| l.name()), Some("leader-crash"), "the nearest scenario");
@@ -416,7 +399,7 @@ mod tests {
         // The same run, sound, at another moment.
         let link = s.run().to_link();
         s.reduce(Action::Route(format!("#/r/{link}?scenario=leader-crash&step=200")));
-        finish(&mut s);
+        s.arrive();
         assert_eq!((s.timeline().moment(), s.notice_text()), (200, String::new()));
     }
 
@@ -429,14 +412,14 @@ mod tests {
         go(&mut s, Goal::Moment(250));
         let mut other = State::new(Lang::Zh);
         other.reduce(Action::Route(format!("#/r/{}", s.run().to_link())));
-        finish(&mut other);
+        other.arrive();
         assert_eq!((other.digest, other.notice_text()), (s.digest, String::new()));
         assert_eq!(other.timeline().driver().current_step(), s.timeline().driver().current_step());
     }
 
     #[test]
     fn bookmarks_are_named_and_found_again() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         go(&mut s, Goal::Moves(300));
         s.reduce(Action::Time(TimeAction::Mark));
         s.reduce(Action::Time(TimeAction::Rename(0, "here".into())));
@@ -451,7 +434,7 @@ mod tests {
 
     #[test]
     fn the_next_events_are_listed_while_paused() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         go(&mut s, Goal::Moves(200));
         let coming = s.time.upcoming.clone();
         assert!(!coming.is_empty() && coming.len() <= FUTURE);
@@ -475,7 +458,7 @@ mod tests {
 
     #[test]
     fn a_partition_is_one_command_and_one_undo() {
-        let mut s = state();
+        let mut s = State::after(Action::Pause);
         go(&mut s, Goal::Moves(300));
         let digest = s.digest;
         s.reduce(Action::Partition("1,2 | 3,4,5".into()));

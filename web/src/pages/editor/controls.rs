@@ -1,7 +1,7 @@
 //! The editor's buttons and fields.
 
+use crate::widgets::forms::value_at;
 use std::rc::Rc;
-use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
 use zebu_core::scenario::Text;
 use zebu_lab_model::editor::draft::{Field, words};
@@ -47,9 +47,8 @@ impl Controls {
     /// One input, or one for each language.
     pub fn inputs(&self, label: &str, hint: &str, field: Field, text: &Text) -> Html {
         let input = |label: String, hint: String, lang: Option<Lang>, value: &str| {
-            let oninput = self.send.reform(move |event: InputEvent| {
-                Edit::Change(Change::Type(field, lang, event.target_unchecked_into::<HtmlTextAreaElement>().value()))
-            });
+            let oninput =
+                self.send.reform(move |event: InputEvent| Edit::Change(Change::Type(field, lang, value_at(&event))));
             html! { <textarea aria-label={label} placeholder={hint} value={value.to_owned()} {oninput}/> }
         };
         if !self.is_bilingual {

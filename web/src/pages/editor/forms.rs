@@ -1,8 +1,8 @@
 //! The list of passages, in which the selected one is a form.
 
 use super::controls::Controls;
+use crate::widgets::forms::value_at;
 use crate::widgets::{icons, options};
-use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_core::scenario::{Question, Text};
 use zebu_lab_model::action::View;
@@ -87,7 +87,7 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
     let views = suitable.chain(view_named(chosen).filter(|view| !View::ALL.contains(view)));
     let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
     let onchange = controls.send.reform(|event: Event| {
-        let name = event.target_unchecked_into::<HtmlSelectElement>().value();
+        let name = value_at(&event);
         Edit::Change(Change::View(view_named(&name).unwrap_or_default()))
     });
 

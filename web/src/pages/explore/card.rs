@@ -5,7 +5,7 @@ use super::message::ExploreMessage;
 use super::sites;
 use crate::browser::files;
 use crate::widgets::dialog::Frame;
-use web_sys::HtmlTextAreaElement;
+use crate::widgets::forms::value_at;
 use yew::prelude::*;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
 use zebu_lab_model::explore::designer::edit::Edit;
@@ -156,7 +156,7 @@ fn choices(texts: &Texts, values: &[&str]) -> Vec<(String, String)> {
 /// The dialog that takes a text or files.
 pub(super) fn import_dialog(controls: &Controls<'_>, text: &str, notice: Html) -> Html {
     let Controls { texts, send, .. } = controls;
-    let typed = |event: InputEvent| ExploreMessage::Type(event.target_unchecked_into::<HtmlTextAreaElement>().value());
+    let typed = |event: InputEvent| ExploreMessage::Type(value_at(&event));
     let done = send.reform(ExploreMessage::ReadFiles);
     let onchange = move |event: Event| files::read_chosen(&event, MAX_SIZE, done.clone());
 

@@ -3,8 +3,8 @@
 use super::drag::Drag;
 use super::message::ExploreMessage;
 use crate::browser::files;
+use crate::widgets::forms::value_at;
 use crate::widgets::{icons, options};
-use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::designer::edit::Edit;
@@ -77,9 +77,7 @@ impl Controls<'_> {
     }
 
     fn on_change(&self, field: Field) -> Callback<Event> {
-        // A list has a `value` too.
-        let value = |event: Event| event.target_unchecked_into::<HtmlInputElement>().value();
-        self.send.reform(move |event| ExploreMessage::Edit(Edit::Set(field, value(event))))
+        self.send.reform(move |event| ExploreMessage::Edit(Edit::Set(field, value_at(&event))))
     }
 }
 

@@ -57,8 +57,7 @@ fn outcome(t: &Texts, view: &WorldView) -> Vec<(String, String)> {
 }
 
 #[component]
-pub fn BranchDiff(props: &Props) -> Html {
-    let Props { found, names, need } = props;
+pub fn BranchDiff(Props { found, names, need }: &Props) -> Html {
     let t = &use_lab().texts;
     let [a, b] = &found.sides;
     let differs = !(a.first.is_empty() && b.first.is_empty());

@@ -26,8 +26,7 @@ pub struct Props {
 
 /// The caption area. Its height is constant, so that the picture keeps its size.
 #[component]
-pub fn Caption(props: &Props) -> Html {
-    let Props { words, scenario } = props;
+pub fn Caption(Props { words, scenario }: &Props) -> Html {
     let t = &use_lab().texts;
     let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
     let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);

@@ -1,14 +1,13 @@
 //! The dialog that shares a run: as a link, a file, a picture, a film, or embedded in a page.
 
-use crate::browser;
 use crate::browser::film::SECONDS;
-use crate::browser::picture;
+use crate::browser::{self, picture};
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::copy_field::CopyField;
 use crate::widgets::dialog::Frame;
 use crate::widgets::embedding::Embedding;
+use crate::widgets::forms::{on_submit, value_of};
 use crate::widgets::qr_code::QrCode;
-use web_sys::{HtmlInputElement, HtmlTextAreaElement};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Filming, TimeAction};
 use zebu_lab_model::lessons::scenarios;
@@ -36,8 +35,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Share(props: &Props) -> Html {
-    let Props { link, short, scenario, file } = props;
+pub fn Share(Props { link, short, scenario, file }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();
@@ -65,29 +63,12 @@ pub fn Share(props: &Props) -> Html {
         html! { <button type="button" class="btn" {onclick}>{ t.t(key) }</button> }
     };
     let seconds = use_node_ref();
-    let film = {
-        let (send, seconds) = (send.clone(), seconds.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            // The field takes nothing but such numbers.
-            if let Some(Ok(n)) = seconds.cast::<HtmlInputElement>().map(|i| i.value().parse()) {
-                send.emit(Action::Film(Filming::Start(n)));
-            }
-        })
-    };
-    let open = {
-        let (send, pasted) = (send.clone(), pasted.clone());
-        Callback::from(move |_: MouseEvent| {
-            let text = pasted.cast::<HtmlTextAreaElement>().map(|a| a.value()).unwrap_or_default();
-            send.emit(Action::Time(TimeAction::Import(text)));
-        })
-    };
-    let chosen = {
-        let send = send.clone();
-        Callback::from(move |e: Event| {
-            browser::files::read_text(&e, &send.reform(|text| Action::Time(TimeAction::Import(text))))
-        })
-    };
+    let typed = seconds.clone();
+    let film = on_submit(send, move || value_of(&typed).parse().ok().map(|n| Action::Film(Filming::Start(n))));
+    let (typed, import) = (pasted.clone(), send.reform(|text| Action::Time(TimeAction::Import(text))));
+    let open = import.reform(move |_: MouseEvent| value_of(&typed));
+    let chosen = move |event: Event| browser::files::read_text(&event, &import);
+
     html! {
         <Frame title={t.t(Key::ShareTitle)}>
             <h3>{ t.t(Key::ShareLink) }</h3>

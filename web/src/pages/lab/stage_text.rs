@@ -47,8 +47,7 @@ pub fn rows(view: &WorldView, mirror: Option<&Mirror>) -> Vec<TwinRow> {
 }
 
 #[component]
-pub fn StageText(props: &Props) -> Html {
-    let Props { rows, digest, events, time, trace } = props;
+pub fn StageText(Props { rows, digest, events, time, trace }: &Props) -> Html {
     let t = &use_lab().texts;
     let unknown = || "?".to_string();
     html! {

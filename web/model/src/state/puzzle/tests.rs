@@ -15,9 +15,7 @@ const B: ClientId = ClientId(1);
 const ANSWERED: SolutionStep = Until(|view| view.clients.iter().all(|client| client.waiting.is_none()));
 
 fn open(address: &str) -> State {
-    let mut state = State::new(Lang::En);
-    state.act(Action::Route(address.into()));
-    state
+    State::after(Action::Route(address.into()))
 }
 
 fn turn(name: &str) -> State {
@@ -228,8 +226,7 @@ fn a_file_is_judged_by_its_own_goal() {
     let mut file = zebu_scenario_file::write(&scenarios::find("exercise-two-leaders").unwrap());
     file["name"] = "puzzle-no-majority".into();
 
-    let mut state = State::new(Lang::En);
-    state.act(Action::OpenFile(serde_json::to_string(&file).unwrap()));
+    let mut state = State::after(Action::OpenFile(serde_json::to_string(&file).unwrap()));
     state.act(Action::RunToEnd);
     state.act(Action::Partition("5 | 1,2,3,4".into()));
     assert!(matches!(run(&mut state), Verdict::Solved(_)));

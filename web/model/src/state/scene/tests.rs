@@ -167,9 +167,7 @@ fn in_a_lesson_the_events_of_the_passage_are_recent() {
 #[test]
 fn in_free_mode_and_after_a_lesson_the_last_seconds_are_recent() {
     for address in ["#/?servers=3&paused", "#/s/one-shot-watch?run=end"] {
-        let mut state = State::new(Lang::En);
-        state.reduce(Action::Route(address.into()));
-        state.arrive();
+        let mut state = State::after(Action::Route(address.into()));
         state.until(Goal::Moves(1_000));
         state.arrive();
 

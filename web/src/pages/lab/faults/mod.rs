@@ -8,8 +8,8 @@ mod timed_form;
 
 use crate::widgets::Button;
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::{on_submit, value_of};
 use std::rc::Rc;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
@@ -20,21 +20,15 @@ use zebu_lab_model::forms::setup::seed_of;
 use zebu_lab_model::texts::{Key, Texts, faults};
 
 /// Kinds that a rule can wait for, as they are called in traces.
-const KINDS: [&str; 14] = [
-    "VOTE",
-    "FOLLOWERINFO",
-    "LEADERINFO",
-    "ACKEPOCH",
-    "DIFF",
-    "TRUNC",
-    "SNAP",
-    "NEWLEADER",
-    "UPTODATE",
-    "REQUEST",
-    "PROPOSAL",
-    "ACK",
-    "COMMIT",
-    "INFORM",
+const KINDS: &str =
+    "VOTE FOLLOWERINFO LEADERINFO ACKEPOCH DIFF TRUNC SNAP NEWLEADER UPTODATE REQUEST PROPOSAL ACK COMMIT INFORM";
+
+/// What a rule can do, each with its value in the list.
+const ACTS: [(&str, MessageAct); 4] = [
+    ("drop", MessageAct::Drop),
+    ("hold", MessageAct::Hold),
+    ("delay", MessageAct::Delay { millis: 200 }),
+    ("duplicate", MessageAct::Duplicate),
 ];
 
 const MESSAGES: usize = 14;
@@ -228,33 +222,18 @@ pub struct RuleProps {
 
 /// The form of a rule for the next message.
 #[component]
-pub fn RuleForm(props: &RuleProps) -> Html {
-    let RuleProps { servers } = props;
+pub fn RuleForm(RuleProps { servers }: &RuleProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let (act, kind, from, to) = (use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref());
-    let onsubmit = {
-        let (send, act, kind, from, to) = (send.clone(), act.clone(), kind.clone(), from.clone(), to.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let value = |node: &NodeRef| node.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
-            let end = |node: &NodeRef| value(node).parse().ok().map(|n| Place::Server(ServerId(n)));
-            let act = match value(&act).as_str() {
-                "hold" => MessageAct::Hold,
-                "delay" => MessageAct::Delay { millis: 200 },
-                "duplicate" => MessageAct::Duplicate,
-                _ => MessageAct::Drop,
-            };
-            let kind = Some(value(&kind)).filter(|k| !k.is_empty());
-            let rule = MessageRule { kind, from: end(&from), to: end(&to), with: None, act };
-            send.emit(Action::Command(Command::Fault(Fault::NextMessage(rule))));
-        })
-    };
-    let acts = [
-        ("drop", MessageAct::Drop),
-        ("hold", MessageAct::Hold),
-        ("delay", MessageAct::Delay { millis: 200 }),
-        ("duplicate", MessageAct::Duplicate),
-    ];
+    let fields = [&act, &kind, &from, &to].map(NodeRef::clone);
+    let onsubmit = on_submit(send, move || {
+        let [act, kind, from, to] = fields.each_ref().map(value_of);
+        let [from, to] = [from, to].map(|id| id.parse().ok().map(|id| Place::Server(ServerId(id))));
+        let (_, act) = ACTS.into_iter().find(|(name, _)| *name == act)?;
+        let rule = MessageRule { kind: Some(kind).filter(|kind| !kind.is_empty()), from, to, with: None, act };
+        Some(Action::Command(Command::Fault(Fault::NextMessage(rule))))
+    });
+
     let end = |node: &NodeRef, name: String| {
         html! {
             <label>{ name.clone() }<select ref={node.clone()} aria-label={name}>
@@ -266,11 +245,11 @@ pub fn RuleForm(props: &RuleProps) -> Html {
     html! {
         <form class="rule-form" {onsubmit}>
             <label>{ t.t(Key::FaultsRuleAct) }<select ref={act} aria-label={t.t(Key::FaultsRuleAct)}>
-                { for acts.iter().enumerate().map(|(i, (name, act))| html! { <option value={*name} selected={i == 0}>{ faults::act(t, *act) }</option> }) }
+                { for ACTS.iter().enumerate().map(|(i, (name, act))| html! { <option value={*name} selected={i == 0}>{ faults::act(t, *act) }</option> }) }
             </select></label>
             <label>{ t.t(Key::FaultsRuleKind) }<select ref={kind} aria-label={t.t(Key::FaultsRuleKind)}>
                 <option value="">{ t.t(Key::FaultEventAny) }</option>
-                { for KINDS.iter().map(|k| html! { <option value={*k} selected={*k == "COMMIT"}>{ *k }</option> }) }
+                { for KINDS.split(' ').map(|k| html! { <option value={k} selected={k == "COMMIT"}>{ k }</option> }) }
             </select></label>
             { end(&from, t.t(Key::FaultsRuleFrom)) }
             { end(&to, t.t(Key::FaultsRuleTo)) }
@@ -286,19 +265,12 @@ pub struct ChaosProps {
 }
 
 #[component]
-pub fn ChaosForm(props: &ChaosProps) -> Html {
-    let ChaosProps { running } = props;
+pub fn ChaosForm(ChaosProps { running }: &ChaosProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let seed = use_node_ref();
-    let onsubmit = {
-        let (send, seed) = (send.clone(), seed.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let text = seed.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-            let seed = seed_of(&text);
-            send.emit(Action::Command(Command::Fault(Fault::Random { seed })));
-        })
-    };
+    let typed = seed.clone();
+    let onsubmit =
+        on_submit(send, move || [Action::Command(Command::Fault(Fault::Random { seed: seed_of(&value_of(&typed)) }))]);
     html! {
         <form class="rule-form" {onsubmit}>
             <label>{ t.t(Key::SetupSeed) }<input ref={seed} type="text" aria-label={t.t(Key::FaultsChaosSeed)} inputmode="numeric" maxlength="24"
@@ -320,37 +292,33 @@ pub struct LinkProps {
 
 /// The numbers of a link, to be changed.
 #[component]
-pub fn LinkForm(props: &LinkProps) -> Html {
-    let LinkProps { ends: (a, b), now } = props;
+pub fn LinkForm(LinkProps { ends: (a, b), now }: &LinkProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let (a, b) = (*a, *b);
     let fields = [use_node_ref(), use_node_ref(), use_node_ref(), use_node_ref()];
     let way = use_node_ref();
     let delay = now[0];
-    let onsubmit = {
-        let (send, fields, way) = (send.clone(), fields.clone(), way.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let value = |node: &NodeRef| node.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-            // What is no number is refused like one that is too large.
-            let number = |node: &NodeRef| value(node).trim().parse::<u32>().unwrap_or(u32::MAX);
-            let [millis, jitter_ms, loss_percent, copy_percent] = [0, 1, 2, 3].map(|i| number(&fields[i]));
-            let way = way.cast::<HtmlSelectElement>().map(|s| s.value()).unwrap_or_default();
-            let ways: &[(ServerId, ServerId)] = match way.as_str() {
-                "forth" => &[(a, b)],
-                "back" => &[(b, a)],
-                _ => &[(a, b), (b, a)],
-            };
-            for (from, to) in ways.iter().copied() {
-                if millis != delay {
-                    send.emit(Action::Command(Command::Delay { from, to, millis: millis.min(600_000) }));
-                }
-                let unsteady = Fault::Unsteady { from, to, jitter_ms, loss_percent, copy_percent };
-                send.emit(Action::Command(Command::Fault(unsteady)));
-            }
-            send.emit(Action::Menu(None));
-        })
-    };
+    let (typed, chosen) = (fields.clone(), way.clone());
+    let onsubmit = on_submit(send, move || {
+        // What is no number is refused like one that is too large.
+        let [millis, jitter_ms, loss_percent, copy_percent] =
+            typed.each_ref().map(|field| value_of(field).trim().parse().unwrap_or(u32::MAX));
+        let ways = [("forth", a, b), ("back", b, a)]
+            .into_iter()
+            .filter(|(way, ..)| [*way, "both"].contains(&&*value_of(&chosen)));
+        let commands = ways.flat_map(|(_, from, to)| {
+            let delayed = (millis != delay).then(|| Command::Delay { from, to, millis: millis.min(600_000) });
+            delayed.into_iter().chain([Command::Fault(Fault::Unsteady {
+                from,
+                to,
+                jitter_ms,
+                loss_percent,
+                copy_percent,
+            })])
+        });
+        commands.map(Action::Command).chain([Action::Menu(None)]).collect::<Vec<_>>()
+    });
+
     let names =
         [Key::FaultsLinkDelay, Key::FaultsLinkJitter, Key::FaultsLinkLoss, Key::FaultsLinkCopies].map(|key| t.t(key));
     html! {

@@ -2,7 +2,7 @@
 
 use super::number_field::{AFTER, CLIENTS, DELAY, DOWN, DURATION, NumberField, SYNC, UP};
 use crate::widgets::context::{Lab, use_lab};
-use web_sys::HtmlSelectElement;
+use crate::widgets::forms::value_at;
 use yew::prelude::*;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
@@ -125,7 +125,7 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
 fn choose(label: String, names: Vec<String>, choice: &UseStateHandle<String>) -> (usize, Html) {
     let chosen = names.iter().position(|name| *name == **choice).unwrap_or(0);
     let choice = choice.clone();
-    let onchange = move |event: Event| choice.set(event.target_unchecked_into::<HtmlSelectElement>().value());
+    let onchange = move |event: Event| choice.set(value_at(&event));
     let option = |(index, name): (usize, &String)| {
         html! { <option value={name.clone()} selected={index == chosen}>{ name }</option> }
     };

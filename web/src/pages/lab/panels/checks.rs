@@ -23,8 +23,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn Checks(props: &Props) -> Html {
-    let Props { checks, diverged, moments } = props;
+pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
     let t = &use_lab().texts;
     let replay = CheckView { name: "replay".into(), broken: diverged.clone() };
     let all: Vec<&CheckView> = checks.iter().chain([&replay]).collect();

@@ -1,9 +1,10 @@
 //! Clients: who is there, what each waits for, and a line to type.
 
-use crate::pages::lab::panels::recipes::{RecipeForm, RecipeRow, fault_buttons};
+use crate::pages::lab::panels::recipes::{RecipeForm, RecipeRow, client_list, fault_buttons};
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::{keep, on_submit};
 use crate::widgets::{Button, icons};
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::command::{ClientId, Command};
@@ -26,75 +27,31 @@ pub struct Props {
 const LINES: usize = 3;
 
 #[component]
-pub fn Clients(props: &Props) -> Html {
-    let Props { clients, servers, free, left, recipes } = props;
+pub fn Clients(Props { clients, servers, free, left, recipes }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let who = use_state(|| None::<u32>);
     let via = use_state(|| None::<i64>);
     let line = use_state(|| String::from("create /a 1"));
     let field = use_node_ref();
-    let typed = {
-        let line = line.clone();
-        Callback::from(move |e: InputEvent| {
-            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
-                line.set(input.value());
-            }
-        })
-    };
     let usable: Vec<&ClientView> = clients.iter().filter(|c| !c.ended).collect();
     // The chosen one; else the first that can be asked; else a new one.
     let chosen = match *who {
         Some(n) if n == free.0 || usable.iter().any(|c| c.id.0 == n) => ClientId(n),
         _ => usable.first().map_or(*free, |c| c.id),
     };
-    let pick = {
-        let who = who.clone();
-        Callback::from(move |e: Event| {
-            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
-                who.set(select.value().parse().ok());
-            }
-        })
-    };
-    let pick_server = {
-        let via = via.clone();
-        Callback::from(move |e: Event| {
-            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
-                via.set(select.value().parse().ok());
-            }
-        })
-    };
-    let submit = {
-        let (send, field, via) = (send.clone(), field.clone(), via.clone());
-        Callback::from(move |()| {
-            if let Some(input) = field.cast::<HtmlInputElement>() {
-                let text = input.value();
-                input.select();
-                send.emit(Action::Ask { client: chosen, via: via.map(ServerId), line: text });
-            }
-        })
-    };
-    let onsubmit = {
-        let submit = submit.clone();
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            submit.emit(());
-        })
-    };
+    let (typed_in, through) = (field.clone(), via.map(ServerId));
+    let onsubmit = on_submit(send, move || {
+        let input = typed_in.cast::<HtmlInputElement>()?;
+        input.select();
+        Some(Action::Ask { client: chosen, via: through, line: input.value() })
+    });
+
     html! {
         <section class="clients-pane">
             <form class="ask" {onsubmit}>
-                <label>{ t.t(Key::ClientWho) }
-                    <select onchange={pick} aria-label={t.t(Key::ClientWho)}>
-                        { for usable.iter().map(|c| html! {
-                            <option value={c.id.0.to_string()} selected={c.id == chosen}>{ c.id.to_string() }</option>
-                        }) }
-                        <option value={free.0.to_string()} selected={chosen == *free}>
-                            { format!("{free} · {}", t.t(Key::ClientNew)) }
-                        </option>
-                    </select>
-                </label>
+                { client_list(t, usable.iter().map(|c| c.id), *free, chosen, &who) }
                 <label>{ t.t(Key::ClientVia) }
-                    <select onchange={pick_server} aria-label={t.t(Key::ClientVia)}>
+                    <select onchange={keep(&via, |id| id.parse().ok())} aria-label={t.t(Key::ClientVia)}>
                         <option value="" selected={via.is_none()}>{ t.t(Key::ClientViaSame) }</option>
                         { for servers.iter().map(|s| html! {
                             <option value={s.to_string()} selected={*via == Some(s.0)}>{ s.to_string() }</option>
@@ -102,7 +59,7 @@ pub fn Clients(props: &Props) -> Html {
                     </select>
                 </label>
                 <label class="line">{ t.t(Key::ClientLine) }
-                    <input ref={field} type="text" aria-label={t.t(Key::ClientLine)} value={(*line).clone()} oninput={typed} spellcheck="false"
+                    <input ref={field} type="text" aria-label={t.t(Key::ClientLine)} value={(*line).clone()} oninput={keep(&line, |line| line)} spellcheck="false"
                         autocomplete="off" autocapitalize="off" list="operations" maxlength="400"/>
                 </label>
                 <datalist id="operations">

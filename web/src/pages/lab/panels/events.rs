@@ -21,8 +21,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn EventList(props: &Props) -> Html {
-    let Props { entries, now, need } = props;
+pub fn EventList(Props { entries, now, need }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     html! {
         <section class="events-pane" aria-label={t.t(Key::EventsTitle)}>

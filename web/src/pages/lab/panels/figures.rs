@@ -21,8 +21,7 @@ pub fn listed(writes: &[Write]) -> Vec<Write> {
 }
 
 #[component]
-pub fn Figures(props: &Props) -> Html {
-    let Props { counts: c, writes } = props;
+pub fn Figures(Props { counts: c, writes }: &Props) -> Html {
     let t = &use_lab().texts;
     let mean = c.waited.checked_div(c.writes.into()).map(|mean| t.duration(mean));
     let rows = [

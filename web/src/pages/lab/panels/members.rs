@@ -2,6 +2,7 @@
 
 use crate::widgets::Button;
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::on_submit;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
@@ -28,25 +29,21 @@ const CHOICES: [(&str, Key, Option<MemberKind>); 3] = [
 ];
 
 #[component]
-pub fn Members(props: &Props) -> Html {
-    let Props { servers, members } = props;
+pub fn Members(Props { servers, members }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let form = use_node_ref();
-    let onsubmit = {
-        let (send, form, servers, now) = (send.clone(), form.clone(), servers.clone(), members.committed.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let Some(form) = form.cast::<web_sys::Element>() else { return };
-            let wish = |id: &ServerId| {
-                let field = form.query_selector(&format!("[data-member=\"{id}\"]")).ok().flatten()?;
-                let value = field.dyn_into::<HtmlSelectElement>().ok()?.value();
-                CHOICES.iter().find(|(name, ..)| *name == value).map(|(.., wish)| (*id, *wish))
-            };
-            let chosen: Vec<_> = servers.iter().filter_map(wish).collect();
-            let (join, leave) = change(&now, &chosen);
-            send.emit(Action::Members { join, leave });
-        })
-    };
+    let (fields, ids, now) = (form.clone(), servers.clone(), members.committed.clone());
+    let onsubmit = on_submit(send, move || {
+        let form = fields.cast::<web_sys::Element>()?;
+        let wish = |id: &ServerId| {
+            let field = form.query_selector(&format!("[data-member=\"{id}\"]")).ok().flatten()?;
+            let value = field.dyn_into::<HtmlSelectElement>().ok()?.value();
+            CHOICES.iter().find(|(name, ..)| *name == value).map(|(.., wish)| (*id, *wish))
+        };
+        let (join, leave) = change(&now, &ids.iter().filter_map(wish).collect::<Vec<_>>());
+        Some(Action::Members { join, leave })
+    });
+
     html! {
         <section class="members-pane">
             <p data-testid="members">{ config(t, &members.committed) }</p>

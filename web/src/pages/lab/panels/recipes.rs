@@ -1,8 +1,8 @@
 //! Recipes: which one a client starts, where it stands, what it can be told; and what can be done to a client.
 
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::{keep, on_submit, value_at};
 use crate::widgets::{Button, icons};
-use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::{ClientId, Command};
@@ -20,61 +20,27 @@ pub struct FormProps {
 }
 
 #[component]
-pub fn RecipeForm(props: &FormProps) -> Html {
-    let FormProps { clients, free } = props;
+pub fn RecipeForm(FormProps { clients, free }: &FormProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let who = use_state(|| None::<u32>);
     let kind = use_state(|| Kind::QueueLock);
     let line = use_state(|| String::from(example(Kind::QueueLock)));
     let chosen = who.map(ClientId).filter(|id| clients.contains(id)).unwrap_or(*free);
-    let pick = {
-        let who = who.clone();
-        Callback::from(move |e: Event| {
-            if let Some(select) = e.target_dyn_into::<HtmlSelectElement>() {
-                who.set(select.value().parse().ok());
-            }
-        })
+    let (set_kind, set_line) = (kind.setter(), line.setter());
+    let pick_kind = move |event: Event| {
+        if let Ok(chosen) = value_at(&event).parse() {
+            set_line.set(example(chosen).into());
+            set_kind.set(chosen);
+        }
     };
-    let pick_kind = {
-        let (kind, line) = (kind.clone(), line.clone());
-        Callback::from(move |e: Event| {
-            let chosen =
-                e.target_dyn_into::<HtmlSelectElement>().and_then(|select| select.value().parse::<Kind>().ok());
-            if let Some(chosen) = chosen {
-                line.set(example(chosen).into());
-                kind.set(chosen);
-            }
-        })
-    };
-    let typed = {
-        let line = line.clone();
-        Callback::from(move |e: InputEvent| {
-            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
-                line.set(input.value());
-            }
-        })
-    };
-    let onsubmit = {
-        let (send, line, kind) = (send.clone(), line.clone(), *kind);
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            send.emit(Action::RunRecipe { client: chosen, line: format!("{kind} {}", line.trim()) });
-        })
-    };
+    let whole = format!("{} {}", *kind, line.trim());
+    let onsubmit = on_submit(send, move || [Action::RunRecipe { client: chosen, line: whole.clone() }]);
+
     html! {
         <details class="recipe-form">
             <summary>{ t.t(Key::RecipePanelTitle) }</summary>
             <form class="ask" {onsubmit}>
-                <label>{ t.t(Key::ClientWho) }
-                    <select onchange={pick} aria-label={t.t(Key::ClientWho)} data-testid="recipe-client">
-                        { for clients.iter().map(|id| html! {
-                            <option value={id.0.to_string()} selected={*id == chosen}>{ id.to_string() }</option>
-                        }) }
-                        <option value={free.0.to_string()} selected={chosen == *free}>
-                            { format!("{free} · {}", t.t(Key::ClientNew)) }
-                        </option>
-                    </select>
-                </label>
+                { client_list(t, clients.iter().copied(), *free, chosen, &who) }
                 <label>{ t.t(Key::RecipePanelKind) }
                     <select onchange={pick_kind} aria-label={t.t(Key::RecipePanelKind)} data-testid="recipe-kind">
                         { for Kind::ALL.iter().map(|k| html! {
@@ -83,7 +49,7 @@ pub fn RecipeForm(props: &FormProps) -> Html {
                     </select>
                 </label>
                 <label class="line">{ t.t(Key::RecipePanelLine) }
-                    <input type="text" aria-label={t.t(Key::RecipePanelLine)} value={(*line).clone()} oninput={typed} spellcheck="false"
+                    <input type="text" aria-label={t.t(Key::RecipePanelLine)} value={(*line).clone()} oninput={keep(&line, |line| line)} spellcheck="false"
                         autocomplete="off" autocapitalize="off" maxlength="300" data-testid="recipe-line"/>
                 </label>
                 <button type="submit" class="btn primary" aria-label={t.fill(Key::RecipePanelStartFor, &[("id", &chosen)])}>
@@ -100,30 +66,14 @@ pub struct RowProps {
 }
 
 #[component]
-pub fn RecipeRow(props: &RowProps) -> Html {
-    let RowProps { client: c } = props;
+pub fn RecipeRow(RowProps { client: c }: &RowProps) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let typed = use_state(|| None::<String>);
     let Some(recipe) = &c.recipe else { return html! {} };
     let id = c.id;
     let notify = |line: &str| Action::Command(Command::ControlRecipe { client: id, line: line.into() });
-    let onsubmit = {
-        let (send, line) = (send.clone(), (*typed).clone().or_else(|| order(recipe.kind).map(String::from)));
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            if let Some(line) = line.clone() {
-                send.emit(Action::Command(Command::ControlRecipe { client: id, line }));
-            }
-        })
-    };
-    let oninput = {
-        let typed = typed.clone();
-        Callback::from(move |e: InputEvent| {
-            if let Some(input) = e.target_dyn_into::<HtmlInputElement>() {
-                typed.set(Some(input.value()));
-            }
-        })
-    };
+    let told = typed.as_deref().or(order(recipe.kind)).map(notify);
+    let (onsubmit, oninput) = (on_submit(send, move || told.clone()), keep(&typed, Some));
     let runs = !matches!(recipe.state, State::Over | State::Failed) && !c.ended;
     let name = recipes::kind(t, recipe.kind);
     let holds = matches!(recipe.state, State::Holding | State::Unsure);
@@ -161,6 +111,24 @@ pub fn RecipeRow(props: &RowProps) -> Html {
                 </div>
             }
         </div>
+    }
+}
+
+/// The list from which a client is chosen. The last one is new.
+pub fn client_list(
+    t: &Texts,
+    clients: impl Iterator<Item = ClientId>,
+    free: ClientId,
+    chosen: ClientId,
+    who: &UseStateHandle<Option<u32>>,
+) -> Html {
+    let entries = clients.map(|id| (id, id.to_string())).chain([(free, format!("{free} · {}", t.t(Key::ClientNew)))]);
+    html! {
+        <label>{ t.t(Key::ClientWho) }
+            <select onchange={keep(who, |id| id.parse().ok())} aria-label={t.t(Key::ClientWho)}>
+                { for entries.map(|(id, name)| html! { <option value={id.0.to_string()} selected={id == chosen}>{ name }</option> }) }
+            </select>
+        </label>
     }
 }
 

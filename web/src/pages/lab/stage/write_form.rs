@@ -1,8 +1,8 @@
 //! The form in a client's menu. It is filled in already, so that one more click writes a value.
 
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::value_at;
 use std::rc::Rc;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
@@ -49,7 +49,7 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
     };
     let field = |label: String, text: &UseStateHandle<String>| {
         let setter = text.setter();
-        let oninput = move |event: InputEvent| setter.set(event.target_unchecked_into::<HtmlInputElement>().value());
+        let oninput = move |event: InputEvent| setter.set(value_at(&event));
         html! {
             <label>{ label }<input type="text" value={(**text).clone()} {oninput} maxlength="180" spellcheck="false" autocapitalize="off"/></label>
         }
@@ -72,9 +72,7 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
 
 fn server_field(t: &Texts, view: &WorldView, chosen: &UseStateHandle<Option<ServerId>>) -> Html {
     let setter = chosen.setter();
-    let onchange = move |event: Event| {
-        setter.set(event.target_unchecked_into::<HtmlSelectElement>().value().parse().ok().map(ServerId))
-    };
+    let onchange = move |event: Event| setter.set(value_at(&event).parse().ok().map(ServerId));
     let option = |id: ServerId| html! { <option selected={**chosen == Some(id)}>{ id.to_string() }</option> };
     html! {
         <label class="write-server">{ t.t(Key::RequestServer) }

@@ -25,8 +25,7 @@ pub struct Props {
 }
 
 #[component]
-pub fn TimelineBar(props: &Props) -> Html {
-    let Props { model, now, frontier, time, preview } = props;
+pub fn TimelineBar(Props { model, now, frontier, time, preview }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let hover = {
         let send = send.clone();

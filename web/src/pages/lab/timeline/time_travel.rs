@@ -1,8 +1,9 @@
 //! What belongs to time beside the slider: branches, bookmarks, run until, what comes next, a look at another moment.
 
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::forms::{on_submit, value_at, value_of};
 use crate::widgets::{Button, Dispatch, icons};
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::scenario::RunAction;
@@ -109,26 +110,19 @@ pub struct Props {
 
 /// Highlights, “run until”, bookmarks and undo.
 #[component]
-pub fn TimeMenu(props: &Props) -> Html {
-    let Props { servers, epoch, bookmarks, highlights, incidents } = props;
+pub fn TimeMenu(Props { servers, epoch, bookmarks, highlights, incidents }: &Props) -> Html {
     let is_empty = highlights.is_empty() && incidents.is_empty();
     let Lab { texts: t, send } = &use_lab();
     let (zxid, server) = (use_node_ref(), use_node_ref());
     let until = |key: Key, goal: Goal| {
         html! { <Button class="small" label={t.t(key)} action={Action::Time(TimeAction::Until(goal))}/> }
     };
-    let onsubmit = {
-        let (send, zxid, server) = (send.clone(), zxid.clone(), server.clone());
-        Callback::from(move |e: SubmitEvent| {
-            e.prevent_default();
-            let text = zxid.cast::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-            let at = server.cast::<HtmlSelectElement>().and_then(|s| s.value().parse().ok()).unwrap_or(1);
-            send.emit(match zxid_of(&text) {
-                Some(zxid) => Action::Time(TimeAction::Until(Goal::Committed(zxid, ServerId(at)))),
-                None => Action::Time(TimeAction::NoZxid(text)),
-            });
-        })
-    };
+    let (typed, chosen) = (zxid.clone(), server.clone());
+    let onsubmit = on_submit(send, move || {
+        let (text, at) = (value_of(&typed), ServerId(value_of(&chosen).parse().unwrap_or(1)));
+        let goal = zxid_of(&text).map(|zxid| Goal::Committed(zxid, at));
+        [Action::Time(goal.map_or(TimeAction::NoZxid(text), TimeAction::Until))]
+    });
     let jump = {
         let send = send.clone();
         Callback::from(move |e: Event| {
@@ -177,10 +171,7 @@ pub fn TimeMenu(props: &Props) -> Html {
 }
 
 fn bookmark(t: &Texts, index: usize, mark: &Bookmark, send: &Dispatch) -> Html {
-    let onchange = send.reform(move |e: Event| {
-        let name = e.target_dyn_into::<HtmlInputElement>().map(|i| i.value()).unwrap_or_default();
-        Action::Time(TimeAction::Rename(index, name))
-    });
+    let onchange = send.reform(move |event: Event| Action::Time(TimeAction::Rename(index, value_at(&event))));
     html! {
         <li key={index}>
             <Button class="tiny" label={t.fill(Key::TimeTravelMarkGo, &[("n", &mark.moment)])} action={Action::Time(TimeAction::GoMark(index))}>
@@ -202,10 +193,9 @@ fn zxid_of(text: &str) -> Option<Zxid> {
 
 /// The turns at which a step stopped, in words.
 pub fn stopped(t: &Texts, milestones: &[Milestone]) -> Option<String> {
-    let names: Vec<String> = milestones.iter().map(|turn| t.t(turn.text_key())).collect();
-    let mut unique = names.clone();
-    unique.dedup();
-    (!names.is_empty()).then(|| t.fill(Key::TimeTravelStopped, &[("what", &unique.join(", "))]))
+    let mut names: Vec<String> = milestones.iter().map(|turn| t.t(turn.text_key())).collect();
+    names.dedup();
+    (!names.is_empty()).then(|| t.fill(Key::TimeTravelStopped, &[("what", &names.join(", "))]))
 }
 
 /// A small picture of another moment; `share` says where over the timeline it stands, 0 to 1.

@@ -13,11 +13,8 @@ use zebu_scenario_file::experiment;
 /// A second after `faults` have begun.
 fn run(deployment: Deployment, faults: &[&str]) -> State {
     let link = experiment::link(&Experiment { deployment, seed: 1, faults: Vec::new() });
-    let mut state = State::new(Lang::En);
-    state.reduce(Action::Route(faults.iter().fold(link, |link, fault| format!("{link}&{fault},after:3000"))));
-    while state.goal().is_some() {
-        state.reduce(Action::Frame(0.1, 10_000));
-    }
+    let mut state =
+        State::after(Action::Route(faults.iter().fold(link, |link, fault| format!("{link}&{fault},after:3000"))));
 
     state.reduce(Action::Seek(state.timeline().history().moment_at(Instant(4_000_000))));
     assert!(state.deployment().is_some() && state.notice.is_none());

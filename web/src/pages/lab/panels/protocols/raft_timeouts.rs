@@ -21,8 +21,7 @@ pub struct Props {
 
 /// Two sliders, and what to expect of their values.
 #[component]
-pub fn RaftTimeouts(props: &Props) -> Html {
-    let Props { options, servers } = props;
+pub fn RaftTimeouts(Props { options, servers }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     // While a slider moves, its run has not begun yet.
     let moving = use_state(|| None::<ElectionTimeout>);
