@@ -14,8 +14,8 @@ use crate::stage::Outcome;
 use crate::workspace::{self, NATIVE_CRATES, cargo, root};
 use crate::{run, setup};
 
-/// The time limit of a command. Only a command that hangs takes so long.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
+/// The time limit of a command. A lint gets little of the processor until the tests are built, so it includes that time.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(4800);
 
 /// The `links` values of the dependencies that contain C code. That of ring changes with its version.
 const C_LIBRARIES: [&str; 2] = ["mimalloc", "ring_core_0_17_14_"];
