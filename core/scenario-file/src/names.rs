@@ -5,13 +5,14 @@ use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::Protocol;
 
 /// The views of the lab.
-pub const VIEWS: [&str; 12] = [
+pub const VIEWS: [&str; 13] = [
     "servers",
     "tree",
     "participants",
     "promises",
     "logs",
     "space-time",
+    "one-message",
     "votes",
     "majorities",
     "timers",

@@ -12,6 +12,7 @@ pub mod drawing;
 pub mod editor;
 pub mod explore;
 pub mod film;
+pub mod follow;
 pub mod forms;
 pub mod frames;
 pub mod geometry;

@@ -7,6 +7,7 @@ use crate::pages::lab::puzzle::controls::time_buttons;
 use crate::pages::lab::timeline::{TimelineBar, time_travel};
 use crate::pages::lab::view_switch::ViewSwitch;
 use crate::pages::lab::welcome::Invitation;
+use crate::pages::lab::your_turn::{PlaceList, message_buttons};
 use crate::widgets::kept::kept;
 use crate::widgets::playback::{Controls, play_button};
 use crate::widgets::{Button, chart, icons};
@@ -49,6 +50,8 @@ impl App {
                     { time_buttons(state, referee) }
                 } else if let Some(scenario) = scenario {
                     <Steps {scenario}/>
+                } else if state.is_following() {
+                    { message_buttons(&state.texts, state.score()) }
                 }
             </footer>
         }
@@ -59,7 +62,12 @@ impl App {
         html! {
             <div class="picture-bar">
                 <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}
-                    has_seat={state.has_seat() || state.view_options.view == View::Seat}/>
+                    has_seat={state.has_seat() || state.view_options.view == View::Seat} can_follow={state.can_follow()}/>
+                if state.is_following() && !state.places_to_take().is_empty() {
+                    <PlaceList servers={state.places_to_take()} you={state.you()}/>
+                } else if state.can_follow() && !state.is_following() && state.scenario().is_none() {
+                    <Button class="follow-button" label={t.t(Key::FollowBegin)} action={Action::NextMessage} title={format!("{} (m)", t.t(Key::FollowBegin))}/>
+                }
                 if state.stage_mode {
                     { self.classroom_buttons() }
                     <Button class="ghost notes-button" label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
@@ -156,7 +164,7 @@ impl App {
         html! {
             <>
                 { self.chart() }
-                <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0}/>
+                <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0} can_follow={state.can_follow() && state.scenario().is_some() && !state.is_following()}/>
                 <TimelineBar {model} {now} {frontier} time={time.clone()} {preview}/>
                 <p class="run-position">
                     { time }{ " · " }

@@ -44,7 +44,7 @@ use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::pictures::servers::Stage as StageModel;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::route::embed;
-use zebu_lab_model::sharing::{export, links};
+use zebu_lab_model::sharing::export;
 use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
 use zebu_lab_model::state::{Mode, Notice, OpenPanels, State, welcome};
 use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
@@ -223,7 +223,7 @@ impl Component for App {
                     } else if let Some(referee) = s.referee() {
                         { band(s, referee) }
                     } else {
-                        <Caption words={self.words()} scenario={scenario.clone()}/>
+                        <Caption words={self.words()} scenario={scenario.clone()} turn={s.turn()}/>
                     }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
@@ -284,7 +284,8 @@ impl App {
         if now - self.spoken.0 >= SPEECH || !self.state.player().is_playing() {
             let words = self.words();
             let note = scenario(&self.state).map(|l| l.note).unwrap_or_default();
-            let text = format!("{note} {}", words.text);
+            let change = if self.state.is_following() { words.why.as_str() } else { "" };
+            let text = format!("{note} {} {change}", words.text);
             if text != self.spoken.1 {
                 self.spoken = (now, text);
             }
@@ -373,6 +374,7 @@ impl App {
     fn share(&self) -> Html {
         let s = &self.state;
         let run = s.run();
+        let (saved, short) = s.addresses_to_share(&run);
         let file = {
             let (run, records) = (run.clone(), s.records());
             Callback::from(move |kind: FileKind| match kind {
@@ -382,7 +384,7 @@ impl App {
             })
         };
         html! {
-            <Share link={run.to_link()} short={links::short(&run).map(|short| short.to_string())} scenario={s.scenario().map(|run| run.name().to_owned())} {file}/>
+            <Share {saved} {short} scenario={s.scenario().map(|run| run.name().to_owned())} {file}/>
         }
     }
 

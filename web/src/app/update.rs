@@ -84,6 +84,9 @@ impl App {
         let real_leader = |state: &State| Some(state.mirror()?.leader()?.0.id);
         let leader = real_leader(&self.state);
         let changed = self.state.reduce(Action::Frame(dt, limit));
+        if self.reduced.holds() {
+            self.state.skip_travel();
+        }
 
         if real_leader(&self.state) != leader {
             self.pace.hurry();
@@ -114,6 +117,9 @@ impl App {
         let needs = Needs::of(&action);
 
         let changed = self.reduce(action);
+        if self.reduced.holds() {
+            self.state.skip_travel();
+        }
         if soon {
             // Playback draws it with its next frame.
             self.pace.hurry();

@@ -33,6 +33,10 @@ pub fn turn() -> Html {
     icon("M2 3l6 5-6 5zM8.5 3l6 5-6 5z", true)
 }
 
+pub fn message() -> Html {
+    icon("M1.5 3.5h13v9h-13zM2 4l6 5 6-5", false)
+}
+
 /// Kill: a power sign.
 pub fn kill() -> Html {
     icon("M8 1.8v6M4.3 4a5.6 5.6 0 1 0 7.4 0", false)

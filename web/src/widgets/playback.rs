@@ -15,10 +15,13 @@ pub struct Props {
     /// Without the buttons that only make sense for a single run.
     #[prop_or_default]
     pub is_short: bool,
+    /// With a button that follows the next message, in place of the one for the next important event.
+    #[prop_or_default]
+    pub can_follow: bool,
 }
 
 #[component]
-pub fn Controls(Props { playing, speed, past, is_short }: &Props) -> Html {
+pub fn Controls(Props { playing, speed, past, is_short, can_follow }: &Props) -> Html {
     let t = &use_lab().texts;
     html! {
         <div class="transport" role="group">
@@ -30,7 +33,10 @@ pub fn Controls(Props { playing, speed, past, is_short }: &Props) -> Html {
             { play_button(t, *playing, "round play-button") }
             <Button class="round" label={t.t(Key::PlayStep)} action={Action::Step}
                 title={format!("{} (→)", t.t(Key::PlayStep))}>{ icons::step() }</Button>
-            if !is_short {
+            if *can_follow {
+                <Button class="round" label={t.t(Key::FollowBegin)} action={Action::NextMessage}
+                        title={format!("{} (m)", t.t(Key::FollowBegin))}>{ icons::message() }</Button>
+            } else if !is_short {
                 <Button class="round" label={t.t(Key::PlayTurn)} action={Action::NextMilestone}
                     title={t.t(Key::PlayTurnTitle)}>{ icons::turn() }</Button>
             }

@@ -43,6 +43,7 @@ pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> O
         "x" => Action::View(ViewAction::Laser),
         "t" => Action::View(ViewAction::Show(View::SpaceTime)),
         "r" => Action::View(ViewAction::Show(View::Servers)),
+        "m" => Action::NextMessage,
         "k" => Action::KillSelected,
         "f" => Action::FreezeSelected,
         "h" => Action::Command(Command::HealAll),
@@ -64,12 +65,13 @@ pub fn alt_action(key: &str, focus: Focus, dialog: Option<Dialog>) -> Option<Act
     ours.then_some(Action::Time(TimeAction::Until(Goal::Reply)))
 }
 
-pub const KEYS: [(&str, Key); 23] = [
+pub const KEYS: [(&str, Key); 24] = [
     ("␣", Key::HelpSpace),
     ("→", Key::HelpRight),
     ("←", Key::HelpLeft),
     ("⇧ →", Key::HelpShiftright),
     ("⌥ →", Key::HelpAltright),
+    ("m", Key::HelpMessage),
     ("[  ]", Key::HelpSpeed),
     ("u", Key::HelpUndo),
     ("b", Key::HelpMark),

@@ -74,6 +74,11 @@ pub enum Action {
     StepBack,
     /// To the next important event.
     NextMilestone,
+    /// To the next message that matters, in the view that follows it.
+    NextMessage,
+    /// The student's decision in a server's place.
+    Decide(crate::follow::decision::Choice),
+    Exercise(crate::course::exercise::Exercise),
     /// To a moment.
     Seek(u64),
     /// To a place of the timeline, 0 to 1.

@@ -28,6 +28,8 @@ pub enum View {
     Participants,
     /// What the acceptors of Paxos have promised and accepted.
     Promises,
+    /// One message at a time, with the rule that decides.
+    OneMessage,
     /// The run as lanes over time.
     SpaceTime,
     /// The sale of a seat, without any term. Only a lesson can choose it.
@@ -40,12 +42,13 @@ pub enum View {
 
 impl View {
     /// The views that any run offers, in their order.
-    pub const ALL: [View; 11] = [
+    pub const ALL: [View; 12] = [
         View::Servers,
         View::Tree,
         View::Participants,
         View::Promises,
         View::Logs,
+        View::OneMessage,
         View::SpaceTime,
         View::Votes,
         View::Majorities,
@@ -86,6 +89,7 @@ impl View {
             View::Majorities => "majorities",
             View::Participants => "participants",
             View::Promises => "promises",
+            View::OneMessage => "one-message",
             View::SpaceTime => "space-time",
             View::Seat => "seat",
             View::Applications => "applications",
@@ -102,7 +106,7 @@ impl View {
         let is_commit = matches!(protocol, Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit);
         let is_paxos = matches!(protocol, Protocol::Paxos { .. });
         match self {
-            View::Servers | View::SpaceTime | View::Logs | View::Timers => true,
+            View::Servers | View::OneMessage | View::SpaceTime | View::Logs | View::Timers => true,
             View::Tree | View::Votes | View::Disk | View::Zxid | View::Seat => protocol.is_zookeeper(),
             View::Majorities => !is_commit,
             View::Participants => is_commit,

@@ -23,6 +23,8 @@ pub enum ViewAction {
     Pick(Option<Pick>),
     /// An answer to a question: the scenario's name, the step, the choice.
     Answer(String, usize, usize),
+    /// Make the decisions of this server, or only watch.
+    TakePlace(Option<ServerId>),
     Legend,
     Black,
     /// The pointer as a large dot.
@@ -49,6 +51,8 @@ pub struct ViewOptions {
     pub pick: Option<Pick>,
     /// Answers by scenario and step.
     pub answers: BTreeMap<(String, usize), usize>,
+    /// The server whose place the student has taken.
+    pub you: Option<ServerId>,
     pub legend: bool,
     pub black: bool,
     pub laser: bool,
@@ -70,6 +74,7 @@ impl Default for ViewOptions {
             tree: TreeOptions::default(),
             pick: None,
             answers: BTreeMap::new(),
+            you: None,
             legend: false,
             black: false,
             laser: false,
@@ -91,6 +96,7 @@ impl ViewOptions {
             ViewAction::Answer(scenario, step, choice) => {
                 self.answers.insert((scenario, step), choice);
             }
+            ViewAction::TakePlace(server) => self.you = server,
             ViewAction::Legend => self.legend = !self.legend,
             ViewAction::Black => self.black = !self.black,
             ViewAction::Laser => self.laser = !self.laser,
@@ -148,6 +154,7 @@ impl ViewOptions {
         self.highlight = Highlight::default();
         self.attempts = if again { self.attempts.saturating_add(1) } else { 1 };
         if !again {
+            self.you = None;
             self.given_up = false;
             self.moved.clear();
             self.view = View::Servers;

@@ -82,7 +82,8 @@ pub static CHAPTERS: [Chapter; 8] = [
     Chapter {
         main: section(
             "majority",
-            "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one",
+            "one-write one-election one-recovery one-after-the-other leader-crash majority-in-order quorum-lost \
+             leader-in-minority four-tolerate-one",
         ),
         cover: "leader-in-minority",
         optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
@@ -137,7 +138,7 @@ pub static CHAPTERS: [Chapter; 8] = [
 ];
 
 pub static PATHS: [Path; 3] = [
-    Path { name: "10-minutes", sections: &[PROLOGUE, section("majority", "leader-crash")] },
+    Path { name: "10-minutes", sections: &[PROLOGUE, section("majority", "one-write one-election one-recovery")] },
     Path {
         name: "90-minutes",
         sections: &[

@@ -77,6 +77,14 @@ pub fn crown(size: f64, is_established: bool) -> Group {
     crown
 }
 
+/// A vote, in the colour of its candidate.
+pub fn vote(area: Area, size: f64, colour: &str, words: &str) -> Group {
+    let mut vote = Group::new("vote", colour).at(area.middle());
+    vote.rect("vote-pill", Area::around(Point::default(), area.width(), area.height()), area.height() / 2.0);
+    vote.text("vote-text", Point::default(), size, Anchor::Middle, &text::fit(words, size, area.width() - size * 0.3));
+    vote
+}
+
 /// A running timer: `share` of the bar is left.
 pub fn timer(key: &str, area: Area, share: f64) -> Group {
     let mut timer = Group::new(key, "timer");

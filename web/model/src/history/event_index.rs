@@ -137,6 +137,23 @@ impl History {
         &self.entries
     }
 
+    /// The listed events of one moment.
+    pub fn entries_at(&self, event: u64) -> &[Entry] {
+        let past = &self.entries[..self.entries.partition_point(|entry| entry.event <= event)];
+        &past[past.partition_point(|entry| entry.event < event)..]
+    }
+
+    /// What a server is doing after this moment.
+    pub fn band_at(&self, server: ServerId, event: u64) -> Option<&Band> {
+        let bands = self.bands.get(&server)?;
+        bands[..bands.partition_point(|band| band.from <= event)].last()
+    }
+
+    /// Whether this move was a heartbeat or the like, or a step of a scenario.
+    pub fn is_quiet(&self, event: u64) -> bool {
+        self.place(event) - self.place(event.saturating_sub(1)) < 0.5
+    }
+
     /// The last event up to `event` that deserves a caption.
     pub fn caption_at(&self, event: u64) -> Option<&Entry> {
         let upto = self.entries.partition_point(|e| e.event <= event);

@@ -341,6 +341,14 @@ impl Timeline {
         true
     }
 
+    /// Like [`Timeline::switch`], and forgets the branch that is left.
+    pub fn abandon_for(&mut self, id: u32) {
+        let left = self.branch.id;
+        if self.switch(id) {
+            self.resting.remove(&left);
+        }
+    }
+
     /// Undoes the last command: a new branch continues from its moment without it. Returns the command.
     pub fn undo(&mut self) -> Option<RunAction> {
         self.undo_from(self.applied.checked_sub(1)?)

@@ -81,7 +81,7 @@ mod tests {
         let mut state = State::at_start_of(lesson.name(), Lang::En);
         let mut seconds = reading_of_lesson(lesson);
         while state.timeline().driver().outcome().is_none() {
-            state.reduce(Action::NextScenarioStep);
+            state.reduce(if state.is_following() { Action::Play } else { Action::NextScenarioStep });
             while state.player().is_playing() {
                 state.reduce(Action::Frame(0.1, 120));
                 seconds += 0.1;

@@ -1,7 +1,7 @@
 //! The timeline as a band for each server, with highlights and bookmarks.
 
 use crate::history::event_index::{Activity, Band, History};
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, protocols};
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::protocol::Stage;

@@ -2,8 +2,9 @@
 //! events, and are tested without a browser.
 
 pub mod bands;
+pub mod colours;
 mod diagrams;
-pub mod epoch;
+mod follow;
 pub mod legend;
 pub mod packets;
 pub mod quorum_rule;
@@ -11,6 +12,7 @@ pub mod quorum_rule;
 pub(crate) mod sample;
 pub mod servers;
 pub mod spacetime;
+mod timer_arc;
 pub mod tree;
 pub mod vote_board;
 
@@ -51,6 +53,8 @@ pub struct Scene<'a> {
     pub options: &'a ViewOptions,
     /// A question is open, so the stage doesn't say who has a majority or how many ACKs are enough.
     pub is_asking: bool,
+    /// The message that is followed.
+    pub focus: crate::follow::Focus<'a>,
     pub selected: ServerId,
     pub texts: &'a Texts,
     pub size: (f64, f64),
@@ -118,6 +122,7 @@ impl Scene<'_> {
             }
             View::Seat => return servers::seat::stage(self).drawing,
 
+            View::OneMessage => follow::draw(self),
             View::Logs => diagrams::logs::draw(self),
             View::Votes => diagrams::votes::draw(self),
             View::Timers => diagrams::timers::draw(self),

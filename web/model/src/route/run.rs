@@ -1,11 +1,13 @@
 //! The addresses of runs: free mode, lessons, saved runs and experiments.
 
 use super::{RouteError, options, wrong};
+use crate::course::exercise::{Exercise, Subject};
 use crate::settings::{OBSERVERS, SERVERS};
 use crate::texts::protocols::{PROTOCOLS, protocol_key};
 use std::fmt;
 use zebu_core::edition::Edition;
 use zebu_core::explore::Experiment;
+use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{ElectionTimeout, Protocol};
 use zebu_scenario_file::experiment;
 
@@ -27,6 +29,10 @@ pub struct RunAddress {
     pub paused: bool,
     /// The answer at that moment has been read, and the next question is shown.
     pub question: bool,
+    /// Messages are followed one by one.
+    pub follows: bool,
+    /// The server whose place the student takes.
+    pub you: Option<ServerId>,
     /// The name of a path through the course.
     pub path: Option<String>,
 }
@@ -42,6 +48,8 @@ pub enum Source {
     Saved { link: String, scenario: Option<String> },
     /// `#/run/two-sites?crash=site:A`
     Experiment(Experiment, Edition),
+    /// `#/turn/one-write?seed=3`
+    Exercise(Exercise),
 }
 
 /// What an address changes about free mode or a lesson.
@@ -60,7 +68,7 @@ pub struct Settings {
 
 impl RunAddress {
     pub fn new(source: Source) -> RunAddress {
-        RunAddress { source, step: None, paused: false, question: false, path: None }
+        RunAddress { source, step: None, paused: false, question: false, follows: false, you: None, path: None }
     }
 
     pub(super) fn parse(path: &str, query: &str) -> Result<RunAddress, RouteError> {
@@ -72,6 +80,8 @@ impl RunAddress {
                 }
                 ("paused", _) => run.paused = true,
                 ("question", _) => run.question = true,
+                ("follow", _) => run.follows = true,
+                ("you", id) => run.you = Some(ServerId(id.parse().map_err(|_| wrong(option))?)),
                 ("path", name) => run.path = Some(name.into()),
                 _ => own.push(option),
             }
@@ -86,6 +96,14 @@ impl RunAddress {
                     name.map(String::from).ok_or_else(|| wrong(option))
                 };
                 Source::Saved { link: link.into(), scenario: own.last().map(name).transpose()? }
+            }
+            ("turn", lesson) => {
+                let first = Exercise::first(Subject::of_lesson(lesson).ok_or_else(|| wrong(path))?);
+                let seed = |option: &&str| {
+                    option.strip_prefix("seed=").and_then(|seed| seed.parse().ok()).ok_or_else(|| wrong(option))
+                };
+                let seeds: Vec<u64> = own.iter().map(seed).collect::<Result<_, _>>()?;
+                Source::Exercise(Exercise { seed: seeds.last().copied().unwrap_or(first.seed), ..first })
             }
             ("run", _) => {
                 let address = format!("#/{path}?{}", own.join("&"));
@@ -169,10 +187,15 @@ impl fmt::Display for RunAddress {
                 (format!("#/r/{link}"), vec![scenario.as_ref().map(|name| format!("scenario={name}")), step])
             }
             Source::Experiment(run, edition) => (experiment::link_in(run, *edition), vec![step]),
+            Source::Exercise(Exercise { subject, seed }) => {
+                (format!("#/turn/{}?seed={seed}", subject.lesson()), vec![step])
+            }
         };
         options.extend(
-            [(self.paused, "paused"), (self.question, "question")].map(|(is_on, key)| is_on.then(|| key.into())),
+            [(self.paused, "paused"), (self.question, "question"), (self.follows, "follow")]
+                .map(|(is_on, key)| is_on.then(|| key.into())),
         );
+        options.push(self.you.map(|id| format!("you={id}")));
         options.push(self.path.as_ref().map(|name| format!("path={name}")));
 
         let options = options.into_iter().flatten().collect::<Vec<_>>().join("&");

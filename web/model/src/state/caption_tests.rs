@@ -10,7 +10,7 @@ use crate::texts::{Lang, Texts, captions};
 use std::collections::BTreeSet;
 
 /// Names, commands and znodes of recipes that Chinese texts use too.
-const UNTRANSLATED: &str = "zxid czxid znode ZooKeeper Master AppendEntries initLimit syncLimit \
+const UNTRANSLATED: &str = "zxid czxid znode ZooKeeper Zab Paxos Raft Master AppendEntries initLimit syncLimit \
     create set get stat delete sync multi reconfig close ls check zookeeper ready status items taken";
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

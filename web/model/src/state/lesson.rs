@@ -2,6 +2,7 @@
 //! stands what it has shown, and the answer.
 
 use crate::action::{Action, Filming, TimeAction};
+use crate::course::exercise::Exercise;
 use crate::history::playback::pace::reading;
 use crate::history::run_until::Goal;
 use crate::lessons::scenario_file::{self, FileError};
@@ -10,6 +11,7 @@ use crate::lessons::storyboard::Lesson;
 use crate::state::State;
 use crate::state::puzzle::Attempt;
 use crate::texts::{Key, Lang};
+use zebu_core::id::ServerId;
 use zebu_core::scenario::{Question, RunAction, RunStep, Text};
 use zebu_core::time::Instant;
 
@@ -25,6 +27,8 @@ pub struct OpenLesson {
     /// A file may have the name of a built-in lesson.
     pub(super) is_built_in: bool,
     pub(super) attempt: Attempt,
+    /// The exercise that it was made from, and the student's server in each passage.
+    pub(super) exercise: Option<(Exercise, Vec<ServerId>)>,
     guide: Guide,
     /// The answer to the last question was read at this moment, and the next question is shown.
     read: Option<u64>,
@@ -34,7 +38,7 @@ impl OpenLesson {
     pub(super) fn new(lesson: Lesson) -> OpenLesson {
         let is_built_in =
             scenarios::lesson_in(lesson.run.name(), lesson.run.setup().edition()).as_ref() == Some(&lesson);
-        OpenLesson { lesson, is_built_in, attempt: Attempt::default(), guide: Guide::Off, read: None }
+        OpenLesson { lesson, is_built_in, attempt: Attempt::default(), exercise: None, guide: Guide::Off, read: None }
     }
 }
 
@@ -149,7 +153,7 @@ impl State {
         let driver = self.timeline.driver();
         let here = driver.current_step().map(|(index, _)| index);
         let count = |upto: usize| steps.iter().take(upto).filter(|s| s.note.is_some()).count();
-        let speaks = self.script_holds() && !self.player.is_playing();
+        let speaks = self.script_holds() && !self.player.is_playing() && !self.awaits_reaction();
         let over = speaks && driver.outcome().is_some();
         let waits = speaks && driver.begins_passage();
         let seen = match here {
@@ -171,7 +175,7 @@ impl State {
     }
 
     /// Whether the next question comes before the next passage.
-    fn has_another_page(&self) -> bool {
+    pub(super) fn has_another_page(&self) -> bool {
         let asks = self.passage().and_then(|passage| passage.next).is_some_and(|next| next.predict.is_some());
         asks && self.question().is_none()
     }
@@ -253,8 +257,13 @@ impl State {
         } else if passage.next.is_some() && self.has_another_page() {
             self.set_read(Some(self.timeline.moment()));
         } else {
-            self.play();
+            self.start_passage();
         }
+    }
+
+    /// A passage plays by itself, unless its messages are followed one by one.
+    pub(super) fn start_passage(&mut self) {
+        if self.is_following() { self.next_reaction() } else { self.play() }
     }
 
     /// To the start of this passage; from there, to the one before.

@@ -1,5 +1,6 @@
 //! What a lesson says at this moment, in the reader's language.
 
+use crate::course::exercise::Exercise;
 use crate::history::driver::ScenarioOutcome;
 use crate::history::playback::pace::seconds_of_lesson;
 use crate::state::question::{Answer, Challenge, Question, current_answer, current_challenge, current_question};
@@ -28,6 +29,11 @@ pub struct ScenarioText {
     pub more: bool,
     /// The lesson to continue with, once this one is over.
     pub next_lesson: Option<Onward>,
+    /// The exercise to go on with, once it is over.
+    pub next_exercise: Option<Exercise>,
+    pub is_exercise: bool,
+    /// Right answers in a server's place, and all answers.
+    pub score: (usize, usize),
     pub question: Option<Question>,
     /// The answer to the last one.
     pub answer: Option<Answer>,
@@ -74,13 +80,16 @@ pub fn scenario(state: &State) -> Option<ScenarioText> {
         note,
         place: (passage.number, passage.count),
         more: outcome.is_none() || is_interrupted,
+        next_exercise: state.next_exercise().filter(|_| is_met && !is_interrupted),
+        is_exercise: state.exercise().is_some(),
+        score: state.score(),
         next_lesson: state.onward().filter(|_| is_met),
         // A challenge only begins where its steps end.
         is_finished: is_met && !is_interrupted && scenario.challenge().is_none(),
         minutes_left: if outcome.is_some() || is_interrupted { 0 } else { minutes_left },
         has_steps: outcome.is_none(),
         failure,
-        interruption: is_interrupted.then(|| situation(state)),
+        interruption: (is_interrupted && !state.shows_harm()).then(|| situation(state)),
         question,
         answer: current_answer(state),
         hint: hint.map(|key| t.t(key)),

@@ -10,6 +10,7 @@ mod experiment_tests;
 #[cfg(test)]
 mod failure_link_tests;
 mod filming;
+pub mod following;
 mod interruption;
 mod lesson;
 pub mod lesson_text;

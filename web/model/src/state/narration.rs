@@ -17,6 +17,10 @@ const NEWS: Duration = Duration::from_secs(3);
 impl State {
     /// The caption of this moment. While writes fail, their obstacle comes before the last event.
     pub fn words(&self) -> Caption {
+        if let Some(caption) = self.words_of_reaction() {
+            return caption;
+        }
+
         let event = self.words_of_event();
         match self.timeline.world().obstacle() {
             Some(obstacle) => Caption { text: obstacles::sentence(&self.texts, &obstacle), why: event.text },
@@ -176,7 +180,10 @@ mod tests {
             watched.seconds += FRAME;
 
             let next = shown(state);
-            if next != text {
+            // A reaction adds its second sentence to the first.
+            if state.is_following() && next.starts_with(&text) {
+                text = next;
+            } else if next != text {
                 assert_readable(&text, watched.seconds - since);
                 watched.captions.push(text.to_lowercase());
                 (text, since) = (next, watched.seconds);
@@ -199,7 +206,8 @@ mod tests {
     fn watch_passage(state: &mut State, name: &str) -> f64 {
         let start = state.timeline.moment();
         state.reduce(Action::Play);
-        let watched = watch(state, 25.0);
+        // Messages that are followed one by one each get their time. The limit for the whole lesson holds for them too.
+        let watched = watch(state, if state.is_following() { 150.0 } else { 25.0 });
         assert!(!state.player.is_playing(), "{name}: a passage takes too long");
 
         let played = state.timeline.history().entries().iter().filter(|entry| entry.event > start);

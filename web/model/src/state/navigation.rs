@@ -8,9 +8,9 @@ use crate::lessons::scenarios;
 use crate::route::{Route, RunAddress, Settings, Source};
 use crate::sharing::links;
 use crate::state::State;
+use zebu_core::id::ServerId;
 use zebu_core::sim::WorldSpec;
-use zebu_scenario_file::saved_run::Places;
-use zebu_scenario_file::saved_run::SavedRun;
+use zebu_scenario_file::saved_run::{Places, SavedRun};
 
 /// Where the student is in the course.
 #[derive(Default)]
@@ -37,6 +37,7 @@ pub struct Position {
     places: Places,
     paused_at: Option<u64>,
     asks: bool,
+    following: (bool, Option<ServerId>),
     query: String,
 }
 
@@ -73,6 +74,7 @@ impl State {
             places: self.view_options.places(),
             paused_at: (!self.player.is_playing()).then(|| self.timeline.moment()),
             asks: self.question().is_some(),
+            following: (self.is_following(), self.view_options.you),
             query: self.navigation.query.clone(),
         })
     }
@@ -95,6 +97,13 @@ impl State {
             return Some(RunAddress::new(Source::Lesson(name.into(), settings)));
         }
 
+        if let Some(exercise) = self.exercise() {
+            let is_start = self.passage().is_some_and(|passage| passage.next.is_some() && passage.seen.is_none());
+            let step = (!is_start && self.timeline.commands().is_empty()).then(|| self.timeline.moment());
+            let path = self.path().map(|path| path.name.into());
+            return Some(RunAddress { step, path, ..RunAddress::new(Source::Exercise(exercise)) });
+        }
+
         let run = self.run();
         let address = self.address_of_start(&run).or_else(|| links::short(&run)).or_else(|| {
             let link = run.to_link();
@@ -103,8 +112,24 @@ impl State {
         Some(RunAddress {
             question: self.has_read(run.moment),
             path: self.path().map(|path| path.name.into()),
-            ..address
+            ..self.with_following(address)
         })
+    }
+
+    /// Adds what a saved run doesn't have: the view "One message", unless the lesson chooses it, and the student's place.
+    fn with_following(&self, address: RunAddress) -> RunAddress {
+        let you = self.view_options.you.filter(|_| self.is_following());
+        RunAddress { follows: self.is_following() && you.is_none() && !self.lesson_follows(), you, ..address }
+    }
+
+    /// The address for other people, and a shorter one if there is one. An exercise begins at its start for them.
+    pub fn addresses_to_share(&self, run: &SavedRun) -> (String, Option<String>) {
+        if let Some(exercise) = self.exercise() {
+            return (RunAddress::new(Source::Exercise(exercise)).to_string(), None);
+        }
+
+        let saved = RunAddress::new(Source::Saved { link: run.to_link(), scenario: None });
+        (self.with_following(saved).to_string(), links::short(run).map(|short| self.with_following(short).to_string()))
     }
 
     /// An address with a moment opens paused. So a lesson's start has none, and neither has free mode while it plays.
@@ -128,15 +153,20 @@ impl State {
         self.course_lesson().filter(|_| matches!(self.timeline.driver().outcome(), Some(ScenarioOutcome::Met { .. })))
     }
 
+    /// An exercise has the place of its lesson.
+    fn place_in_course(&self) -> Option<&str> {
+        self.course_lesson().or(self.exercise().map(|exercise| exercise.subject.lesson()))
+    }
+
     /// The chosen path, while the lesson on the stage is on it.
     pub fn path(&self) -> Option<&'static Path> {
-        let lesson = self.course_lesson()?;
+        let lesson = self.place_in_course()?;
         self.navigation.path.filter(|path| path.lessons().any(|name| name == lesson))
     }
 
     /// What comes after the lesson on the stage.
     pub fn onward(&self) -> Option<Onward> {
-        let (lesson, path) = (self.course_lesson()?, self.path());
+        let (lesson, path) = (self.place_in_course()?, self.path());
         match outline::after(lesson, path) {
             Some(next) => scenarios::are_complete().then_some(Onward::Lesson(next)),
             None => path.map(Page::Path).or(outline::chapter_of(lesson).map(Page::Chapter)).map(Onward::Course),
@@ -170,6 +200,7 @@ mod tests {
             assert_eq!(state.address(), Route::lesson(lesson, Some(path)).to_string());
             while state.timeline.driver().outcome().is_none() {
                 state.act(Action::NextScenarioStep);
+                state.skip_travel();
                 if !state.player.is_playing() {
                     assert_survives_reload(&state);
                 }

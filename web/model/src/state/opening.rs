@@ -46,12 +46,20 @@ impl State {
         self.navigation.path = None;
     }
 
-    fn open_address(&mut self, RunAddress { source, step, paused, question, path }: RunAddress) {
+    fn open_address(&mut self, RunAddress { source, step, paused, question, follows, you, path }: RunAddress) {
         match source {
             Source::Free(settings) => self.go(None, &settings, step, paused),
             Source::Lesson(name, settings) => self.go(Some(name), &settings, step, paused),
             Source::Saved { link, scenario } => self.open_link(&link, scenario, step),
             Source::Experiment(experiment, edition) => self.begin_experiment(experiment, edition, step, paused),
+            Source::Exercise(exercise) => {
+                self.begin_exercise(exercise);
+                if let Some(step) = step { self.until(Goal::Moment(step)) } else { self.lead_in() }
+            }
+        }
+
+        if follows || you.is_some() {
+            self.follow_as(you);
         }
 
         self.navigation.path = path.as_deref().and_then(Path::named);

@@ -28,6 +28,9 @@ impl State {
                 return true;
             }
         }
+        if self.is_following() {
+            return self.follow_frame(dt);
+        }
         if self.player.is_playing() && self.stops_at_memory_limit() {
             return true;
         }
@@ -68,6 +71,7 @@ impl State {
         self.digest = if moving { None } else { Some(self.timeline.digest()) };
         self.refresh_time();
         self.refresh_scene();
+        self.refresh_following();
         if self.shown(self.selected).is_none() {
             self.selected = self.view.servers.first().map_or(ServerId(1), |server| server.id);
         }

@@ -27,6 +27,11 @@ impl State {
             return is_changed;
         }
 
+        if self.reduce_following(&action) {
+            self.look();
+            return true;
+        }
+
         match action {
             // Nothing is missed behind the course.
             Action::Frame(..) if self.shows_course() && self.goal().is_none() => return false,
@@ -52,6 +57,12 @@ impl State {
             Action::Step => self.step_forward(),
             Action::StepBack => self.pause_at(self.timeline.moment().saturating_sub(1)),
             Action::NextMilestone => self.until(Goal::Milestone),
+            // Only the view "One message" takes these.
+            Action::NextMessage | Action::Decide(_) => return false,
+            Action::Exercise(exercise) => {
+                self.begin_exercise(exercise);
+                self.lead_in();
+            }
             Action::Lasso => self.toggle_lasso(),
             Action::Time(action) => self.time(action),
             Action::Seek(moment) => self.pause_at(moment),
@@ -160,14 +171,15 @@ impl State {
         self.welcome_action(action);
     }
 
-    fn choose_view(&mut self, choice: ViewAction) {
+    pub(super) fn choose_view(&mut self, choice: ViewAction) {
         let answers = matches!(choice, ViewAction::Answer(..));
         if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
             self.menu = None;
         }
         self.view_options.choose(choice);
+        self.refresh_following();
         if answers && self.asks() {
-            self.play();
+            self.start_passage();
         }
     }
 
@@ -207,6 +219,11 @@ impl State {
     }
 
     fn reset(&mut self) {
+        if let Some(exercise) = self.exercise() {
+            self.begin_exercise(exercise);
+            return self.lead_in();
+        }
+
         let planned = planned_faults(self.timeline.commands());
         self.begin(self.setup.clone(), self.lesson());
         if self.scenario().is_none() && self.deployment().is_some() {

@@ -42,6 +42,7 @@ pub(super) enum Return {
 pub struct TimeState {
     pending: Option<PendingRun>,
     pub(super) scene: SceneMemory,
+    pub(super) following: super::following::Following,
     /// The milestones at which the last run stopped, and the moment.
     stopped: Option<(u64, Vec<Milestone>)>,
     pub bookmarks: Vec<Bookmark>,

@@ -1,5 +1,6 @@
 //! What a lesson says between its passages, and the caption of what happens while one is played.
 
+use super::your_turn::{score, turn_card};
 use crate::pages::lab::interruption::{failure_remark, interruption_card};
 use crate::pages::lab::lesson_focus::{Page, use_lesson_focus};
 use crate::pages::lab::next_lesson::next_lesson;
@@ -9,6 +10,7 @@ use crate::widgets::context::use_lab;
 use crate::widgets::term::TextWithTerms;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
+use zebu_lab_model::state::following::your_turn::{Turn, TurnState};
 use zebu_lab_model::state::lesson_text::ScenarioText;
 use zebu_lab_model::state::question::Question;
 use zebu_lab_model::texts::{Caption as Words, Key, Texts};
@@ -22,25 +24,30 @@ pub struct Props {
     pub words: Words,
     /// The scenario's part.
     pub scenario: Option<ScenarioText>,
+    /// The student's decision in a server's place.
+    pub turn: Option<Turn>,
 }
 
 /// The caption area. Its height is constant, so that the picture keeps its size.
 #[component]
-pub fn Caption(Props { words, scenario }: &Props) -> Html {
+pub fn Caption(Props { words, scenario, turn }: &Props) -> Html {
     let t = &use_lab().texts;
     let is_long = words.text.len() > LONG || words.why.len() > 2 * LONG;
     let is_over = scenario.as_ref().is_some_and(|scenario| !scenario.more);
-    let onfocusin = use_lesson_focus(scenario.as_ref().map(|scenario| Page {
-        question: scenario.question.as_ref().map(Question::key),
-        is_interrupted: scenario.interruption.is_some(),
+    let decision = turn.as_ref().filter(|turn| matches!(turn.state, TurnState::Open(_)));
+    let onfocusin = use_lesson_focus((scenario.is_some() || turn.is_some()).then(|| Page {
+        question: scenario.as_ref().and_then(|scenario| scenario.question.as_ref().map(Question::key)),
+        decision: decision.map(|turn| turn.moment),
+        is_interrupted: scenario.as_ref().is_some_and(|scenario| scenario.interruption.is_some()),
         is_over,
     }));
 
+    // Between the passages of a lesson, its own words say enough.
+    let is_silent = scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty());
     html! {
         <section class={classes!("caption", is_over.then_some("is-over"))} tabindex="-1" {onfocusin}>
             <div class="caption-words">
-                // Between the passages of a lesson, its own words say enough.
-                if scenario.as_ref().is_none_or(|scenario| scenario.note.is_empty()) {
+                if is_silent {
                     <div class={classes!("happened", is_long.then_some("is-long"))}>
                         <p class="say" data-testid="caption"><TextWithTerms text={words.text.clone()}/></p>
                         <p class="why" data-testid="why"><TextWithTerms text={words.why.clone()}/></p>
@@ -48,7 +55,9 @@ pub fn Caption(Props { words, scenario }: &Props) -> Html {
                 }
                 if let Some(scenario) = scenario { { lesson_words(t, scenario) } }
             </div>
-            if let Some(scenario) = scenario {
+            if let Some(turn) = turn.as_ref().filter(|_| is_silent) {
+                { turn_card(t, turn) }
+            } else if let Some(scenario) = scenario {
                 if let Some(situation) = &scenario.interruption { { interruption_card(t, situation) } }
                 if let Some(answer) = &scenario.answer { { answer_card(t, answer) } }
                 if let Some(question) = &scenario.question { { question_card(t, question) } }
@@ -66,13 +75,17 @@ fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
                 <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
             }
             <div class="lesson-remarks">
-                if scenario.is_finished { <p class="outcome well">{ t.t(Key::ScenarioDone) }</p> }
+                if scenario.is_finished { <p class="outcome well">{ ending(t, scenario) }</p> }
                 if let Some(reason) = &scenario.failure { { failure_remark(t, reason) } }
                 if let Some(hint) = &scenario.hint { <p class="lesson-hint" data-testid="hint">{ hint }</p> }
                 if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }
             </div>
         </>
     }
+}
+
+fn ending(t: &Texts, scenario: &ScenarioText) -> String {
+    if scenario.score.1 > 0 { score(t, scenario.score) } else { t.t(Key::ScenarioDone) }
 }
 
 #[derive(Properties, PartialEq)]
@@ -87,6 +100,9 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
     html! {
         <div class="next-row">
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
+            if let Some(exercise) = scenario.next_exercise {
+                <Button class="your-turn" label={t.t(if scenario.is_exercise { Key::TurnAnother } else { Key::TurnTitle })} action={Action::Exercise(exercise)}/>
+            }
             if let Some(onward) = scenario.next_lesson {
                 { next_lesson(t, onward) }
             } else if scenario.prepares_puzzle {

@@ -11,6 +11,8 @@ use zebu_lab_model::action::keyboard::Focus;
 pub(super) struct Page {
     /// The lesson and the step of the open question.
     pub question: Option<(String, usize)>,
+    /// The moment of the open decision.
+    pub decision: Option<u64>,
     pub is_interrupted: bool,
     pub is_over: bool,
 }
@@ -39,7 +41,7 @@ fn may_move_focus(document: &Document) -> bool {
 fn move_focus(document: &Document, page: &Page, last_focus: Focus) {
     let active = document.active_element().filter(|element| element.tag_name() != "BODY");
     let target = match active {
-        _ if page.question.is_some() => {
+        _ if page.question.is_some() || page.decision.is_some() => {
             // On a phone, the question needs the picture above it.
             browser::scroll_to(".app[data-embed=false]");
             ".predict"

@@ -16,3 +16,4 @@ pub mod timeline;
 pub mod tree;
 pub mod view_switch;
 pub mod welcome;
+pub mod your_turn;

@@ -24,8 +24,8 @@ pub enum FileKind {
 
 #[derive(Properties, PartialEq)]
 pub struct Props {
-    /// The run as a part of an address.
-    pub link: String,
+    /// The address of the run: the text after `#`.
+    pub saved: String,
     /// A shorter address of the same moment: the text after `#`.
     pub short: Option<String>,
     /// The scenario, for embedding.
@@ -35,13 +35,12 @@ pub struct Props {
 }
 
 #[component]
-pub fn Share(Props { link, short, scenario, file }: &Props) -> Html {
+pub fn Share(Props { saved, short, scenario, file }: &Props) -> Html {
     let Lab { texts: t, send } = &use_lab();
     let pasted = use_node_ref();
     let page = browser::page_address();
-    let saved = Route::saved(link.clone()).to_string();
     let address = format!("{page}{saved}");
-    let moment = short.clone().unwrap_or(saved);
+    let moment = short.as_ref().unwrap_or(saved).clone();
     // Another lab doesn't know a scenario that came from a file.
     let lesson = scenario.clone().filter(|name| scenarios::find(name).is_some());
     let handout = lesson.clone();

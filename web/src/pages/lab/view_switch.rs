@@ -15,15 +15,17 @@ pub struct Props {
     pub protocol: Protocol,
     /// The lesson uses [`View::Seat`].
     pub has_seat: bool,
+    pub can_follow: bool,
 }
 
 /// The views as buttons and as a list. The style sheet shows the list where room is short.
 #[component]
-pub fn ViewSwitch(&Props { shown, protocol, has_seat }: &Props) -> Html {
+pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let usual: &[View] = if texts.is_real { &View::LIVE } else { &View::ALL };
     let offered = move || has_seat.then_some(View::Seat).into_iter().chain(usual.iter().copied());
-    let views = || offered().filter(|view| view.suits(protocol) || *view == shown);
+    let views =
+        || offered().filter(|view| view.suits(protocol) && (can_follow || *view != View::OneMessage) || *view == shown);
     let show = |view| Action::View(ViewAction::Show(view));
 
     // Once somebody has chosen from a list, browsers ignore the attribute `selected`.

@@ -21,6 +21,9 @@ use zebu_core::time::Instant;
 /// Seconds that the passages of a lesson share, at normal speed.
 const ALL_PASSAGES: f64 = 100.0;
 
+/// Seconds to follow about ten messages one by one.
+const FOLLOWING: f64 = 90.0;
+
 /// The limits of one passage's share. Only the caption of its decisive event can make it longer.
 const PASSAGE: (f64, f64) = (9.0, 20.0);
 
@@ -76,6 +79,10 @@ pub fn reading_of_event(texts: &Texts, event: &TraceEvent, with_reason: bool) ->
 
 /// About how many seconds a lesson takes for somebody who reads and watches all of it.
 pub fn seconds_of_lesson(scenario: &Run) -> f64 {
+    if scenario.steps().iter().any(|step| step.show.as_ref().is_some_and(|show| show.contains("one-message"))) {
+        return reading_of_lesson(scenario) + FOLLOWING;
+    }
+
     // Many passages need less than their share, most of all those with hardly a message between servers.
     let used = if scenario.setup().spec().servers < 3 { 0.4 } else { 0.75 };
     reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * used

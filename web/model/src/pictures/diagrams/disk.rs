@@ -7,7 +7,7 @@ use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group, point};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::disk::names::{self, Compression};

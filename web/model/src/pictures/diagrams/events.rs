@@ -1,7 +1,7 @@
 //! Reads what has happened from the events of a run, newest first.
 
 use crate::history::event_index::Entry;
-use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::protocol::ProtocolStep;
@@ -23,10 +23,4 @@ pub fn steps(events: &[Entry]) -> impl Iterator<Item = (ServerId, &ProtocolStep)
         TraceEvent::ProtocolStep { server, what } => Some((*server, what)),
         _ => None,
     })
-}
-
-/// Steps name their entries as text: `2:5`.
-pub fn parse_zxid(text: &str) -> Option<Zxid> {
-    let (epoch, counter) = text.split_once(':')?;
-    Some(Zxid::new(Epoch(epoch.parse().ok()?), counter.parse().ok()?))
 }

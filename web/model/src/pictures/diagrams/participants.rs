@@ -6,6 +6,7 @@ use super::sheet::{self, Sheet, Tally};
 use crate::action::View;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point};
+use crate::follow::message;
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use crate::texts::Key;
@@ -167,7 +168,7 @@ impl Transaction<'_> {
             None => String::new(),
         };
 
-        let is_faded = events::parse_zxid(self.id).is_some_and(|id| sheet.scene.highlight.fades_zxid(id));
+        let is_faded = message::zxid(self.id).is_some_and(|id| sheet.scene.highlight.fades_zxid(id));
         let mut track = Group::new(self.id, "").class_if(is_faded, "is-faded");
         let mut previous = None;
         for (index, mark) in marks.iter().enumerate() {

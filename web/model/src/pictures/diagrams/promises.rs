@@ -8,7 +8,7 @@ use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId};

@@ -1,6 +1,7 @@
 //! The quorums that have decided something in a run.
 
 use super::events::{self, MAX_EVENTS};
+use crate::follow::message;
 use crate::history::event_index::Entry;
 use crate::texts::{Key, Texts};
 use zebu_core::id::{ServerId, Zxid};
@@ -77,7 +78,7 @@ pub fn last_write(events: &[Entry], need: usize) -> Option<Quorum<'_>> {
             ),
             TraceEvent::ProtocolStep { what, .. } => {
                 let (RaftStep::Commits, entry) = what.raft()? else { return None };
-                (Decision::Committed(events::parse_zxid(entry)?), what.by.clone())
+                (Decision::Committed(message::zxid(entry)?), what.by.clone())
             }
             _ => return None,
         };

@@ -6,7 +6,7 @@ use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::pictures::servers::islands::{self, is_voter};
 use crate::texts::Key;
 use zebu_core::collections::order;

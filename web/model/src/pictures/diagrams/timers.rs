@@ -6,7 +6,7 @@ use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::order;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};

@@ -6,7 +6,7 @@ use crate::action::View;
 use crate::drawing::{Anchor, Group, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::Zxid;

@@ -6,7 +6,7 @@ pub mod message_path;
 use crate::drawing::text::fit;
 use crate::geometry::{Area, Point, Taken};
 use crate::history::messages::{Side, last_name, readable};
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::pictures::servers::Stage;
 use std::fmt::Write;
 use std::rc::Rc;

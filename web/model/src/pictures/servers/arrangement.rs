@@ -9,7 +9,7 @@ const STEPS: usize = 240;
 
 /// The room for the centres of some cards, and the size of one.
 #[derive(Clone, Copy)]
-pub(super) struct Room {
+pub(in crate::pictures) struct Room {
     pub centres: Area,
     pub card: (f64, f64),
 }

@@ -7,7 +7,7 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::captions::phase_key;
 use crate::texts::states::{state_key, state_word};
 use crate::texts::{Key, protocols};

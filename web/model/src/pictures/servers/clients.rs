@@ -202,6 +202,11 @@ impl Canvas<'_> {
     }
 }
 
+/// A client's last request, and what became of it with its style class.
+pub(in crate::pictures) fn request_and_result(t: &Texts, client: &ClientView) -> (String, (String, &'static str)) {
+    (request(t, client), result(t, client))
+}
+
 fn request(t: &Texts, client: &ClientView) -> String {
     let line = match &client.recipe {
         Some(recipe) if recipe.state != State::Over => return recipes::kind(t, recipe.kind),

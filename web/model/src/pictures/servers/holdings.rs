@@ -6,7 +6,7 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::live::knowledge;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, protocols};
 use zebu_core::id::Zxid;
 use zebu_core::sim::load::LOAD_ZNODE;

@@ -8,7 +8,7 @@ use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;

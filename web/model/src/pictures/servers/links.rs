@@ -5,7 +5,7 @@ use super::islands::is_cut;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::geometry::{Area, LINE, Point};
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::UnsteadyLink;

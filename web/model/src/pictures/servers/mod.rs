@@ -1,7 +1,7 @@
 //! The stage: servers with what they hold, in islands, with their links and clients. The messages between them move in
 //! every frame, and are in [`crate::pictures::packets`].
 
-mod arrangement;
+pub(super) mod arrangement;
 mod card;
 mod clients;
 pub mod gestures;
@@ -27,6 +27,7 @@ use crate::pictures::Scene;
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 pub use clients::home;
+pub(super) use clients::request_and_result;
 pub use holdings::subject;
 use islands::Island;
 use layout::{Layout, LayoutCache, Request};

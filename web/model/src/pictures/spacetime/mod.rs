@@ -8,7 +8,7 @@ use crate::geometry::{Point, crosses};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
 use crate::history::messages::{End, Flow, Light, SentMessage, Side, place_of, readable};
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
 use zebu_core::id::{Epoch, ServerId};

@@ -7,7 +7,7 @@ use super::znode::Detail;
 use super::{Facts, LINE, Line};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::tree::NodeKind;

@@ -8,7 +8,7 @@ use crate::action::TreeAction;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
 use crate::live::knowledge;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use crate::texts::states::state_key;
 use zebu_core::id::ServerId;

@@ -61,6 +61,7 @@ impl State {
             highlight: &self.view_options.highlight,
             options: &self.view_options,
             is_asking: self.question().is_some() || self.is_at_first_question(),
+            focus: self.focus(),
             selected: self.selected,
             texts: &self.texts,
             size: (self.size.0.max(SMALLEST.0), self.size.1.max(SMALLEST.1)),
@@ -84,7 +85,15 @@ impl State {
 
     /// Whether the lesson shows the sale of a seat.
     pub fn has_seat(&self) -> bool {
-        (0..).map_while(|number| self.show_of(number)).any(|show| show.view == View::Seat)
+        self.lesson_shows(View::Seat)
+    }
+
+    pub(super) fn lesson_follows(&self) -> bool {
+        self.lesson_shows(View::OneMessage)
+    }
+
+    fn lesson_shows(&self, view: View) -> bool {
+        (0..).map_while(|number| self.show_of(number)).any(|show| show.view == view)
     }
 
     /// Brings the wording, the choice of the picture, and the start of the recent events, up to this moment.
@@ -122,7 +131,12 @@ impl State {
 
         // Within a passage, the user's own choice of a view holds.
         let is_new = self.time.scene.passages_begun.replace(passages_begun) != Some(passages_begun);
-        if is_new && show.view != self.view_options.view && show.view.suits(self.spec().protocol) {
+        // Whoever has begun to follow messages goes on with that.
+        if is_new
+            && (self.lesson_follows() || !self.is_following())
+            && show.view != self.view_options.view
+            && show.view.suits(self.spec().protocol)
+        {
             self.view_options.view = show.view;
             self.menu = None;
         }

@@ -16,7 +16,7 @@ use zebu_lab_model::drawing::point;
 use zebu_lab_model::history::branches::BranchView;
 use zebu_lab_model::history::milestones::Milestone;
 use zebu_lab_model::history::run_until::Goal;
-use zebu_lab_model::pictures::epoch::epoch_class;
+use zebu_lab_model::pictures::colours::epoch_class;
 use zebu_lab_model::texts::{Key, Texts, captions, failures, next_event};
 use zebu_scenario_file::saved_run::Bookmark;
 

@@ -1,5 +1,6 @@
 //! Which entry each server has in each column.
 
+use crate::follow::message;
 use crate::pictures::Scene;
 use crate::pictures::diagrams::{events, roster};
 use crate::texts::Key;
@@ -195,5 +196,5 @@ pub fn removed_by_raft<'a>(scene: &Scene<'a>, server: ServerId) -> Vec<(Zxid, &'
     let mut own = events::steps(scene.recent).filter(|(at, _)| *at == server).map(|(_, step)| step);
     let list = own.find(|step| matches!(step.raft(), Some((RaftStep::Truncates, _)))).map_or("", |step| &step.value);
     let entries = list.split(", ").filter_map(|entry| entry.split_once(' '));
-    entries.filter_map(|(zxid, label)| Some((events::parse_zxid(zxid)?, label))).collect()
+    entries.filter_map(|(zxid, label)| Some((message::zxid(zxid)?, label))).collect()
 }

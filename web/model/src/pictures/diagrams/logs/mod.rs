@@ -13,7 +13,7 @@ use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use grid::{Cell, Column, Position, Status};
 use repair::Remark;

@@ -1,6 +1,7 @@
 //! How a server's log was just brought up to date.
 
 use super::grid;
+use crate::follow::message;
 use crate::pictures::Scene;
 use crate::pictures::diagrams::events;
 use crate::texts::Key;
@@ -88,7 +89,7 @@ fn copied_history(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
     let (_, step) = events::steps(scene.recent).find(|(at, step)| {
         *at == server.id && matches!(step.kind, StepKind::TakesHistory | StepKind::AcceptsHistory)
     })?;
-    let last = events::parse_zxid(&step.value).filter(|last| *last > Zxid::ZERO)?;
+    let last = message::zxid(&step.value).filter(|last| *last > Zxid::ZERO)?;
     let detail = scene.texts.fill(Key::LogsCopiedFrom, &[("id", step.by.first()?)]);
     Some(repair(scene.texts.t(Key::LogsCopied), detail, Zxid::ZERO, last))
 }

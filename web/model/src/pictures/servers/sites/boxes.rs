@@ -3,7 +3,7 @@
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
-use crate::pictures::epoch::epoch_class;
+use crate::pictures::colours::epoch_class;
 use crate::pictures::servers::Canvas;
 use crate::pictures::servers::islands::Island;
 use crate::pictures::servers::layout::{IslandPlace, METER};

@@ -1,4 +1,4 @@
-//! The colours of epochs.
+//! The colours of epochs and of candidates. No card or message shows both at once.
 
 use zebu_core::id::Epoch;
 
@@ -13,6 +13,12 @@ pub fn epoch_class(epoch: Epoch) -> &'static str {
         return "e0";
     }
     usize::try_from((epoch.0 - 1) % COLOURS).ok().and_then(|i| NAMES.get(i)).copied().unwrap_or("e0")
+}
+
+/// The style class of the votes for a server. Its number is always written beside the colour.
+pub fn candidate_class(candidate: zebu_core::id::ServerId) -> &'static str {
+    const NAMES: [&str; 6] = ["c6", "c1", "c2", "c3", "c4", "c5"];
+    NAMES[candidate.0.rem_euclid(6) as usize]
 }
 
 #[cfg(test)]

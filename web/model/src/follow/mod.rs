@@ -1,0 +1,87 @@
+//! Follows a run one message at a time. Everything here is read from the core's events: what a server did with a
+//! message, which rule that was, and what the right answer is when a student takes that server's place.
+
+pub mod decision;
+pub mod harm;
+pub mod message;
+pub mod reaction;
+pub mod rules;
+pub mod wording;
+
+use crate::history::timeline::Timeline;
+use reaction::Reaction;
+use rules::Topic;
+use zebu_core::collections::BTreeSet;
+use zebu_core::id::ServerId;
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::view::{Place, WorldView};
+
+/// The most reactions in a trail.
+const MAX_TRAIL: usize = 14;
+
+/// How many moves a trail reaches back.
+const TRAIL_MOVES: u64 = 150;
+
+/// A reaction with those that have led to it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Followed {
+    pub reaction: Reaction,
+    /// Earlier reactions of the same write, election or recovery, oldest first.
+    pub trail: Vec<Reaction>,
+}
+
+/// How much of a reaction has been shown.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Progress {
+    /// Its message has come this share of the way.
+    Travelling(f64),
+    /// Its message has arrived, and the student has to decide.
+    Asking,
+    Done,
+}
+
+/// What a picture knows about following.
+#[derive(Clone, Copy, Default)]
+pub struct Focus<'a> {
+    pub shown: Option<(&'a Followed, Progress)>,
+    /// The server whose place the student has taken.
+    pub you: Option<ServerId>,
+}
+
+impl Followed {
+    /// The run has to stand just after the reaction. The trail begins after the moment `start`.
+    pub fn new(reaction: Reaction, timeline: &Timeline, start: u64) -> Followed {
+        let first = start.max(reaction.moment.saturating_sub(TRAIL_MOVES)) + 1;
+        let earlier = (first..reaction.moment).rev().filter_map(|moment| Reaction::at(timeline, moment));
+
+        let topic = reaction.change.topic();
+        let mut trail = Vec::new();
+        let mut has_beginning = reaction.is_request();
+        for other in earlier.filter(|other| other.change.topic() == topic).take(MAX_TRAIL) {
+            if has_beginning {
+                break;
+            }
+            has_beginning = other.is_request();
+            trail.insert(0, other);
+        }
+        Followed { reaction: reaction.with_votes(&timeline.world().view()), trail }
+    }
+
+    /// The trail, and then the reaction itself.
+    pub fn reactions(&self) -> impl Iterator<Item = &Reaction> {
+        self.trail.iter().chain([&self.reaction])
+    }
+
+    /// The places between which its messages went.
+    pub fn places(&self) -> BTreeSet<Place> {
+        self.reactions().flat_map(|reaction| [reaction.place, reaction.origin()]).collect()
+    }
+}
+
+impl Focus<'_> {
+    /// Whose rules are listed. Before the first reaction, that depends on how far the servers are.
+    pub fn topic(&self, protocol: Protocol, view: &WorldView) -> Topic {
+        let own = self.shown.and_then(|(followed, _)| followed.reaction.change.topic());
+        Topic::of_protocol(protocol).or(own).unwrap_or_else(|| Topic::of_view(view))
+    }
+}

@@ -1,0 +1,362 @@
+//! What one server or client does with a message, with the end of a disk sync, or with the end of a wait.
+
+use super::message::{self, Meaning};
+use crate::history::event_index::Activity;
+use crate::history::importance::{Importance, importance};
+use crate::history::load::{has_load, is_routine_message};
+use crate::history::messages::{SentMessage, place_of};
+use crate::history::timeline::Timeline;
+use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place, WorldView};
+use zebu_core::wire::notification::Vote;
+
+/// How many messages back an earlier one is looked for.
+const LOOK_BACK: usize = 400;
+
+/// One event of a run that matters.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Reaction {
+    pub moment: u64,
+    pub place: Place,
+    pub cause: Cause,
+    pub change: Change,
+    /// What follows from a vote at once: a majority, or the end of the election.
+    pub sequel: Option<Change>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Cause {
+    Message(SentMessage),
+    Disk,
+    /// A timer, a closed connection or a command.
+    Other,
+}
+
+/// What has changed.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Change {
+    Forwards,
+    Proposes(Zxid),
+    /// It begins to write a proposal to its disk. Only a broken rule sends the ACK at once.
+    Logs {
+        zxid: Zxid,
+        is_acknowledged: bool,
+    },
+    Acknowledges(Zxid),
+    CountsAck {
+        zxid: Zxid,
+        by: ServerId,
+        have: usize,
+        need: usize,
+        commits: bool,
+    },
+    /// The write is committed already.
+    IgnoresAck,
+    Applies(Zxid),
+    Reads,
+    IsAnswered {
+        has_failed: bool,
+    },
+
+    StartsElection(Vec<ServerId>),
+    AdoptsVote {
+        received: Vote,
+        own: Vote,
+    },
+    KeepsVote {
+        received: Vote,
+        own: Vote,
+    },
+    /// The vote is equal to its own.
+    CountsVote {
+        have: usize,
+        need: usize,
+    },
+    /// The vote has changed nothing, and the view doesn't say why.
+    HearsVote,
+    HasMajority(Vec<ServerId>),
+    Elects(ServerId),
+
+    /// The leader gets the last promise of a server, and doesn't choose an epoch now.
+    HearsLastPromise {
+        has_epoch: bool,
+    },
+    ChoosesEpoch(Epoch),
+    AsksForPromises,
+    StoresEpoch,
+    RefusesEpoch,
+    Promises(Epoch),
+    HearsPromise,
+    PlansSync {
+        learner: ServerId,
+        kind: SyncKind,
+        last: Zxid,
+        is_equal: bool,
+    },
+    BeginsSync(SyncKind),
+    GetsMissingWrite(Zxid),
+    StoresHistory,
+    ConfirmsHistory,
+    IsEstablished(Epoch),
+    HearsConfirmation {
+        admits: bool,
+    },
+    Serves,
+
+    /// A message of another protocol, without a step of its own.
+    Receives,
+    /// A fault, a step of another protocol, or anything else with a caption.
+    Other(Box<TraceEvent>),
+}
+
+/// What a trace says about one event.
+pub(super) struct Facts<'a> {
+    pub events: Vec<&'a TraceEvent>,
+    pub arrived: Option<Meaning>,
+    /// The kinds of the messages that were sent.
+    pub sent: Vec<&'a str>,
+    /// What the server is doing afterwards.
+    pub doing: Option<Activity>,
+}
+
+impl Reaction {
+    /// What the event at this moment has done; `None` if it doesn't matter.
+    pub fn at(timeline: &Timeline, moment: u64) -> Option<Reaction> {
+        let history = timeline.history();
+        let messages = history.flow().upto(moment);
+        let recent = || messages.iter().rev().take(LOOK_BACK);
+        let events: Vec<&TraceEvent> = history.entries_at(moment).iter().map(|entry| &*entry.what).collect();
+        let arrived = recent().find(|message| message.delivered() == Some(moment));
+        let place = arrived.map(|message| message.to).or_else(|| events.iter().find_map(|event| place_of(event)))?;
+
+        let has_synced = events.iter().any(|event| matches!(event, TraceEvent::Synced { .. }));
+        let band = if let Place::Server(server) = place { history.band_at(server, moment) } else { None };
+        let sent = || recent().take_while(|message| message.sent == moment);
+        let facts = Facts {
+            events,
+            arrived: arrived.map(Meaning::of),
+            sent: sent().map(|message| &*message.kind).collect(),
+            doing: band.map(|band| band.doing),
+        };
+
+        let change = if timeline.world().spec().protocol.is_zookeeper() {
+            facts.change().or_else(|| of_disk(sent().map(Meaning::of)).filter(|_| has_synced))?
+        } else {
+            let is_told = arrived.is_some() && !history.is_quiet(moment);
+            facts.other().or(is_told.then_some(Change::Receives))?
+        };
+
+        let cause = arrived.cloned().map_or(if has_synced { Cause::Disk } else { Cause::Other }, Cause::Message);
+        let sequel = facts.end_of_election().filter(|sequel| *sequel != change);
+        let reaction = Reaction { moment, place, cause, change, sequel };
+        let since = band.map_or(0, |band| band.from);
+        (!reaction.is_routine(has_load(timeline.world()), recent(), since)).then_some(reaction)
+    }
+
+    /// Sessions, the steady load of a deployment, and votes that the server has heard since the moment `since`.
+    fn is_routine<'a>(&self, has_load: bool, mut recent: impl Iterator<Item = &'a SentMessage>, since: u64) -> bool {
+        let arrived = self.message();
+        if let Some(vote) = arrived.filter(|_| self.change == Change::HearsVote && self.sequel.is_none()) {
+            let is_earlier =
+                |other: &SentMessage| other.delivered().is_some_and(|at| (since..self.moment).contains(&at));
+            return recent.any(|other| {
+                (other.from, other.to, &other.label) == (vote.from, vote.to, &vote.label) && is_earlier(other)
+            });
+        }
+
+        let Some(zxid) = self.zxid() else { return false };
+        let is_of_load = has_load && arrived.is_none_or(|message| is_routine_message(&message.kind));
+        let names_session =
+            |other: &SentMessage| message::is_session(&other.label) && Meaning::of(other).zxid() == Some(zxid);
+        is_of_load || recent.any(names_session)
+    }
+
+    /// Says what became of a vote that wasn't adopted, as far as the receiver's ballots show it.
+    pub(super) fn with_votes(self, after: &WorldView) -> Reaction {
+        let compared = || {
+            let (message, receiver) =
+                (self.message()?, after.servers.iter().find(|server| Place::Server(server.id) == self.place)?);
+            let own = receiver.vote.filter(|_| receiver.state == DisplayState::Looking)?;
+            let (_, received) = *receiver.ballots.iter().find(|(voter, _)| Place::Server(*voter) == message.from)?;
+            let have = receiver.ballots.iter().filter(|(_, ballot)| *ballot == own).count();
+            match Meaning::of(message) == Meaning::Vote(received.leader) {
+                true if received == own => Some(Change::CountsVote { have, need: receiver.quorum }),
+                true if received < own => Some(Change::KeepsVote { received, own }),
+                _ => None,
+            }
+        };
+        let change = if self.change == Change::HearsVote { compared() } else { None };
+        Reaction { change: change.unwrap_or(self.change), ..self }
+    }
+
+    pub fn message(&self) -> Option<&SentMessage> {
+        if let Cause::Message(message) = &self.cause { Some(message) } else { None }
+    }
+
+    /// Where its cause comes from.
+    pub fn origin(&self) -> Place {
+        self.message().map_or(self.place, |message| message.from)
+    }
+
+    /// Several servers can start an election at the same moment.
+    pub fn is_at(&self, server: ServerId) -> bool {
+        matches!(&self.change, Change::StartsElection(servers) if servers.contains(&server))
+            || self.place == Place::Server(server)
+    }
+
+    pub(super) fn is_request(&self) -> bool {
+        matches!(self.origin(), Place::Client(_))
+    }
+
+    /// The write that it is about.
+    pub fn zxid(&self) -> Option<Zxid> {
+        match self.change {
+            Change::Proposes(zxid)
+            | Change::Logs { zxid, .. }
+            | Change::Acknowledges(zxid)
+            | Change::CountsAck { zxid, .. }
+            | Change::Applies(zxid)
+            | Change::GetsMissingWrite(zxid) => Some(zxid),
+            Change::IgnoresAck => Meaning::of(self.message()?).zxid(),
+            _ => None,
+        }
+    }
+}
+
+/// The end of a sync matters if something has waited for it. `sent` is newest first.
+fn of_disk(mut sent: impl Iterator<Item = Meaning>) -> Option<Change> {
+    sent.find_map(|meaning| match meaning {
+        Meaning::Ack(zxid) => Some(Change::Acknowledges(zxid)),
+        Meaning::AckHistory => Some(Change::ConfirmsHistory),
+        Meaning::LeaderInfo => Some(Change::AsksForPromises),
+        _ => None,
+    })
+}
+
+impl Facts<'_> {
+    /// The events say most. Without one, the message says what the server does with it.
+    pub(super) fn change(&self) -> Option<Change> {
+        let noted = self.recovery().or_else(|| self.election()).or_else(|| self.write());
+        noted.or_else(|| self.arrival()).or_else(|| self.other())
+    }
+
+    fn notes(&self) -> impl DoubleEndedIterator<Item = (ServerId, &ProtocolEvent)> {
+        self.events.iter().filter_map(|event| match event {
+            TraceEvent::Note { server, what } => Some((*server, what)),
+            _ => None,
+        })
+    }
+
+    fn recovery(&self) -> Option<Change> {
+        self.notes()
+            .find_map(|(_, note)| match *note {
+                ProtocolEvent::StoodDown { why: StandDown::StaleLeader }
+                    if self.arrived == Some(Meaning::LeaderInfo) =>
+                {
+                    Some(Change::RefusesEpoch)
+                }
+                ProtocolEvent::EpochProposed { epoch, .. } => Some(Change::ChoosesEpoch(epoch)),
+                ProtocolEvent::EpochAccepted { epoch } if self.arrived.is_none() => Some(Change::Promises(epoch)),
+                ProtocolEvent::SyncPlanned { learner, kind, learner_last: last, committed, .. } => {
+                    Some(Change::PlansSync { learner, kind, last, is_equal: last == committed })
+                }
+                ProtocolEvent::SyncsFromDisk { learner, kind, learner_last: last, .. } => {
+                    Some(Change::PlansSync { learner, kind, last, is_equal: false })
+                }
+                ProtocolEvent::Established { epoch, .. } => Some(Change::IsEstablished(epoch)),
+                _ => None,
+            })
+            // A leader may have heard the others before its own election has ended.
+            .filter(|change| !matches!(change, Change::ChoosesEpoch(_)) || self.end_of_election().is_none())
+    }
+
+    fn election(&self) -> Option<Change> {
+        let starts = |note: &ProtocolEvent| matches!(note, ProtocolEvent::ElectionStarted { vote, .. } if vote.leader != ServerId::NONE);
+        let starting: Vec<ServerId> = self.notes().filter(|(_, note)| starts(note)).map(|(server, _)| server).collect();
+        if !starting.is_empty() {
+            return Some(Change::StartsElection(starting));
+        }
+
+        let is_vote = matches!(self.arrived, Some(Meaning::Vote(_)));
+        let adopted = self.notes().find_map(|(_, note)| match *note {
+            ProtocolEvent::VoteAdopted { vote, over, .. } if over.leader != ServerId::NONE => {
+                Some(Change::AdoptsVote { received: vote, own: over })
+            }
+            _ => None,
+        });
+        adopted.filter(|_| is_vote).or_else(|| self.end_of_election())
+    }
+
+    fn end_of_election(&self) -> Option<Change> {
+        self.notes().rev().find_map(|(_, note)| match note {
+            ProtocolEvent::Elected { leader, .. } | ProtocolEvent::JoinsLeader { leader, .. } => {
+                Some(Change::Elects(*leader))
+            }
+            ProtocolEvent::QuorumOfVotes { voters, .. } => Some(Change::HasMajority(voters.clone())),
+            _ => None,
+        })
+    }
+
+    fn write(&self) -> Option<Change> {
+        let is_committed = |zxid| self.notes().any(|(_, note)| *note == ProtocolEvent::Committed { zxid });
+        self.notes().find_map(|(_, note)| match *note {
+            ProtocolEvent::Proposed { zxid } if matches!(self.arrived, Some(Meaning::Write | Meaning::Request)) => {
+                Some(Change::Proposes(zxid))
+            }
+            ProtocolEvent::Acked { zxid, by, have, need } => {
+                Some(Change::CountsAck { zxid, by, have, need, commits: is_committed(zxid) })
+            }
+            ProtocolEvent::Committed { zxid } if self.arrived == Some(Meaning::Commit(zxid)) => {
+                Some(Change::Applies(zxid))
+            }
+            _ => None,
+        })
+    }
+
+    fn arrival(&self) -> Option<Change> {
+        let sends = |kind: &str| self.sent.contains(&kind);
+        let is_serving = self.doing == Some(Activity::Broadcast);
+        Some(match self.arrived? {
+            Meaning::Vote(_) if self.doing == Some(Activity::Looking) => Change::HearsVote,
+            Meaning::Write if sends("REQUEST") => Change::Forwards,
+            Meaning::Read if !self.sent.is_empty() => Change::Reads,
+            Meaning::Response => self.answered()?,
+            Meaning::Proposal(zxid) if is_serving => Change::Logs { zxid, is_acknowledged: sends("ACK") },
+            Meaning::Proposal(zxid) => Change::GetsMissingWrite(zxid),
+            Meaning::Ack(_) if is_serving => Change::IgnoresAck,
+            Meaning::FollowerInfo => Change::HearsLastPromise { has_epoch: sends("LEADERINFO") },
+            Meaning::LeaderInfo => Change::StoresEpoch,
+            Meaning::AckEpoch => Change::HearsPromise,
+            Meaning::Sync(kind) => Change::BeginsSync(kind),
+            Meaning::NewLeader => Change::StoresHistory,
+            Meaning::AckHistory if sends("UPTODATE") || !is_serving => Change::HearsConfirmation { admits: is_serving },
+            Meaning::UpToDate => Change::Serves,
+            Meaning::Vote(_)
+            | Meaning::Write
+            | Meaning::Read
+            | Meaning::Request
+            | Meaning::Ack(_)
+            | Meaning::Commit(_)
+            | Meaning::AckHistory
+            | Meaning::Other => return None,
+        })
+    }
+
+    fn answered(&self) -> Option<Change> {
+        self.events.iter().find_map(|event| match event {
+            TraceEvent::Answered { error, .. } => Some(Change::IsAnswered { has_failed: error.is_some() }),
+            _ => None,
+        })
+    }
+
+    fn other(&self) -> Option<Change> {
+        let is_told = |event: &&&TraceEvent| {
+            matches!(event, TraceEvent::ProtocolStep { .. } | TraceEvent::WatchFired { .. })
+                || importance(event) == Importance::Highlight
+        };
+        let event = self.events.iter().filter(is_told).max_by_key(|event| importance(event))?;
+        Some(Change::Other(Box::new((*event).clone())))
+    }
+}

@@ -1,0 +1,157 @@
+//! The short lists of rules, and the rule to which each of the core's events belongs.
+
+use super::reaction::Change;
+use crate::texts::Texts;
+use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::{ProtocolStep, RaftStep, StepKind};
+use zebu_core::sim::view::{DisplayState, WorldView};
+
+/// Every list has so many rules. They are counted from 1.
+pub const RULES: usize = 4;
+
+/// What a list of rules is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topic {
+    Write,
+    Election,
+    Recovery,
+    TwoPhaseCommit,
+    ThreePhaseCommit,
+    Paxos,
+    PaperZab,
+    Raft,
+}
+
+impl Topic {
+    /// `None` for ZooKeeper's protocol, which has three lists.
+    pub(super) fn of_protocol(protocol: Protocol) -> Option<Topic> {
+        match protocol {
+            Protocol::ZooKeeper => None,
+            Protocol::TwoPhaseCommit => Some(Topic::TwoPhaseCommit),
+            Protocol::ThreePhaseCommit => Some(Topic::ThreePhaseCommit),
+            Protocol::Paxos { .. } => Some(Topic::Paxos),
+            Protocol::PaperZab => Some(Topic::PaperZab),
+            Protocol::Raft { .. } => Some(Topic::Raft),
+        }
+    }
+
+    pub(super) fn of_view(view: &WorldView) -> Topic {
+        let leaders = view.servers.iter().filter(|server| server.state == DisplayState::Leading);
+        match leaders.map(|leader| leader.serving).max() {
+            Some(true) => Topic::Write,
+            Some(false) => Topic::Recovery,
+            None => Topic::Election,
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Topic::Write => "write",
+            Topic::Election => "election",
+            Topic::Recovery => "recovery",
+            Topic::TwoPhaseCommit => "2pc",
+            Topic::ThreePhaseCommit => "3pc",
+            Topic::Paxos => "paxos",
+            Topic::PaperZab => "paper-zab",
+            Topic::Raft => "raft",
+        }
+    }
+
+    pub fn title(self, texts: &Texts) -> String {
+        texts.named(&format!("rules.{}", self.name()))
+    }
+
+    pub fn rule(self, texts: &Texts, number: usize) -> String {
+        texts.named(&format!("rules.{}.{number}", self.name()))
+    }
+}
+
+impl Change {
+    /// `None` for what isn't a step of ZooKeeper's protocol.
+    pub(super) fn topic(&self) -> Option<Topic> {
+        self.zookeeper_rule().map(|(topic, _)| topic)
+    }
+
+    /// Whether its rule is in this list.
+    pub fn is_of(&self, topic: Topic) -> bool {
+        self.topic().is_none_or(|own| own == topic)
+    }
+
+    /// The number of the rule that has decided.
+    pub fn rule(&self) -> Option<usize> {
+        match self {
+            Change::Other(event) => match &**event {
+                TraceEvent::ProtocolStep { what, .. } => Some(rule_of_step(what)),
+                _ => None,
+            },
+            _ => self.zookeeper_rule().map(|(_, number)| number),
+        }
+    }
+
+    fn zookeeper_rule(&self) -> Option<(Topic, usize)> {
+        Some(match self {
+            Change::Forwards | Change::Proposes(_) => (Topic::Write, 1),
+            Change::Logs { .. } | Change::Acknowledges(_) => (Topic::Write, 2),
+            Change::CountsAck { .. } | Change::IgnoresAck => (Topic::Write, 3),
+            Change::Applies(_) | Change::IsAnswered { has_failed: false } | Change::Reads => (Topic::Write, 4),
+
+            Change::StartsElection(_) => (Topic::Election, 1),
+            Change::AdoptsVote { .. } | Change::KeepsVote { .. } | Change::HearsVote => (Topic::Election, 2),
+            Change::CountsVote { .. } | Change::HasMajority(_) => (Topic::Election, 3),
+            Change::Elects(_) => (Topic::Election, 4),
+
+            Change::HearsLastPromise { .. } | Change::ChoosesEpoch(_) | Change::AsksForPromises => (Topic::Recovery, 1),
+            Change::StoresEpoch | Change::RefusesEpoch | Change::Promises(_) | Change::HearsPromise => {
+                (Topic::Recovery, 2)
+            }
+            Change::PlansSync { .. } | Change::BeginsSync(_) | Change::GetsMissingWrite(_) => (Topic::Recovery, 3),
+            Change::StoresHistory
+            | Change::ConfirmsHistory
+            | Change::IsEstablished(_)
+            | Change::HearsConfirmation { .. }
+            | Change::Serves => (Topic::Recovery, 4),
+
+            Change::IsAnswered { has_failed: true } | Change::Receives | Change::Other(_) => return None,
+        })
+    }
+}
+
+fn rule_of_step(step: &ProtocolStep) -> usize {
+    use StepKind as Kind;
+
+    if let Some((step, _)) = step.raft() {
+        return match step {
+            RaftStep::StartsElection | RaftStep::SplitVote => 1,
+            RaftStep::GrantsVote | RaftStep::HasVoted | RaftStep::HasNewerLog | RaftStep::Wins => 2,
+            RaftStep::StepsDown
+            | RaftStep::FollowsLeader
+            | RaftStep::Appends
+            | RaftStep::Rejects
+            | RaftStep::Truncates => 3,
+            RaftStep::Commits | RaftStep::HoldsBack | RaftStep::Applies => 4,
+        };
+    }
+
+    match step.kind {
+        // Two-phase and three-phase commit
+        Kind::Begins => 1,
+        Kind::VotesYes | Kind::VotesNo | Kind::WaitsForLock => 2,
+        Kind::DecidesCommit | Kind::DecidesAbort | Kind::PreCommits | Kind::HasPreCommitted => 3,
+        Kind::Commits | Kind::Aborts | Kind::PresumesAbort | Kind::ResendsDecision => 3,
+        Kind::AsksPeers | Kind::IsBlocked | Kind::Finishes => 4,
+        Kind::TakesOver | Kind::SomePreCommitted | Kind::NonePreCommitted => 4,
+
+        // Paxos
+        Kind::Prepares | Kind::Outbid | Kind::BacksOff | Kind::HandsOver => 1,
+        Kind::Promises | Kind::RefusesPrepare => 2,
+        Kind::Adopts | Kind::FreeToPropose => 3,
+        Kind::Accepts | Kind::RefusesAccept | Kind::IsChosen | Kind::Learns => 4,
+
+        // Zab as published
+        Kind::GivesUp | Kind::Prospect | Kind::FollowsProspect | Kind::NewEpoch | Kind::AcksEpoch => 1,
+        Kind::TakesHistory | Kind::KeepsHistory => 2,
+        Kind::AcceptsHistory | Kind::Established => 3,
+        Kind::ProposesTxn | Kind::Delivers => 4,
+    }
+}

@@ -1,0 +1,294 @@
+//! Reactions in plain words. The names that the protocol has for its messages are shown only on request.
+
+use super::decision::Choice;
+use super::harm::Harm;
+use super::message::Meaning;
+use super::reaction::{Cause, Change, Reaction};
+use crate::history::messages::SentMessage;
+use crate::texts::{Caption, Key, Texts, capital, captions, responses};
+use std::fmt::Display;
+use zebu_core::id::Zxid;
+use zebu_core::protocol_event::{SyncKind, VoteCriterion};
+use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::wire::notification::Vote;
+
+/// Puts reactions into words.
+#[derive(Clone, Copy)]
+pub struct Wording<'a> {
+    pub texts: &'a Texts,
+    /// Its logs say what a zxid stands for.
+    pub view: &'a WorldView,
+}
+
+impl Wording<'_> {
+    /// What happens to the server, and what it does then.
+    pub fn caption(self, reaction: &Reaction) -> Caption {
+        let t = self.texts;
+        let own =
+            if let Change::Other(event) = &reaction.change { captions::caption(t, event, self.quorum()) } else { None };
+        let cause = match (&reaction.cause, &reaction.change) {
+            (Cause::Message(message), _) => self.arrival(message, &reaction.change),
+            (_, Change::Other(_)) => return own.unwrap_or_else(|| captions::before_all(t)),
+            (Cause::Disk, _) => t.fill(Key::FollowCauseDisk, &[("s", &name(reaction.place))]),
+            (Cause::Other, Change::StartsElection(servers)) => {
+                capital(&t.fill(Key::FollowCauseNoLeader, &[("servers", &t.servers(servers)), ("n", &servers.len())]))
+            }
+            (Cause::Other, _) => t.fill(Key::FollowCauseNoBetterVote, &[("s", &name(reaction.place))]),
+        };
+
+        let change = own.map_or_else(|| self.change(&reaction.change, reaction.place), |own| own.text);
+        let sequel = reaction.sequel.as_ref().filter(|_| matches!(reaction.change, Change::AdoptsVote { .. }));
+        let sequel = sequel.map(|sequel| match sequel {
+            Change::Elects(leader) => t.fill(Key::FollowSequelElects, &[("leader", leader)]),
+            _ => t.t(Key::FollowSequelMajority),
+        });
+        Caption { text: cause, why: [change].into_iter().chain(sequel).collect::<Vec<_>>().join(" ") }
+    }
+
+    fn quorum(self) -> usize {
+        self.view.servers.first().map_or(1, |server| server.quorum)
+    }
+
+    fn is_zookeeper(self) -> bool {
+        self.view.servers.iter().all(|server| server.protocol.is_none())
+    }
+
+    /// What a transaction does, such as `/x=2`.
+    pub fn write(self, zxid: Zxid) -> String {
+        let mut cells = self.view.servers.iter().flat_map(|server| server.log.iter().rev());
+        let label = cells.find(|cell| cell.zxid == zxid).map(|cell| &*cell.label);
+        label.filter(|label| label.contains('/')).map_or_else(|| zxid.to_string(), str::to_owned)
+    }
+
+    fn arrival(self, message: &SentMessage, change: &Change) -> String {
+        let meaning = Meaning::of(message);
+        let (key, what) = match meaning {
+            Meaning::Write | Meaning::Read => (Key::FollowCauseRequest, request(&message.kind, &message.label)),
+            _ if matches!(message.to, Place::Client(_)) => (Key::FollowCauseResponse, String::new()),
+            _ if !self.is_zookeeper() => (Key::FollowCauseOther, message.kind.to_string()),
+            Meaning::Request => (Key::FollowCauseForwarded, String::new()),
+            Meaning::Proposal(zxid) if matches!(change, Change::GetsMissingWrite(_)) => {
+                (Key::FollowCauseMissing, zxid.to_string())
+            }
+            Meaning::Proposal(zxid) => (Key::FollowCauseProposal, self.write(zxid)),
+            Meaning::Ack(zxid) => (Key::FollowCauseAck, self.write(zxid)),
+            Meaning::Commit(zxid) => (Key::FollowCauseCommit, self.write(zxid)),
+            Meaning::Vote(candidate) => (Key::FollowCauseVote, candidate.to_string()),
+            Meaning::FollowerInfo => (Key::FollowCauseLastPromise, last_word(&message.label)),
+            Meaning::LeaderInfo => (Key::FollowCauseEpoch, last_word(&message.label)),
+            Meaning::AckEpoch => (Key::FollowCausePromise, last_word(&message.label)),
+            Meaning::Sync(_) => (Key::FollowCauseSync, message.kind.to_string()),
+            Meaning::NewLeader => (Key::FollowCauseComplete, String::new()),
+            Meaning::AckHistory => (Key::FollowCauseStored, String::new()),
+            Meaning::UpToDate => (Key::FollowCauseServe, String::new()),
+            Meaning::Response | Meaning::Other => (Key::FollowCauseOther, message.kind.to_string()),
+        };
+        self.texts.fill(key, &[("from", &name(message.from)), ("to", &name(message.to)), ("what", &what)])
+    }
+
+    fn change(self, change: &Change, place: Place) -> String {
+        let t = self.texts;
+        let say = |key, values: &[(&str, &dyn Display)]| t.fill(key, &[values, &[("s", &name(place))]].concat());
+        match *change {
+            Change::Forwards => say(Key::FollowForwards, &[]),
+            Change::Proposes(zxid) => say(Key::FollowProposes, &[("zxid", &zxid)]),
+            Change::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
+            Change::Logs { is_acknowledged: true, .. } => say(Key::FollowAcksEarly, &[]),
+            Change::Acknowledges(_) => say(Key::FollowAcks, &[]),
+            Change::CountsAck { by, have, need, commits, .. } => {
+                let key = match commits {
+                    true if have < need => Key::FollowCommitsEarly,
+                    true => Key::FollowCommits,
+                    false if have >= need => Key::FollowHoldsBack,
+                    false if Place::Server(by) == place => Key::FollowCountsItself,
+                    false => Key::FollowWaits,
+                };
+                say(key, &[("have", &have), ("need", &need)])
+            }
+            Change::IgnoresAck => say(Key::FollowIgnoresAck, &[]),
+            Change::Applies(_) => say(Key::FollowApplies, &[]),
+            Change::Reads => say(Key::FollowReads, &[]),
+            Change::IsAnswered { has_failed } => {
+                say(if has_failed { Key::FollowRefused } else { Key::FollowAnswered }, &[])
+            }
+
+            Change::StartsElection(ref servers) => {
+                say(if servers.len() == 1 { Key::FollowStarts } else { Key::FollowAllStart }, &[])
+            }
+            Change::AdoptsVote { received, own } => say(Key::FollowAdopts, &[("why", &self.better(received, own))]),
+            Change::KeepsVote { received, own } => say(Key::FollowKeeps, &[("why", &self.better(own, received))]),
+            Change::CountsVote { have, need } if have < need => {
+                say(Key::FollowCountsVote, &[("have", &have), ("need", &need)])
+            }
+            Change::CountsVote { have, .. } => say(Key::FollowCountsMore, &[("have", &have)]),
+            Change::HearsVote => say(Key::FollowHearsVote, &[]),
+            Change::HasMajority(ref voters) => say(Key::FollowMajority, &[("have", &voters.len())]),
+            Change::Elects(leader) if Place::Server(leader) == place => say(Key::FollowLeads, &[]),
+            Change::Elects(leader) => say(Key::FollowFollows, &[("leader", &leader)]),
+
+            Change::HearsLastPromise { has_epoch } => {
+                say(if has_epoch { Key::FollowRepeatsEpoch } else { Key::FollowNotesPromise }, &[])
+            }
+            Change::ChoosesEpoch(epoch) => say(Key::FollowChoosesEpoch, &[("epoch", &epoch)]),
+            Change::AsksForPromises => say(Key::FollowAsksPromises, &[]),
+            Change::StoresEpoch => say(Key::FollowStoresEpoch, &[]),
+            Change::RefusesEpoch => say(Key::FollowRefusesEpoch, &[]),
+            Change::Promises(epoch) => say(Key::FollowPromises, &[("epoch", &epoch)]),
+            Change::HearsPromise => say(Key::FollowHearsPromise, &[]),
+            Change::PlansSync { learner, kind, last, is_equal } => {
+                let key = match kind {
+                    SyncKind::Diff if is_equal => Key::FollowPlansNothing,
+                    SyncKind::Diff => Key::FollowPlansDiff,
+                    SyncKind::Trunc => Key::FollowPlansTrunc,
+                    SyncKind::Snap => Key::FollowPlansSnap,
+                };
+                say(key, &[("learner", &learner), ("last", &last)])
+            }
+            Change::BeginsSync(SyncKind::Diff) => say(Key::FollowBeginsDiff, &[]),
+            Change::BeginsSync(SyncKind::Trunc) => say(Key::FollowBeginsTrunc, &[]),
+            Change::BeginsSync(SyncKind::Snap) => say(Key::FollowBeginsSnap, &[]),
+            Change::GetsMissingWrite(_) => say(Key::FollowGetsMissing, &[]),
+            Change::StoresHistory => say(Key::FollowStoresHistory, &[]),
+            Change::ConfirmsHistory => say(Key::FollowConfirms, &[]),
+            Change::IsEstablished(epoch) => say(Key::FollowEstablished, &[("epoch", &epoch)]),
+            Change::HearsConfirmation { admits } => {
+                say(if admits { Key::FollowAdmits } else { Key::FollowAwaitsMore }, &[])
+            }
+            Change::Serves => say(Key::FollowServes, &[]),
+
+            Change::Receives | Change::Other(_) if matches!(place, Place::Client(_)) => {
+                say(Key::FollowClientReceives, &[])
+            }
+            Change::Receives | Change::Other(_) => say(Key::FollowReceives, &[]),
+        }
+    }
+
+    /// Why one vote beats another.
+    fn better(self, winner: Vote, loser: Vote) -> String {
+        let (key, x, y): (Key, &dyn Display, &dyn Display) = match VoteCriterion::between(&winner, &loser) {
+            _ if winner < loser => return self.texts.t(Key::FollowBetterBroken),
+            VoteCriterion::Epoch => (Key::FollowBetterEpoch, &winner.epoch, &loser.epoch),
+            VoteCriterion::Zxid => (Key::FollowBetterWrite, &winner.zxid, &loser.zxid),
+            VoteCriterion::ServerId => (Key::FollowBetterNumber, &winner.leader, &loser.leader),
+        };
+        self.texts.fill(key, &[("x", x), ("y", y)])
+    }
+
+    /// The text on a message.
+    pub fn label(self, meaning: Meaning, kind: &str, label: &str) -> String {
+        let (key, what) = match meaning {
+            Meaning::Response => (Key::FollowLabelResponse, String::new()),
+            Meaning::Write | Meaning::Read => return request(kind, label),
+            _ if !self.is_zookeeper() => {
+                return format!("{kind} {}", responses::label(self.texts, label)).trim_end().into();
+            }
+            Meaning::Request => (Key::FollowLabelForwarded, label.into()),
+            Meaning::Proposal(zxid) => (Key::FollowLabelProposal, self.write(zxid)),
+            Meaning::Ack(zxid) => (Key::FollowLabelAck, self.write(zxid)),
+            Meaning::Commit(zxid) => (Key::FollowLabelCommit, self.write(zxid)),
+            Meaning::Vote(candidate) => (Key::FollowLabelVote, candidate.to_string()),
+            Meaning::FollowerInfo => (Key::FollowLabelLastPromise, last_word(label)),
+            Meaning::LeaderInfo => (Key::FollowLabelEpoch, last_word(label)),
+            Meaning::AckEpoch => (Key::FollowLabelPromise, last_word(label)),
+            Meaning::NewLeader => (Key::FollowLabelComplete, String::new()),
+            Meaning::AckHistory => (Key::FollowLabelStored, String::new()),
+            Meaning::UpToDate => (Key::FollowLabelServe, String::new()),
+            Meaning::Sync(_) | Meaning::Other => return kind.into(),
+        };
+        self.texts.fill(key, &[("what", &what)])
+    }
+
+    /// The question to the student. It has all facts, for those who don't see the picture.
+    pub fn question(self, reaction: &Reaction) -> String {
+        let t = self.texts;
+        let vote =
+            |vote: Vote| t.fill(Key::TurnVote, &[("id", &vote.leader), ("epoch", &vote.epoch), ("zxid", &vote.zxid)]);
+        let server = self.view.servers.iter().find(|server| Place::Server(server.id) == reaction.place);
+        match reaction.change {
+            Change::AdoptsVote { received, own } | Change::KeepsVote { received, own } => {
+                t.fill(Key::TurnAskVote, &[("received", &vote(received)), ("own", &vote(own))])
+            }
+            Change::CountsAck { have, .. } => {
+                let voters =
+                    self.view.servers.iter().filter(|server| server.kind == zebu_core::config::MemberKind::Participant);
+                t.fill(Key::TurnAskCommit, &[("have", &have), ("all", &voters.count())])
+            }
+            Change::StoresEpoch | Change::RefusesEpoch => {
+                t.fill(Key::TurnAskEpoch, &[("epoch", &server.map(|server| server.accepted).unwrap_or_default())])
+            }
+            Change::PlansSync { learner, last, .. } => {
+                let own = server.map_or(Zxid::ZERO, |server| server.logged);
+                t.fill(Key::TurnAskSync, &[("learner", &learner), ("last", &last), ("own", &own)])
+            }
+            _ => t.t(Key::TurnAskAck),
+        }
+    }
+
+    pub fn choice(self, choice: Choice) -> String {
+        self.texts.t(match choice {
+            Choice::AdoptVote => Key::TurnAdopt,
+            Choice::KeepVote => Key::TurnKeep,
+            Choice::AckNow => Key::TurnAckNow,
+            Choice::AckAfterDisk => Key::TurnAckAfterDisk,
+            Choice::ApplyNow => Key::TurnApply,
+            Choice::Commit => Key::TurnCommit,
+            Choice::Wait => Key::TurnWait,
+            Choice::AcceptEpoch => Key::TurnAccept,
+            Choice::RefuseEpoch => Key::TurnRefuse,
+            Choice::Sync(SyncKind::Diff) => Key::TurnDiff,
+            Choice::Sync(SyncKind::Trunc) => Key::TurnTrunc,
+            Choice::Sync(SyncKind::Snap) => Key::TurnSnap,
+        })
+    }
+
+    /// Why a choice is wrong where the core has made the choice `right`.
+    pub fn why_not(self, wrong: Choice, right: Choice) -> String {
+        self.texts.t(match wrong {
+            Choice::AdoptVote | Choice::KeepVote => Key::TurnNotVote,
+            Choice::AckNow | Choice::AckAfterDisk => Key::TurnNotAckNow,
+            Choice::ApplyNow => Key::TurnNotApply,
+            Choice::Commit => Key::TurnNotCommit,
+            Choice::Wait => Key::TurnNotWait,
+            Choice::AcceptEpoch => Key::TurnNotAccept,
+            Choice::RefuseEpoch => Key::TurnNotRefuse,
+            Choice::Sync(_) if right == Choice::Sync(SyncKind::Snap) => Key::TurnNotWithoutSnap,
+            Choice::Sync(SyncKind::Diff) => Key::TurnNotDiff,
+            Choice::Sync(SyncKind::Trunc) => Key::TurnNotTrunc,
+            Choice::Sync(SyncKind::Snap) => Key::TurnNotSnap,
+        })
+    }
+
+    /// What a wrong choice has led to. `None` while the choice itself is shown.
+    pub fn harm(self, harm: &Harm) -> Option<Caption> {
+        let t = self.texts;
+        let (text, why) = match harm {
+            Harm::Chosen(_) => return None,
+            Harm::Committed { write, on_disk, .. } => (
+                t.fill(Key::HarmCommitted, &[("write", write)]),
+                t.fill(Key::HarmCommittedWhy, &[("n", &on_disk.len())]),
+            ),
+            Harm::Lost { write, leader } => {
+                (t.fill(Key::HarmLost, &[("leader", leader)]), t.fill(Key::HarmLostWhy, &[("write", write)]))
+            }
+            Harm::Escaped => (t.t(Key::HarmEscaped), t.t(Key::HarmEscapedWhy)),
+        };
+        Some(Caption { text, why })
+    }
+}
+
+/// The number of a server, or the letter of a client.
+pub fn name(place: Place) -> String {
+    match place {
+        Place::Server(id) => id.to_string(),
+        Place::Client(id) => id.to_string(),
+    }
+}
+
+fn last_word(label: &str) -> String {
+    label.rsplit(' ').next().unwrap_or_default().into()
+}
+
+/// A request as it was typed: `set /x 2`. The other protocols have only one kind.
+fn request(kind: &str, label: &str) -> String {
+    format!("{} {}", if kind == "write" { "set" } else { kind }, label.replacen('=', " ", 1))
+}
