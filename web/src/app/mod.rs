@@ -422,7 +422,7 @@ impl App {
             return Words { text: caption.into(), why: String::new() };
         }
         match self.state.welcome() {
-            Some(_) => Words { text: welcome::sentence(&self.state.texts, self.state.situation()), why: String::new() },
+            Some(_) => Words { text: welcome::sentence(&self.state), why: String::new() },
             None => self.state.words(),
         }
     }

@@ -155,7 +155,7 @@ mod tests {
 
     fn shown(state: &State) -> String {
         if state.welcome().is_some() {
-            return welcome::sentence(&state.texts, state.situation());
+            return welcome::sentence(state);
         }
         let words = state.words();
         if state.player.is_playing() { format!("{} {}", words.text, words.why) } else { String::new() }

@@ -2,9 +2,11 @@
 
 use crate::action::{Action, Highlight, View};
 use crate::state::{Mode, State};
-use crate::texts::{Key, Texts};
+use crate::texts::{Key, Texts, capital};
 use zebu_core::id::{Epoch, ServerId};
+use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{ClientView, DisplayState, ServerView};
 use zebu_core::time::Instant;
 
@@ -23,8 +25,9 @@ const REST_AFTER_VISITOR: f64 = 20.0;
 /// After so many seconds without a visitor the run begins again, so that it never grows large.
 const UNATTENDED: f64 = 600.0;
 
-/// How many times faster than free mode it plays: usually, while the ensemble recovers, and until a timeout.
+/// How many times faster than free mode it plays: usually, while votes differ, while the ensemble recovers, and until a timeout.
 const USUAL_PACE: usize = 2;
+const VOTING_PACE: usize = 1;
 const RECOVERY_PACE: usize = 6;
 const TIMEOUT_PACE: usize = 13;
 
@@ -123,6 +126,8 @@ impl State {
     /// A frame of the first screen. Returns whether anything has changed.
     pub(super) fn welcome_frame(&mut self, seconds: f64, limit: usize) -> bool {
         let situation = self.situation();
+        let votes = || self.view.servers.iter().filter(|server| !server.ballots.is_empty()).map(|server| server.vote);
+        let votes_differ = self.timeline.is_busy() && votes().min() != votes().max();
         let is_away = self.writer().is_some_and(|writer| !writer.connected);
         let is_pending = self.writer().is_some_and(|writer| writer.waiting.is_some());
         let Some(welcome) = self.mode.welcome_mut().filter(|_| self.player.is_playing()) else {
@@ -140,6 +145,7 @@ impl State {
         let pace = match situation {
             _ if welcome.disturbed_at.is_none_or(|at| now > at.0 + MAX_RECOVERY_TIME) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
+            Situation::Electing if votes_differ => VOTING_PACE,
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) | Situation::NoQuorum => USUAL_PACE,
@@ -228,15 +234,32 @@ impl State {
 }
 
 /// The one sentence above the picture.
-pub fn sentence(texts: &Texts, situation: Situation) -> String {
-    match situation {
+pub fn sentence(state: &State) -> String {
+    let texts = &state.texts;
+    match state.situation() {
         Situation::Healthy => texts.t(Key::WelcomeHealthy),
         Situation::Reduced(count) => texts.fill(Key::WelcomeReduced, &[("n", &count)]),
         Situation::LeaderCutOff => texts.t(Key::WelcomeCutOff),
         Situation::Electing => texts.t(Key::WelcomeElecting),
-        Situation::NewLeader(id) => texts.fill(Key::WelcomeNewLeader, &[("id", &id)]),
+        Situation::NewLeader(id) => match voters_of(state, id) {
+            Some(voters) => {
+                capital(&texts.fill(Key::WelcomeVotedFor, &[("voters", &texts.servers(voters)), ("id", &id)]))
+            }
+            None => texts.fill(Key::WelcomeNewLeader, &[("id", &id)]),
+        },
         Situation::NoQuorum => texts.t(Key::WelcomeNoQuorum),
     }
+}
+
+/// The votes that this leader has counted when it was elected.
+fn voters_of(state: &State, leader: ServerId) -> Option<&[ServerId]> {
+    let mut past = state.timeline.history().highlights().rev().filter(|entry| entry.event <= state.timeline.moment());
+    past.find_map(|entry| match &*entry.what {
+        TraceEvent::Note { server, what: ProtocolEvent::Elected { voters, .. } } if *server == leader => {
+            Some(&voters[..])
+        }
+        _ => None,
+    })
 }
 
 #[cfg(test)]

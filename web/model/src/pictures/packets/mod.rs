@@ -4,9 +4,10 @@
 pub mod message_path;
 
 use crate::drawing::text::fit;
+use crate::follow::message::Meaning;
 use crate::geometry::{Area, Point, Taken};
 use crate::history::messages::{Side, last_name, readable};
-use crate::pictures::colours::epoch_class;
+use crate::pictures::colours::{candidate_class, epoch_class};
 use crate::pictures::servers::Stage;
 use std::fmt::Write;
 use std::rc::Rc;
@@ -317,7 +318,7 @@ impl Layer {
                 id: flight.id,
                 look: look(flight),
                 text,
-                colour: flight.epoch.map_or("e0", epoch_class),
+                colour: colour(flight),
                 lost: flight.lost,
                 lit,
                 size,
@@ -481,6 +482,14 @@ fn rank(flight: &Flight, lit: Option<Side>) -> u8 {
         "VOTE" => VOTE_RANK,
         "CONNECT" | "HELLO" => VOTE_RANK + 1,
         _ => 2,
+    }
+}
+
+/// A vote has the colour of its candidate, and any other message that of its epoch.
+fn colour(flight: &Flight) -> &'static str {
+    match Meaning::of_flight(flight) {
+        Meaning::Vote(candidate) => candidate_class(candidate),
+        _ => flight.epoch.map_or("e0", epoch_class),
     }
 }
 

@@ -7,7 +7,8 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
-use crate::pictures::colours::epoch_class;
+use crate::pictures::colours::{candidate_class, epoch_class};
+use crate::pictures::timer_arc;
 use crate::texts::captions::phase_key;
 use crate::texts::states::{state_key, state_word};
 use crate::texts::{Key, protocols};
@@ -33,7 +34,11 @@ impl Canvas<'_> {
         let has_epoch = !matches!(server.state, DisplayState::Looking | DisplayState::Down);
         let mut group = Group::new(server.id, "server-place")
             .at(area.middle())
-            .class(if has_epoch { epoch_class(server.epoch) } else { "e0" })
+            .class(if has_epoch {
+                epoch_class(server.epoch)
+            } else {
+                self.candidate(server).map_or("e0", candidate_class)
+            })
             .class_if(self.scene.highlight.fades_server(server.id), "is-faded");
         let frame = Area::around(Point::default(), area.width(), area.height());
         group.add(self.card(server, island, frame));
@@ -54,6 +59,10 @@ impl Canvas<'_> {
                 self.size * 1.5,
                 self.size * 1.5,
             ));
+        }
+        let has_room = self.layout.detail > Detail::Number && self.outside(server).is_none();
+        if let Some(arc) = timer_arc::draw(server, self.scene.view.at, self.size * 0.55).filter(|_| has_room) {
+            group.add(arc.at(point(frame.right - self.size * 0.1, frame.bottom - self.size * 0.1)));
         }
         if let Some(note) = self.note(server, island, area) {
             group.add(note);
@@ -104,6 +113,25 @@ impl Canvas<'_> {
         card
     }
 
+    /// Whom a server of ZooKeeper's protocol votes for. One that has just lost its leader still shows its old vote.
+    fn candidate(&self, server: &ServerView) -> Option<ServerId> {
+        let is_voting = server.state == DisplayState::Looking && !server.paused && !server.ballots.is_empty();
+        server.vote.map(|vote| vote.leader).filter(|id| is_voting && *id != ServerId::NONE)
+    }
+
+    /// The role. A vote stands on the colour of its candidate.
+    fn write_role(&self, card: &mut Group, server: &ServerView, role: &str, at: Point, anchor: Anchor) {
+        let size = self.small_type();
+        if self.candidate(server).is_some() && !self.is_alone(server.id) {
+            let width = text::width(role, size);
+            let middle = if anchor == Anchor::Start { at.moved(width / 2.0, 0.0) } else { at };
+            card.rect("vote-pill", Area::around(middle, width + size * 0.5, size * 1.45), size * 0.7);
+            card.text("server-role vote-text", at, size, anchor, role);
+        } else {
+            card.text("server-role", at, size, anchor, role);
+        }
+    }
+
     /// The id and the role.
     fn heading(&self, card: &mut Group, server: &ServerView, role: &str, frame: Area) {
         let (size, small, id) = (self.size, self.small_type(), server.id.to_string());
@@ -114,23 +142,23 @@ impl Canvas<'_> {
         if self.layout.detail >= Detail::Value {
             let x = frame.left + size * 0.9 + text::width(&id, large);
             card.text("server-number", point(frame.left + size * 0.55, y), large, Anchor::Start, &id);
-            card.text(
-                "server-role",
-                point(x, y),
-                small,
-                Anchor::Start,
+            self.write_role(
+                card,
+                server,
                 &text::fit(role, small, frame.right - x - size * 0.3),
+                point(x, y),
+                Anchor::Start,
             );
             return;
         }
         card.text("server-number", point(0.0, y), large, Anchor::Middle, &id);
         if self.layout.detail == Detail::Role {
-            card.text(
-                "server-role",
-                point(0.0, y + size * 1.25),
-                small,
-                Anchor::Middle,
+            self.write_role(
+                card,
+                server,
                 &text::fit(role, small, frame.width()),
+                point(0.0, y + size * 1.25),
+                Anchor::Middle,
             );
         }
         if server.state == DisplayState::Down && !knowledge::is_unknown(self.scene.mirror, server.id) {
@@ -159,7 +187,6 @@ impl Canvas<'_> {
     fn role(&self, server: &ServerView, island: &Island<'_>) -> String {
         let t = self.scene.texts;
         let is_joining = matches!(server.phase, Some(PhaseName::Discovery | PhaseName::Synchronization));
-        let vote = server.vote.map(|vote| vote.leader).filter(|id| *id != ServerId::NONE && !server.ballots.is_empty());
         let with = |key, id: Option<ServerId>| {
             id.map_or_else(|| t.t(state_key(server.state)), |id| t.fill(key, &[("id", &id)]))
         };
@@ -172,7 +199,7 @@ impl Canvas<'_> {
             _ if is_observer(server) => t.t(Key::ServerObserver),
             (DisplayState::Leading, None) => t.t(if is_joining { Key::ServerElected } else { Key::ServerLeader }),
             _ if !island.voters.contains(&server.id) => t.t(Key::ServerNoVoter),
-            (DisplayState::Looking, None) => with(Key::ServerVotes, vote),
+            (DisplayState::Looking, None) => with(Key::ServerVotes, self.candidate(server)),
             _ if is_joining => with(Key::ServerJoins, server.leader),
             (DisplayState::Following | DisplayState::Observing, None) => with(Key::StateFollows, server.leader),
         }
