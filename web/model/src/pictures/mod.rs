@@ -12,7 +12,7 @@ pub mod quorum_rule;
 pub(crate) mod sample;
 pub mod servers;
 pub mod spacetime;
-mod timer_arc;
+pub(crate) mod timer_arc;
 pub mod tree;
 pub mod vote_board;
 

@@ -8,7 +8,7 @@ use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
 
 /// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
-const URGENT: f64 = 0.62;
+pub const URGENT: f64 = 0.62;
 
 /// The corners of an arc. All arcs have the same number, so one moves smoothly into the next.
 const CORNERS: u32 = 24;

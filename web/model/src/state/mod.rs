@@ -39,6 +39,8 @@ mod stepping_tests;
 mod tests;
 mod time_travel;
 mod timed_faults;
+#[cfg(test)]
+mod truth_tests;
 pub mod welcome;
 #[cfg(test)]
 mod wording_tests;

@@ -5,14 +5,12 @@ use super::holdings::{has_decided, is_session};
 use super::islands::{Island, is_established};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
+use crate::pictures::timer_arc;
 use crate::texts::Key;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
-
-/// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
-const URGENT: f64 = 0.62;
 
 impl Canvas<'_> {
     /// One line below or above the card, if there is something to say and room for it.
@@ -49,13 +47,16 @@ impl Canvas<'_> {
         Some((class, words))
     }
 
+    /// What the arc on the card counts down to.
     fn timeout(&self, server: &ServerView) -> Option<String> {
-        let timer = server.details.timers.first().filter(|_| !server.paused)?;
-        let left = timer.at.0.saturating_sub(self.scene.view.at.0);
-        let gives_up = matches!(timer.what, TimerKind::LeaderSilent | TimerKind::QuorumSilent | TimerKind::Join);
-        let is_urgent = gives_up && (left as f64) < timer.whole.as_micros() as f64 * URGENT;
-        let key = if left < 1000 { Key::ServerTimeoutNow } else { Key::ServerTimeout };
-        is_urgent.then(|| self.scene.texts.fill(key, &[("time", &self.scene.texts.duration(left))]))
+        let key = match timer_arc::running(server, self.scene.view.at)? {
+            (_, left) if left >= timer_arc::URGENT => return None,
+            (TimerKind::LeaderSilent, _) => Key::ServerHearsNoLeader,
+            (TimerKind::QuorumSilent, _) => Key::ServerHearsNoMajority,
+            (TimerKind::Join, _) => Key::ServerMayGiveUp,
+            (TimerKind::Votes | TimerKind::Finalize | TimerKind::Tick | TimerKind::Redial, _) => return None,
+        };
+        Some(self.scene.texts.t(key))
     }
 
     fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
