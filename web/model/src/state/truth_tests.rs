@@ -1,10 +1,15 @@
 //! What the lab says and shows must not contradict the run, or itself.
 
-use crate::action::{Action, View};
+use crate::action::{Action, TimeAction, View};
 use crate::drawing::check;
 use crate::pictures::Scene;
 use crate::state::State;
 use crate::texts::Lang;
+use zebu_core::config::BrokenRule;
+use zebu_core::id::ServerId;
+use zebu_core::rng::Rng;
+use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::DisplayState;
 
 fn words(state: &State, view: View) -> String {
     check::words(&Scene { size: (1920.0, 760.0), ..state.scene() }.draw(view))
@@ -21,4 +26,74 @@ fn the_timeout_of_a_leader_without_a_majority_only_shrinks() {
         );
     }
     assert!(shares.len() > 3 && shares.is_sorted_by(|earlier, later| earlier >= later), "{shares:?}");
+}
+
+#[test]
+fn the_meter_forgets_an_election_when_the_leader_loses_links() {
+    let mut state = State::at("#/s/exercise-two-leaders?run=end");
+    assert!(words(&state, View::Servers).contains("Server 5 is elected"));
+
+    (2..=4).for_each(|to| state.act(Action::Command(Command::Cut { from: ServerId(5), to: ServerId(to), both: true })));
+    assert!(!words(&state, View::Servers).contains("Server 5 is elected"));
+}
+
+#[test]
+fn a_commit_without_a_quorum_is_shown_as_a_fault() {
+    let mut state = State::at("#/?step=300");
+    state.act(Action::Command(Command::Break { rule: Some(BrokenRule::CommitWithoutQuorum) }));
+    state.act(Action::Ask { client: ClientId(0), via: None, line: "create /x 1".into() });
+    state.act(Action::Time(TimeAction::Skip(1)));
+    assert!(words(&state, View::Servers).contains("committed with only 1 of 3 needed ACKs"));
+}
+
+/// The numbers after `before` in a text, up to the end of its sentence.
+fn numbers_after(text: &str, before: &str) -> Option<Vec<usize>> {
+    let rest = text.split_once(before)?.1.split(['.', ':', '|']).next()?;
+    Some(rest.split([' ', ',']).filter_map(|word| word.parse().ok()).collect())
+}
+
+#[test]
+fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
+    let mut compared = 0;
+    for seed in 1..=10 {
+        let (mut state, mut dice) = (State::at(&format!("#/?seed={seed}&v=4&paused")), Rng::new(seed));
+        for step in 1..=700 {
+            let [server, to] = [(); 2].map(|()| ServerId(dice.between(1, 5).cast_signed()));
+            let leader = state.leader().map_or(server, |leader| leader.id);
+            state.act(match (step % 70, dice.below(5)) {
+                (0, 0) => Action::Command(Command::Kill { server: leader }),
+                (0, 1) => Action::Command(Command::Cut { from: leader, to, both: true }),
+                (0, 2) => Action::Command(Command::Restart { server }),
+                (0, _) => Action::Ask { client: ClientId(0), via: None, line: format!("create /n{step}") },
+                _ => Action::Step,
+            });
+
+            let (headline, picture) = (state.words(), words(&state, View::Servers));
+            let place = format!("seed {seed}, step {step}: {headline:?} {picture}");
+            let server = |id: usize| &state.view.servers[id - 1];
+            for id in (1..=5).filter(|id| picture.contains(&format!("Server {id} is elected"))) {
+                assert_eq!(server(id).state, DisplayState::Leading, "{place}");
+                if let Some(voters) = numbers_after(&headline.why, "has the votes of")
+                    .filter(|_| headline.text.contains(&format!("{id} wins")))
+                {
+                    assert_eq!(
+                        numbers_after(&picture, &format!("Server {id} is elected")),
+                        Some(vec![voters.len()]),
+                        "{place}"
+                    );
+                    compared += 1;
+                }
+            }
+            if headline.text.contains("as its leader") {
+                assert!(!headline.why.contains("has the votes of"), "{place}");
+            }
+            for id in (1..=5).filter(|id| picture.contains(&format!("Server {id} has received"))) {
+                assert!(picture.contains(&format!("voting for {id}")), "{place}");
+            }
+            if let Some(acks) = numbers_after(&picture, " is committed, with") {
+                assert!(acks[0] >= 3 && state.leader().is_some(), "{place}");
+            }
+        }
+    }
+    assert!(compared >= 10, "{compared}");
 }

@@ -276,6 +276,8 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
             };
             let voters = t.servers(voters);
             let why = match runner_up {
+                // Each server counts for itself, so the winner may have counted others.
+                _ if *leader != s => t.fill(Key::EventElectedOtherWhy, &[("s", &s), ("voters", &voters.trim())]),
                 Some((other, by)) => t.fill(
                     Key::EventElectedWhy,
                     &[("leader", leader), ("why", &decided(t, *by, vote, other)), ("voters", &voters.trim())],

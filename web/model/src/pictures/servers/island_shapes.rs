@@ -87,7 +87,7 @@ impl Canvas<'_> {
         if let Some((name, state)) = self.epoch_name(island, room - text::width(&short, size) - size * 1.4) {
             let width = text::width(&name, size) + size;
             let area = Area::around(start.moved(room - width / 2.0, 0.0), width, size * 1.6);
-            group.add(parts::entry(&name, area, size, state, &name).class("epoch-name"));
+            group.add(parts::entry("epoch", area, size, state, &name).class("epoch-name"));
             self.taken.area(area);
             room -= width + size * 0.3;
         }

@@ -10,6 +10,7 @@ use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::command::Command;
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::view::protocol::{Fact, StepKind};
 use zebu_core::sim::view::{ConfigView, DisplayState, MembersView, ServerView};
@@ -84,8 +85,11 @@ impl Canvas<'_> {
         if meter > 0.0 {
             group.add(parts::meter("meter", &tally.names, tally.need, tally.slots, size));
         }
-        let class =
-            if matches!(tally.kind, "committed" | "elected" | "established") { "good-text" } else { "bold-text" };
+        let class = match tally.kind {
+            "committed" | "elected" | "established" => "good-text",
+            "committed-early" => "alarm-text",
+            _ => "bold-text",
+        };
         group.text(class, point(meter, 0.0), words_size, Anchor::Start, words);
         self.taken.area(Area::new(start.x, start.y - size * 0.7, whole(choice), size * 1.4));
         group
@@ -118,7 +122,8 @@ impl Canvas<'_> {
     /// The last write that this leader has committed, or else its election. After a fault that would look like an
     /// answer from servers that can't answer, so it is only shown while all who made the quorum are there.
     fn last_decision(&self, leader: &ServerView, island: &Island<'_>) -> Option<Tally> {
-        let mut events = self.scene.events.iter().rev().take(LOOK_BACK).map(|entry| &*entry.what);
+        let events = self.scene.events.iter().rev().take(LOOK_BACK).map(|entry| &*entry.what);
+        let mut events = events.take_while(|event| !cuts_off(event, leader.id));
         let (kind, about, by) = events.find_map(|event| match event {
             TraceEvent::Note { server, what } if *server == leader.id => match what {
                 ProtocolEvent::Elected { voters, .. } => Some(("elected", leader.id.to_string(), voters.clone())),
@@ -144,6 +149,8 @@ impl Canvas<'_> {
             island.voters.contains(id)
                 && island.servers.iter().any(|server| server.id == *id && server.state != DisplayState::Down)
         };
+        let is_short = kind == "committed" && !self.rule.is_met(&by, leader.quorum);
+        let kind = if is_short { "committed-early" } else { kind };
         (!by.is_empty() && by.iter().all(is_there)).then(|| Tally::new(kind, about, &by, leader, island))
     }
 
@@ -163,6 +170,11 @@ impl Canvas<'_> {
         // Without the proposal, some acknowledgements may be missing too.
         Vec::new()
     }
+}
+
+/// Whether a leader has lost a link. Who made its quorum before may still be on its island, through others.
+fn cuts_off(event: &TraceEvent, leader: ServerId) -> bool {
+    matches!(event, TraceEvent::Command { command: Command::Cut { from, to, .. } } if [*from, *to].contains(&leader))
 }
 
 /// The votes for the best candidate, as they have arrived at that candidate if it takes part.
