@@ -226,7 +226,8 @@ impl Painter {
         set(&dot, "r", &format!("{DOT}"));
         set(&text, "text-anchor", "middle");
         set(&cross, "class", "x");
-        set(&cross, "d", "M-7 -7L7 7M-7 7L7 -7");
+        // The sign of a pause, because the message arrives if the link is repaired in time.
+        set(&cross, "d", "M-4 -7V7M4 -7V7");
         for part in [&tip, &shape, &text, &dot, &cross] {
             group.append_child(part).ok()?;
         }

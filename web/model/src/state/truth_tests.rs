@@ -97,3 +97,9 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
     }
     assert!(compared >= 10, "{compared}");
 }
+
+#[test]
+fn a_coordinator_has_no_crown() {
+    let state = State::at("#/s/2pc-blocks?run=end");
+    assert!(!format!("{:?}", state.scene().draw(View::Participants)).contains("crown"));
+}

@@ -13,7 +13,7 @@ use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::view::protocol::{Fact, Role};
-use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, ProtocolView, ServerView, WorldView};
 
 /// In type sizes: the width of the names of rows, and the height of servers that stand side by side.
 pub const NAME_WIDTH: f64 = 8.8;
@@ -148,7 +148,7 @@ impl Member<'_> {
             for x in [-0.6 * radius, 0.6 * radius] {
                 sign.line("alarm-line", &[point(x, -radius), point(x, radius)]);
             }
-        } else if server.protocol.as_ref().map_or(server.state == DisplayState::Leading, |own| own.crown) {
+        } else if server.protocol.as_ref().map_or(server.state == DisplayState::Leading, leads) {
             return parts::crown(radius * 2.0, server.serving);
         } else if self.is_cut_off || !self.unreached.is_empty() {
             let corners = [(0.5, -1.2), (-0.6, 0.0), (0.6, 0.0), (-0.5, 1.2)];
@@ -286,4 +286,9 @@ pub fn empty(scene: &Scene<'_>, view: View, why: &str) -> Group {
     strip(&mut sheet, &mut root, &|_, _| ("", String::new()));
     root.add(sheet.verdict("empty", sheet.free, None, ("soft-text", why)));
     root
+}
+
+/// A crown means a leader. A coordinator is in charge of only one transaction, and there can be several.
+fn leads(protocol: &ProtocolView) -> bool {
+    protocol.crown && protocol.role != Role::Coordinator
 }
