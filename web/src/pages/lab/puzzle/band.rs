@@ -34,7 +34,8 @@ pub fn band(state: &State, referee: &Referee) -> Html {
             <div class="puzzle-actions">
                 <p class="puzzle-moves" data-testid="moves">
                     <b>{ t.fill(Key::PuzzleMoves, &[("n", &referee.moves.len())]) }</b>
-                    if let Some(puzzle) = referee.puzzle {
+                    // The number would give some solutions away.
+                    if let Some(puzzle) = referee.puzzle.filter(|_| is_solved || state.attempt().hints > 0) {
                         { " · " }{ t.fill(Key::PuzzleFewest, &[("n", &puzzle.fewest_moves())]) }
                     }
                 </p>
