@@ -81,7 +81,7 @@ for (const name of ['leader-crash', '2pc-blocks', '3pc-does-not-block', 'paxos-f
       assert.ok(now.events >= before);
       if (step.predict) assert.match(now.answer, new RegExp(step.predict.choices[step.predict.answer].en.replaceAll(/\W/g, '.')));
     }
-    assert.ok(await lab.button('Next').first().isDisabled());
+    assert.equal(await lab.button('Next').count(), 0);
     assert.match((await said(lab)).chapter, new RegExp(`^${steps.length} / ${steps.length}`));
     await lab.press('Next lesson');
     await until(lab, 'the next lesson', ({ note }) => lessons.some((other) => other !== lesson && other.about.en === note));

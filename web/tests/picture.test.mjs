@@ -82,7 +82,7 @@ for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
       await lab.go(`#/s/${name}?paused`);
       const next = lab.page.locator('.next-row .primary');
       for (let over = false, clicks = 0; !over; clicks += 1) {
-        over = (await next.isDisabled()) || (await lab.page.locator('.puzzle').isVisible());
+        over = (await next.evaluate((button) => button.disabled || button.matches('.next-lesson'))) || (await lab.page.locator('.puzzle').isVisible());
         // A short passage may end by itself and save a click. That must not change the sizes of later lessons.
         for (const size of process.env.SIZES === 'all' ? SIZES : [SIZES[(number + clicks) % SIZES.length]]) {
           for (const found of await look(lab, size, least)) {

@@ -251,6 +251,8 @@ impl State {
             // The steps are over, but what the user did may still have effects.
             if self.is_interrupted() {
                 self.play();
+            } else if self.finished_lesson().is_some() || self.exercise().is_some() {
+                self.go_onward();
             }
         } else if self.player.is_playing() {
             self.until(Goal::ScenarioStep);

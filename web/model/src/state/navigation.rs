@@ -1,6 +1,6 @@
 //! The address of what is on screen, and the way through the course.
 
-use crate::action::Dialog;
+use crate::action::{Action, Dialog};
 use crate::course::outline::{self, Path};
 use crate::course::page::Page;
 use crate::history::driver::ScenarioOutcome;
@@ -164,6 +164,16 @@ impl State {
         self.navigation.path.filter(|path| path.lessons().any(|name| name == lesson))
     }
 
+    /// So a presenter's remote goes through a whole path. An embedded lesson stays, and so does an open challenge.
+    pub(super) fn go_onward(&mut self) {
+        let is_open = self.scenario().is_some_and(|lesson| lesson.challenge().is_some()) && !self.is_solved();
+        match self.onward().filter(|_| !self.is_embedded && !is_open) {
+            Some(Onward::Lesson(name)) => _ = self.reduce(Action::Scenario(name.into())),
+            Some(Onward::Course(page)) => _ = self.reduce(Action::Open(Some(Dialog::Course(page)))),
+            None => {}
+        }
+    }
+
     /// What comes after the lesson on the stage.
     pub fn onward(&self) -> Option<Onward> {
         let (lesson, path) = (self.place_in_course()?, self.path());
@@ -205,11 +215,9 @@ mod tests {
                     assert_survives_reload(&state);
                 }
             }
-            if let Some(Onward::Lesson(next)) = state.onward() {
-                state.act(Action::Scenario(next.into()));
-            }
+            state.act(Action::NextScenarioStep);
         }
-        assert_eq!(state.onward(), Some(Onward::Course(Page::Path(path))));
+        assert_eq!(state.screen(), Screen::Course(Page::Path(path)));
     }
 
     #[test]

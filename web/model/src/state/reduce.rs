@@ -87,6 +87,7 @@ impl State {
             Action::Scenario(name) => self.choose_scenario(name),
             Action::Leave => self.begin_free(),
             Action::Puzzle(action) => self.reduce_puzzle(action),
+            Action::NextScenarioStep if self.is_solved() => self.go_onward(),
             Action::NextScenarioStep if self.referee().is_some() => self.next_event(),
             Action::NextScenarioStep => self.next_scenario_step(),
             Action::Continue if self.guide() == Guide::Off => {}

@@ -3,7 +3,7 @@
 use super::your_turn::{score, turn_card};
 use crate::pages::lab::interruption::{failure_remark, interruption_card};
 use crate::pages::lab::lesson_focus::{Page, use_lesson_focus};
-use crate::pages::lab::next_lesson::next_lesson;
+use crate::pages::lab::next_lesson::way_on;
 use crate::pages::lab::question::{answer_card, challenge_card, question_card, textbook_card};
 use crate::widgets::Button;
 use crate::widgets::context::use_lab;
@@ -93,18 +93,21 @@ pub struct StepsProps {
     pub scenario: ScenarioText,
 }
 
-/// The way through a lesson. Next is last, so that it never moves.
+/// The way through a lesson. Next is last, so that it never moves, and at the end it leads to the next lesson.
 #[component]
 pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
     let t = &use_lab().texts;
+    let (class, (label, action)) = match scenario.next_lesson.filter(|_| !scenario.more) {
+        Some(onward) => (classes!("primary", "next-lesson"), way_on(t, onward)),
+        None => (classes!("primary"), (t.t(Key::ScenarioNext), Action::NextScenarioStep)),
+    };
+    let title = format!("{label} (PgDn)");
+
     html! {
         <div class="next-row">
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
             if let Some(exercise) = scenario.next_exercise {
                 <Button class="your-turn" label={t.t(if scenario.is_exercise { Key::TurnAnother } else { Key::TurnTitle })} action={Action::Exercise(exercise)}/>
-            }
-            if let Some(onward) = scenario.next_lesson {
-                { next_lesson(t, onward) }
             } else if scenario.prepares_puzzle {
                 <Button class="to-the-end" label={t.t(Key::PuzzleStart)} action={Action::RunToEnd}/>
             } else {
@@ -112,8 +115,7 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
                     disabled={!scenario.has_steps}/>
             }
             <Button label={t.t(Key::ScenarioPrev)} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t(Key::ScenarioPrev))}/>
-            <Button class="primary" label={t.t(Key::ScenarioNext)} action={Action::NextScenarioStep} disabled={!scenario.more}
-                title={format!("{} (PgDn)", t.t(Key::ScenarioNext))}/>
+            <Button {class} {label} {action} {title} disabled={!scenario.more && scenario.next_lesson.is_none()}/>
         </div>
     }
 }

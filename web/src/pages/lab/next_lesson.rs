@@ -6,10 +6,14 @@ use zebu_lab_model::action::{Action, Dialog};
 use zebu_lab_model::state::Onward;
 use zebu_lab_model::texts::{Key, Texts};
 
+pub fn way_on(texts: &Texts, onward: Onward) -> (String, Action) {
+    match onward {
+        Onward::Lesson(name) => (texts.t(Key::ScenarioAfter), Action::Scenario(name.into())),
+        Onward::Course(page) => (texts.t(Key::CourseFinish), Action::Open(Some(Dialog::Course(page)))),
+    }
+}
+
 pub fn next_lesson(texts: &Texts, onward: Onward) -> Html {
-    let (label, action) = match onward {
-        Onward::Lesson(name) => (Key::ScenarioAfter, Action::Scenario(name.into())),
-        Onward::Course(page) => (Key::CourseFinish, Action::Open(Some(Dialog::Course(page)))),
-    };
-    html! { <Button class="next-lesson" label={texts.t(label)} {action}/> }
+    let (label, action) = way_on(texts, onward);
+    html! { <Button class="next-lesson" {label} {action}/> }
 }

@@ -58,6 +58,10 @@ impl State {
         self.course_lesson().filter(|_| !self.attempt().is_demonstration && moment > self.attempt().received_until)
     }
 
+    pub(super) fn is_solved(&self) -> bool {
+        self.referee().is_some_and(|referee| matches!(referee.verdict, Verdict::Solved(_)))
+    }
+
     /// What a menu has in a built-in puzzle.
     pub fn offered_moves(&self, target: Target) -> Option<Vec<Command>> {
         let referee = self.referee()?;
