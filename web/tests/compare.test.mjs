@@ -102,6 +102,7 @@ test('every word on the small stages of the comparison can be read', async () =>
 
 test('in classroom mode every word of the comparison has 24 pixels', async () => {
   const side = await comparison({ width: 1920, height: 1080 });
+  await side.page.getByRole('button', { name: 'Menu' }).click();
   await side.page.getByRole('button', { name: 'Classroom mode' }).click();
   await side.page.waitForTimeout(2500);
   await side.page.getByRole('button', { name: 'To the end' }).click();

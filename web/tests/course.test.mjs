@@ -151,7 +151,7 @@ test('a puzzle refuses other faults, notices that it is solved, and the list rem
 
 test('lessons are found by their words as one types, in both languages', async () => {
   const lab = await fresh(on);
-  await lab.press('Scenarios');
+  await lab.press('Search the lessons');
   const field = lab.page.getByRole('searchbox');
   for (const [words, name] of [['minority leader', 'leader-in-minority'], ['协调者失效', '2pc-blocks'], ['crashes', 'leader-crash']]) {
     await field.fill(words);

@@ -99,7 +99,7 @@ test('on a phone a finger moves a server, and files replace the second deploymen
 
 test('the search of the course leads to a comparison', async () => {
   const lab = await fresh(on, { hash: '#/?paused' });
-  await lab.press('Scenarios');
+  await lab.press('Search the lessons');
   await lab.page.getByRole('searchbox').fill('data centre');
   await lab.page.getByRole('link', { name: 'Two sites or three' }).click();
   await site(lab.page, 'C').waitFor();

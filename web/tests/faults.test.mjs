@@ -39,7 +39,7 @@ async function flying(lab, name) {
 test('members change by buttons: a new server comes, votes, and both quorums are shown while the change is open', async () => {
   const lab = await fresh(on);
   assert.equal(await lab.page.locator('[data-opens="members"]').count(), 0, 'only where members may change');
-  await lab.press('Ensemble');
+  await lab.press('New ensemble');
   await lab.page.getByLabel('Allow reconfiguration').check();
   await lab.press('Start new run');
   await lab.panel('logs', 'members');

@@ -55,6 +55,7 @@ async function eventually(what, holds) {
 test('the English version shows the button 中文 and loads only the small font for it', async () => {
   const lab = await fresh(on, { hash: '#/?paused' });
   await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true');
+  await lab.press('Menu');
   await eventually('the button has its font', async () => (await chineseGlyphs(lab, 'button[lang="zh-CN"]')) === 2);
   assert.deepEqual(await downloads(lab), ['noto-sans-sc-button.woff2']);
 });
@@ -62,9 +63,9 @@ test('the English version shows the button 中文 and loads only the small font 
 test('the Chinese version is readable, also without a network after the first visit', async () => {
   const lab = await fresh(on, { hash: '#/?paused', before: () => localStorage.setItem('zebu-language', 'zh-CN') });
   const readable = async () => {
-    const characters = (await lab.page.locator('.head button').allInnerTexts()).join('').match(/\p{Script=Han}/gu);
-    assert.ok(characters.length >= 10);
-    await eventually('each character has the font', async () => (await chineseGlyphs(lab, '.head button')) === characters.length);
+    const characters = (await lab.page.locator('.head-entries button').allInnerTexts()).join('').match(/\p{Script=Han}/gu);
+    assert.ok(characters.length >= 8);
+    await eventually('each character has the font', async () => (await chineseGlyphs(lab, '.head-entries button')) === characters.length);
   };
   await readable();
   await lab.page.waitForFunction(() => document.documentElement.dataset.kept === 'true');

@@ -17,7 +17,7 @@ test('on the first screen one click stops the leader, writes resume, and free mo
   await lab.button('Stop the leader').click();
   await lab.until('a write in epoch 2', (servers) => servers.some((server) => committedOf(server) > zxid('2:0')));
   const ways = await lab.page.locator('.way-on b').allTextContents();
-  assert.deepEqual(ways, ['Learn', 'Explore', 'Free mode', 'Real servers']);
+  assert.deepEqual(ways, ['Course', 'Explore', 'Free mode', 'Live']);
   assert.deepEqual(await picture(lab), before);
 
   await lab.page.getByRole('button', { name: /^Free mode / }).click();
@@ -50,13 +50,13 @@ test('the top bar has the same entries everywhere, and leads from the comparison
   const lab = await fresh(on, { hash: '', viewport: LAPTOP });
   const entries = () => lab.page.locator('.head button:visible').allTextContents();
   const first = await entries();
-  assert.ok(first.includes('Course'), `${first}`);
+  assert.deepEqual(first.slice(1), ['Course', 'Free mode', 'Explore', 'Live', 'Menu']);
   for (const hash of ['#/?paused', '#/s/leader-crash?paused', '#/compare']) {
     await lab.go(hash);
     assert.deepEqual(await entries(), first, hash);
   }
 
-  await lab.press('Ensemble');
+  await lab.press('New ensemble');
   await lab.page.getByLabel('Allow reconfiguration').check();
   await lab.press('Start new run');
   await lab.button('Members').waitFor();

@@ -37,7 +37,7 @@ const STATES = {
   figures: { hash: '#/?', act: (lab) => tab(lab, 'figures') },
   share: { hash: '#/?', act: (lab) => dialog(lab, 'Share') },
   scenarios: { hash: '#/?', act: (lab) => dialog(lab, 'Course') },
-  setup: { hash: '#/?', act: (lab) => dialog(lab, 'Ensemble') },
+  setup: { hash: '#/?', act: (lab) => dialog(lab, 'New ensemble') },
   help: { hash: '#/?', act: (lab) => dialog(lab, 'Help') },
   compare: { hash: '#/compare', act: compare },
 };

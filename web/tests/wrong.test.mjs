@@ -12,7 +12,7 @@ const lesson = JSON.parse(readFileSync(new URL('../../static/scenarios/leader-cr
 
 // Opens a scenario file, and returns what the page says.
 async function opened(lab, text) {
-  await lab.press('Scenarios');
+  await lab.press('Search the lessons');
   const file = { name: 'mine.json', mimeType: 'application/json', buffer: Buffer.from(text) };
   const begun = Date.now();
   await lab.page.locator('.dialog input[type="file"]').setInputFiles(file);
@@ -50,7 +50,7 @@ test('a wait that can never end is told, whether it has a limit or none that any
   const lab = await fresh(on, { hash: '#/?paused' });
   const wait = (within_ms) => ({ ...lesson, steps: [{ note: lesson.title, do: { until: { condition: { leader: { epoch: 99 } }, within_ms } } }] });
   const open = async (scenario) => {
-    await lab.press('Scenarios');
+    await lab.press('Search the lessons');
     await lab.page.locator('.dialog input[type="file"]').setInputFiles({ name: 'w.json', mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(scenario)) });
     // The dialog closes when the file has been read. Until then the note may be that of the last scenario.
     await lab.page.locator('.dialog').waitFor({ state: 'detached' });

@@ -216,6 +216,8 @@ impl Component for App {
             <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.is_embedded.to_string()}
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
+                // Its buttons come before the many of the picture, for the keyboard.
+                { s.welcome().map(|_| self.footer(None)) }
                 <main class="centre">
                     { self.live().view() }
                     if s.welcome().is_some() {
@@ -235,7 +237,7 @@ impl Component for App {
                     </div>
                     { kept(self.parts.show(Part::Lower, || self.lower())) }
                 </main>
-                { self.footer(scenario) }
+                { s.welcome().is_none().then(|| self.footer(scenario)) }
                 if s.has_panels() { { self.panel_buttons() } }
                 { kept(self.parts.show(Part::Drawer, || self.drawer())) }
                 <StageText rows={stage_text::rows(&s.view, s.mirror())} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>

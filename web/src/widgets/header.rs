@@ -1,10 +1,11 @@
-//! The top bar. It has the same entries on every page.
+//! The top bar: four places and one menu, the same on every page.
 
 use crate::browser;
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::dialog::Help;
 use crate::widgets::setup::Setup;
 use crate::widgets::{Button, icons};
+use web_sys::HtmlElement;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Dialog, LiveAction};
 use zebu_lab_model::course::page::Page;
@@ -40,9 +41,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
     let class = |own: &[Section]| if own.contains(section) { "head-entry is-current" } else { "head-entry" };
     // The entry of the current section must not throw its run away.
     let enter = |own: Section, action| if own == *section { Action::Open(None) } else { action };
-    let has_real_data = matches!(section, Section::Live | Section::WhatIf);
     let explore = (*section != Section::Explore).then(|| Callback::from(|_| browser::go(&Route::Explore(Vec::new()))));
-    let language = t.lang.other();
 
     html! {
         <header class="head">
@@ -53,26 +52,71 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
             <nav class="head-entries">
                 <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t(Key::CourseTitle)}
                     action={open(Dialog::Course(Page::Overview))}/>
-                <button type="button" class={classes!("btn", class(&[Section::Explore]))} title={t.t(Key::DesignerTitle)}
-                    onclick={explore}>{ t.t(Key::WelcomeExplore) }</button>
                 <Button class={class(&[Section::Free])} label={t.t(Key::AppFree)} title={t.t(Key::AppFreeTitle)}
-                    action={enter(Section::Free, Action::Leave)}/>
+                        action={enter(Section::Free, Action::Leave)}/>
+                <button type="button" class={classes!("btn", class(&[Section::Explore]))} title={t.t(Key::DesignerTitle)}
+                        onclick={explore}>{ t.t(Key::WelcomeExplore) }</button>
                 <Button class={class(&[Section::Live, Section::WhatIf])} label={t.t(Key::LiveTitle)} title={t.t(Key::LiveTitleAbout)}
-                    action={enter(Section::Live, Action::Live(LiveAction::Open))}/>
-                <Button class="head-entry" label={t.t(Key::HeadSetup)} action={open(Dialog::Setup)} disabled={has_real_data}/>
-                <Button class="head-entry" label={t.t(Key::ShareShare)} action={open(Dialog::Share)}
-                    disabled={has_real_data || *section == Section::Comparison}/>
-                <Button class="head-entry head-search" label={t.t(Key::HeadScenarios)} title={t.t(Key::CourseSearch)}
-                    action={open(Dialog::Course(Page::Search))}>{ icons::search() }</Button>
+                        action={enter(Section::Live, Action::Live(LiveAction::Open))}/>
             </nav>
-            <Button class="ghost head-classroom" label={t.t(Key::HeadStage)} action={Action::StageMode} pressed={*is_classroom}
-                title={format!("{} (s)", t.t(Key::HeadStage))}>{ icons::frame() }<span>{ t.t(Key::HeadStage) }</span></Button>
-            <button type="button" class="btn ghost" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
-                onclick={send.reform(move |_| Action::Language(language))}>{ t.t(Key::HeadLang) }</button>
-            { super::theme_button(&t) }
-            <Button class="ghost icon-only" label={t.t(Key::HeadHelp)} action={open(Dialog::Help)}
-                title={format!("{} (?)", t.t(Key::HeadHelp))}>{ "?" }</Button>
+            <HeadMenu section={*section} is_classroom={*is_classroom}/>
         </header>
+    }
+}
+
+#[derive(Properties, PartialEq)]
+struct MenuProps {
+    section: Section,
+    is_classroom: bool,
+}
+
+/// Everything that is not a place. It closes after a choice, on Escape, and on a click beside it.
+#[component]
+fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
+    let Lab { texts: t, send } = use_lab();
+    let (is_open, button) = (use_state(|| false), use_node_ref());
+    let (toggle, closer, opener) = (is_open.clone(), is_open.setter(), button.clone());
+    let close = Callback::from(move |()| {
+        closer.set(false);
+        // The chosen entry disappears, and a dialog returns the focus to where it was.
+        if let Some(button) = opener.cast::<HtmlElement>() {
+            button.focus().unwrap_or_else(|error| browser::log_error(&error));
+        }
+    });
+
+    let (was_open, on_choice, on_key) = (*is_open, close.clone(), close.clone());
+    let send = Callback::from(move |action| {
+        was_open.then(|| on_choice.emit(()));
+        send.emit(action);
+    });
+    let onkeydown = move |event: KeyboardEvent| {
+        if was_open && event.key() == "Escape" {
+            on_key.emit(());
+        }
+    };
+
+    let open = |dialog| Action::Open(Some(dialog));
+    let (has_real_data, language) = (matches!(section, Section::Live | Section::WhatIf), t.lang.other());
+    let entries = html! {
+        <>
+            <Button label={t.t(Key::ShareShare)} action={open(Dialog::Share)} disabled={has_real_data || section == Section::Comparison}/>
+            <Button label={t.t(Key::HeadSetup)} action={open(Dialog::Setup)} disabled={has_real_data}/>
+            <Button class="head-classroom" label={t.t(Key::HeadStage)} action={Action::StageMode} pressed={is_classroom}
+                    title={format!("{} (s)", t.t(Key::HeadStage))}/>
+            <Button label={t.t(Key::LessonsSearch)} action={open(Dialog::Course(Page::Search))}/>
+            <button type="button" class="btn" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
+                    onclick={send.reform(move |_| Action::Language(language))}>{ t.t(Key::HeadLang) }</button>
+            <button type="button" class="btn" onclick={|_| browser::appearance::toggle_theme()}>{ t.t(Key::HeadTheme) }</button>
+            <Button label={t.t(Key::HeadHelp)} action={open(Dialog::Help)} title={format!("{} (?)", t.t(Key::HeadHelp))}/>
+        </>
+    };
+    html! {
+        <div class="head-menu" {onkeydown}>
+            <button type="button" class="btn ghost" ref={button} aria-expanded={was_open.to_string()}
+                    onclick={move |_| toggle.set(!was_open)}>{ t.t(Key::HeadMenu) }</button>
+            <div class="head-menu-veil" hidden={!was_open} onclick={close.reform(|_| ())}></div>
+            <div class="head-menu-list" hidden={!was_open}>{ Lab { texts: t.clone(), send }.around(entries) }</div>
+        </div>
     }
 }
 

@@ -96,7 +96,11 @@ impl Route {
     pub fn needs_scenarios(&self) -> bool {
         match self {
             Route::Welcome | Route::Live | Route::Explore(_) => false,
-            Route::Run(run) => !matches!(run.source, Source::Free(_)),
+            Route::Run(run) => match &run.source {
+                Source::Free(_) => false,
+                Source::Lesson(name, _) => name != env!("ZEBU_FIRST_LESSON"),
+                Source::Saved { .. } | Source::Experiment(..) | Source::Exercise(_) => true,
+            },
             Route::Course(..) | Route::Unsaved | Route::Editor | Route::Compare | Route::Handout(_) => true,
         }
     }

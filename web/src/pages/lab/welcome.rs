@@ -6,6 +6,7 @@ use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::course::outline::PATHS;
 use zebu_lab_model::lessons::scenarios::FIRST;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
@@ -31,8 +32,8 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     let is_idle = commands.is_empty().then_some("true");
     let onclick = move |_: MouseEvent| commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
 
-    let way = |key: Key, action: Action| {
-        let (name, about) = (texts.t(key), texts.named(&format!("{key}.about")));
+    let way = |name: Key, about: Key, action: Action| {
+        let (name, about) = (texts.t(name), texts.t(about));
         html! {
             <Button class="way-on" label={format!("{name} {about}")} {action}>
                 <b>{ &name }</b>{ " " }<span>{ &about }</span>
@@ -42,13 +43,13 @@ pub fn Invitation(Props { leader, repairs, offers_ways }: &Props) -> Html {
     html! {
         <div class="invitation">
             <button type="button" class="btn primary" aria-disabled={is_idle} {onclick}>{ icon }{ label }</button>
-            { way(Key::WelcomeLearn, Action::Scenario(FIRST.into())) }
+            { way(Key::CourseTitle, Key::WelcomeCourseAbout, Action::Route(Route::lesson(FIRST, PATHS.first()).to_string())) }
             <a class="btn way-on" href={Route::Explore(Vec::new()).to_string()}>
                 <b>{ texts.t(Key::WelcomeExplore) }</b>{ " " }<span>{ texts.t(Key::WelcomeExploreAbout) }</span>
             </a>
             if *offers_ways {
-                { way(Key::WelcomeFree, Action::Leave) }
-                { way(Key::WelcomeReal, Action::Live(LiveAction::Open)) }
+                { way(Key::AppFree, Key::WelcomeFreeAbout, Action::Leave) }
+                { way(Key::LiveTitle, Key::WelcomeLiveAbout, Action::Live(LiveAction::Open)) }
             }
         </div>
     }
