@@ -42,7 +42,7 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.press('New ensemble');
   await lab.page.getByLabel('Allow reconfiguration').check();
   await lab.press('Start new run');
-  await lab.panel('logs', 'members');
+  await lab.panel('members');
   await lab.hurry();
   await lab.leader();
   await lab.page.getByTestId('members').filter({ hasText: /^Voters: 1, 2, 3, 4, 5\. A quorum is 3 of 5/ }).waitFor({ state: 'attached' });
@@ -57,7 +57,8 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.press('Request the change');
   for (let step = 0; step < 400 && !(await lab.page.getByTestId('members-proposed').count()); step += 1) await lab.press('Step');
   assert.match(await lab.text('members-proposed'), /Voters: 2, 3, 4, 5, 6\./);
-  assert.match(await lab.page.locator('.logs-panel .diagram-verdict').textContent(), /of 3 ACKs from the old voters, and \d of 3 from the new/);
+  await lab.view('logs');
+  assert.match(await lab.page.locator('.stage-box .diagram-verdict').textContent(), /of 3 ACKs from the old voters, and \d of 3 from the new/);
   await lab.play();
   await lab.page.getByTestId('members').filter({ hasText: /^Voters: 2, 3, 4, 5, 6\./ }).waitFor();
 });

@@ -166,9 +166,10 @@ test('recordings and data directories open in the lab', async (context) => {
   await bar(copy, 'Simulated copy');
   await copy.leader();
   await tree(copy, 'kept');
-  await copy.panel('logs');
-  await copy.view('tree');
-  assert.doesNotMatch((await copy.page.locator('.stage-box, [data-panel="logs"]').allTextContents()).join(), /recorded|later/);
+  for (const view of ['logs', 'tree']) {
+    await copy.view(view);
+    assert.doesNotMatch(await copy.page.locator('.stage-box').textContent(), /recorded|later/);
+  }
   await leave(lab, copy);
 });
 

@@ -63,7 +63,7 @@ test('what a server is stands on it in words and numbers, and its phases along t
 
 test('the log of a dead server stays, and votes for it no longer count', async () => {
   const lab = await open({ hash: ELECTED });
-  await lab.panel('logs');
+  await lab.view('logs');
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
   const before = (await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
@@ -71,7 +71,7 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
-  assert.equal(await lab.page.locator(`.logs-panel [data-key="server-${leader.id}"] .is-committed`).count(), 2, 'its transactions are still shown as committed');
+  assert.equal(await lab.page.locator(`.stage-box [data-key="server-${leader.id}"] .is-committed`).count(), 2, 'its transactions are still shown as committed');
   await lab.view('votes');
   const old = lab.page.locator('.diagram .alarm-text', { hasText: `old vote for ${leader.id}` });
   for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('Step');
@@ -99,8 +99,9 @@ test('votes are labelled, a meter counts them, the board names the comparison th
 
 test('meters, logs, watches, disks and what only a leader knows', async () => {
   const lab = await passage('leader-in-minority', 3);
-  await lab.panel('logs', 'server');
-  const meter = lab.page.locator('.logs-panel [aria-label$="only logged · 2 of 3 ACKs"]');
+  await lab.panel('server');
+  await lab.view('logs');
+  const meter = lab.page.locator('.stage-box [aria-label$="only logged · 2 of 3 ACKs"]');
   for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
   await meter.first().waitFor({ state: 'attached' });
   await lab.page.evaluate(() => document.activeElement?.blur());
@@ -324,11 +325,11 @@ test('the log table shows all nine servers, and follows the size of the window',
   const lab = await open({ hash: '#/?servers=9&step=900', viewport: { width: 1280, height: 720 } });
   await lab.send('create /a 1', 9);
   await lab.stepUntil('it is logged', (all) => all[8].logged === '1:2');
-  await lab.panel('logs');
-  const row = await lab.page.locator('.logs-panel [data-key="server-9"]').boundingBox();
+  await lab.view('logs');
+  const row = await lab.page.locator('.stage-box [data-key="server-9"]').boundingBox();
   assert.ok(row.y + row.height < (await lab.page.locator('.foot').boundingBox()).y);
   await lab.page.setViewportSize({ width: 390, height: 844 });
-  await lab.page.waitForFunction(() => document.querySelector('.logs-panel svg').getScreenCTM().a > 0.9);
+  await lab.page.waitForFunction(() => document.querySelector('.stage-box svg').getScreenCTM().a > 0.9);
 });
 
 test('a run becomes a lesson in the editor', async () => {
@@ -374,9 +375,8 @@ test('everything by keyboard, the live region speaks', async () => {
 
 test('roles and stages are told apart without colour', async () => {
   const lab = await passage('leader-in-minority', 4);
-  await lab.panel('logs');
   await lab.page.addStyleTag({ content: 'html { filter: grayscale(1); }' });
-  const look = (kind) => lab.page.locator(`.logs-panel .entry.${kind} > rect`).first().evaluate((box) => getComputedStyle(box).strokeDasharray);
+  const look = (kind) => lab.page.locator(`.stage-box .entry.${kind} > rect`).first().evaluate((box) => getComputedStyle(box).strokeDasharray);
   assert.notEqual(await look('is-proposed'), await look('is-committed'));
   const words = await lab.page.locator('.server-role').allTextContents();
   assert.ok(words.includes('leader') && words.some((w) => /follows/.test(w)));
@@ -462,7 +462,7 @@ test('axe finds nothing serious: the first screen, and free mode with its panels
   await lab.pause();
   await assertAccessible(lab);
   await lab.go(ELECTED);
-  await lab.panel('clients', 'faults', 'server', 'logs', 'events', 'timeline', 'figures', 'checks', 'display');
+  await lab.panel('clients', 'faults', 'server', 'events', 'timeline', 'figures', 'checks', 'display');
   await lab.still();
   await assertAccessible(lab);
 });

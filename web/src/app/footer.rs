@@ -104,7 +104,7 @@ impl App {
         let broken = broken.filter(|_| state.view_options.view != View::Seat);
         let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
         let hint = if state.deployment().is_some() { Key::SiteHint } else { Key::BarGestures };
-        let needs_stream = state.view_options.view.needs_stream() || state.shown_panels().contains(&Panel::Logs);
+        let needs_stream = state.view_options.view.needs_stream();
         let left_out = knowledge::without_details(state.mirror().filter(|_| needs_stream));
         let has_gestures =
             state.scenario().is_none() && state.view_options.view == View::Servers && state.takes_commands();

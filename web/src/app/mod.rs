@@ -235,7 +235,6 @@ impl Component for App {
                         { self.film_bar() }
                         if s.lasso { { self.lasso() } }
                     </div>
-                    { kept(self.parts.show(Part::Lower, || self.lower())) }
                 </main>
                 { s.welcome().is_none().then(|| self.footer(scenario)) }
                 if s.has_panels() { { self.panel_buttons() } }

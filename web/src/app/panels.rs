@@ -30,9 +30,6 @@ use zebu_lab_model::pictures::tree::differences;
 use zebu_lab_model::state::Mode;
 use zebu_lab_model::texts::{Key, captions, next_event};
 
-/// The share of the window's height that the logs may take.
-const LOGS_SHARE: f64 = 0.37;
-
 const LANDMARKS: usize = 40;
 
 impl App {
@@ -58,8 +55,7 @@ impl App {
     /// The open panels beside the picture.
     pub(super) fn drawer(&self) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
-        let mut panels = state.shown_panels();
-        panels.retain(|panel| *panel != Panel::Logs);
+        let panels = state.shown_panels();
         if panels.is_empty() && !state.view_options.legend {
             return html! {};
         }
@@ -83,18 +79,6 @@ impl App {
         }
     }
 
-    /// The logs are wide, so they open below the picture.
-    pub(super) fn lower(&self) -> Html {
-        html! {
-            if self.state.shown_panels().contains(&Panel::Logs) {
-                <section class="lower" data-panel={Panel::Logs.name()} aria-label={self.panel_title(Panel::Logs)}>
-                    <Button class="ghost icon-only" label={self.state.texts.t(Key::PanelClose)} action={Action::Hide(Panel::Logs)}>{ icons::close() }</Button>
-                    { self.panel(Panel::Logs) }
-                </section>
-            }
-        }
-    }
-
     fn panel_title(&self, panel: Panel) -> String {
         self.state.texts.fill_named(&format!("panel.{}", panel.name()), &[("id", &self.state.selected)])
     }
@@ -106,7 +90,7 @@ impl App {
         let has_no_stream = !left_out.is_empty() && left_out.len() == state.view.servers.len();
 
         match panel {
-            Panel::Logs | Panel::Events if has_no_stream && (panel == Panel::Logs || self.entries().is_empty()) => {
+            Panel::Events if has_no_stream && self.entries().is_empty() => {
                 let servers = state.texts.servers(&left_out);
                 html! { <p class="live-gap">{ state.texts.fill(Key::LiveNeedsStream, &[("servers", &servers)]) }</p> }
             }
@@ -118,10 +102,6 @@ impl App {
             Panel::Members => self.members(),
             Panel::Protocol => model::view(&state.texts, &state.view),
             Panel::Server => self.server_panel(),
-            Panel::Logs => {
-                let drawing = state.scene().logs_panel(browser::window_height() * LOGS_SHARE);
-                html! { <div class="logs-panel" style={format!("height:{:.0}px", drawing.size.1)}><Picture {drawing}/></div> }
-            }
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
             Panel::Timeline => self.timeline_details(),
             Panel::Figures => html! { <Figures counts={flow.counts(now)} writes={figures::listed(flow.writes(now))}/> },

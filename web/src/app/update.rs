@@ -148,7 +148,7 @@ impl App {
 
     fn schedule(&mut self, needs: Needs) {
         match needs {
-            Needs::Stage => self.parts.this(Part::Lower),
+            Needs::Stage => {}
             Needs::Timeline => self.parts.this(Part::Foot),
             Needs::Turn => {
                 self.parts.changed();

@@ -200,11 +200,6 @@ pub fn store(key: &str, value: &str) {
     }
 }
 
-/// The height of the window, in pixels.
-pub fn window_height() -> f64 {
-    window().and_then(|window| window.inner_height().ok()?.as_f64()).unwrap_or_default()
-}
-
 /// Sets an attribute of the page's root, such as `data-theme`; none removes it.
 pub fn set_root(name: &str, value: Option<&str>) {
     let Some(root) = window().and_then(|w| w.document()).and_then(|d| d.document_element()) else { return };

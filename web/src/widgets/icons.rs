@@ -99,7 +99,6 @@ pub fn panel(panel: Panel) -> Html {
         Panel::Members => "M5 2v6M2 5h6M9 12h5M13 3 3 14",
         Panel::Protocol => "M2 5h12M2 11h12M6 3v4M10 9v4",
         Panel::Server => "M2 2.5h12v11H2zM2 8h12M4.5 5.3h1M4.5 10.8h1",
-        Panel::Logs => "M1.5 3h13v10h-13zM1.5 8h13M6 3v10M10 3v10",
         Panel::Events => "M2 4h1M6 4h8M2 8h1M6 8h8M2 12h1M6 12h8",
         Panel::Timeline => "M2 8a6 6 0 1 0 12 0A6 6 0 1 0 2 8M8 5v3l2 2",
         Panel::Figures => "M3 14V9M8 14V2M13 14V6",

@@ -1,6 +1,6 @@
 //! The panels that open on demand.
 
-/// A panel beside or below the picture.
+/// A panel beside the picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Panel {
     Clients,
@@ -9,7 +9,6 @@ pub enum Panel {
     /// The settings and states of a compared protocol.
     Protocol,
     Server,
-    Logs,
     Events,
     Timeline,
     Figures,
@@ -19,13 +18,12 @@ pub enum Panel {
 
 impl Panel {
     /// All panels, in the order of their buttons.
-    pub const ALL: [Panel; 11] = [
+    pub const ALL: [Panel; 10] = [
         Panel::Clients,
         Panel::Faults,
         Panel::Members,
         Panel::Protocol,
         Panel::Server,
-        Panel::Logs,
         Panel::Events,
         Panel::Timeline,
         Panel::Figures,
@@ -41,7 +39,6 @@ impl Panel {
             Panel::Members => "members",
             Panel::Protocol => "protocol",
             Panel::Server => "server",
-            Panel::Logs => "logs",
             Panel::Events => "events",
             Panel::Timeline => "timeline",
             Panel::Figures => "figures",

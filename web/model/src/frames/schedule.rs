@@ -8,11 +8,10 @@ use std::cell::{Cell, RefCell};
 pub enum Part {
     /// The panels beside the picture.
     Drawer,
-    Lower,
     Foot,
 }
 
-const PARTS: usize = 3;
+const PARTS: usize = 2;
 
 /// Which parts are to be drawn, and what they were when they last were.
 #[derive(Default)]
@@ -74,7 +73,7 @@ mod tests {
     #[test]
     fn parts_take_turns_and_all_are_drawn_when_asked() {
         let mut parts = RenderSchedule::default();
-        let all = [Part::Drawer, Part::Lower, Part::Foot];
+        let all = [Part::Drawer, Part::Foot];
         let drawn = |parts: &RenderSchedule<()>| {
             let mut made = Vec::new();
             for part in all {
@@ -108,15 +107,12 @@ mod tests {
                 parts.one();
             }
             let mut made = Vec::new();
-            for part in [Part::Drawer, Part::Lower, Part::Foot] {
+            for part in [Part::Drawer, Part::Foot] {
                 parts.show(part, || made.push(part));
             }
             (made, parts.is_stale())
         };
         drawn(0);
-        assert_eq!(drawn(1), (vec![Part::Drawer, Part::Foot], true));
-        assert_eq!(drawn(1), (vec![Part::Lower, Part::Foot], true));
-        let two = drawn(2).0;
-        assert_eq!(two, [Part::Drawer, Part::Lower, Part::Foot], "two moves before a drawing draw what both asked for");
+        assert_eq!(drawn(1), (vec![Part::Drawer, Part::Foot], false));
     }
 }

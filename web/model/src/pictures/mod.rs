@@ -88,15 +88,6 @@ impl Scene<'_> {
         Scene { view: &detailed, ..*self }.draw_all(view)
     }
 
-    /// The logs, for the panel below another picture. It is as wide as that, except for the button that closes it. Its rows
-    /// get lower to fit into `room`, as far as they stay legible.
-    pub fn logs_panel(&self, room: f64) -> Drawing {
-        let (type_size, rows) =
-            ((self.size.0 / 100.0).min(16.0).max(self.smallest_type), self.view.servers.len() as f64);
-        let (wanted, least) = (type_size * (8.5 + 2.7 * rows), self.smallest_type * (5.5 + 1.7 * rows));
-        Scene { size: (self.size.0 - 36.0, wanted.min(room).max(least).round()), ..*self }.draw(View::Logs)
-    }
-
     /// A sentence in place of a picture that cannot be drawn.
     fn sentence(&self, view: View, words: &str) -> Group {
         let (mut root, size) = (Group::new(view.name(), ""), self.type_size(44.0, 20.0));

@@ -52,7 +52,7 @@ impl State {
             Panel::Protocol => !self.spec().protocol.is_zookeeper(),
             // A stream has too many gaps for counting or checking.
             Panel::Checks | Panel::Figures => self.live().is_none(),
-            Panel::Server | Panel::Logs | Panel::Events | Panel::Timeline | Panel::Display => true,
+            Panel::Server | Panel::Events | Panel::Timeline | Panel::Display => true,
         }
     }
 
@@ -83,12 +83,12 @@ mod tests {
     #[test]
     fn a_lesson_shows_open_panels_only_on_request() {
         let mut state = State::new(Lang::En);
-        state.reduce(Action::Show(Panel::Logs));
+        state.reduce(Action::Show(Panel::Events));
         state.reduce(Action::Scenario("leader-crash".into()));
         assert_eq!(state.shown_panels(), []);
 
         state.reduce(Action::Show(Panel::Server));
-        assert_eq!(state.shown_panels(), [Panel::Server, Panel::Logs]);
+        assert_eq!(state.shown_panels(), [Panel::Server, Panel::Events]);
         assert!(Panel::ALL.iter().all(|panel| state.texts.has(&format!("panel.{}", panel.name()))));
     }
 }

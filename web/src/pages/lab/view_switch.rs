@@ -9,6 +9,9 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, View};
 use zebu_lab_model::texts::Key;
 
+/// The views that have a button in a simulation.
+const FIRST: [View; 3] = [View::Servers, View::Tree, View::Logs];
+
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub shown: View,
@@ -18,7 +21,7 @@ pub struct Props {
     pub can_follow: bool,
 }
 
-/// The views as buttons and as a list. The style sheet shows the list where room is short.
+/// The first views as buttons, where the style sheet finds room for them, and all as a list.
 #[component]
 pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
@@ -46,11 +49,14 @@ pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow }: &Props) -> H
     html! {
         <>
             <div class="view-buttons" role="group" aria-label={texts.t(Key::ViewSwitch)}>
-                { for views().map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
+                { for views().filter(|view| FIRST.contains(view) || texts.is_real).map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
             </div>
-            <select class="view-list" ref={list} aria-label={texts.t(Key::ViewSwitch)} {onchange}>
-                { for views().map(|view| html! { <option value={view.name()}>{ view.title(&texts) }</option> }) }
-            </select>
+            <label class={classes!("view-more", (!FIRST.contains(&shown)).then_some("is-chosen"), texts.is_real.then_some("is-spare"))}>
+                <span aria-hidden="true">{ texts.t(Key::ViewMore) }</span>
+                <select class="view-list" ref={list} aria-label={texts.t(Key::ViewSwitch)} {onchange}>
+                    { for views().map(|view| html! { <option value={view.name()}>{ view.title(&texts) }</option> }) }
+                </select>
+            </label>
         </>
     }
 }
