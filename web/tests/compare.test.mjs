@@ -54,7 +54,8 @@ test('one crash on six protocols has different outcomes, and going back takes th
   assert.equal(after['crash-raft'].messages, 8);
   assert.equal(after['crash-paxos'].state, 'answered');
   assert.equal(after['crash-2pc'].state, 'refused');
-  assert.equal(after['crash-2pc'].waiting, '2, 3, 4 and 5');
+  assert.equal(after['crash-2pc'].waiting, 'servers 2, 3, 4 and 5');
+  assert.equal(after['crash-raft'].values, 'Servers 2, 3 and 4 have “B”. Server 5 has no value.');
   assert.equal(after['crash-3pc'].state, 'inconsistent');
   await side.page.getByRole('slider').fill('0');
   assert.deepEqual(await side.rows(), before);

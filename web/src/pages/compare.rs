@@ -24,7 +24,7 @@ use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use zebu_lab_model::route::Route;
-use zebu_lab_model::texts::{Key, Lang, Texts, captions, protocols, responses};
+use zebu_lab_model::texts::{Key, Lang, Texts, capital, captions, protocols, responses};
 
 /// The usual size of a pane's stage, and its smallest type, in the stage's own units.
 const SIZE: (f64, f64) = (590.0, 340.0);
@@ -400,29 +400,42 @@ fn result_name(RunStatus { outcome, .. }: &RunStatus) -> &'static str {
     }
 }
 
+/// "Servers 2 and 3 have B."
+fn holders(t: &Texts, value: Option<&str>, servers: &[ServerId]) -> String {
+    let verb = t.t(if servers.len() == 1 { Key::CompareHas } else { Key::CompareHave });
+    let value = value.map_or_else(|| t.t(Key::CompareNoValue), |value| format!("“{value}”"));
+    capital(&t.fill(Key::CompareHolders, &[("servers", &t.servers(servers)), ("verb", &verb), ("value", &value)]))
+}
+
 fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let RunStatus { outcome, crashed, answered } = status;
     let after = |at: Instant| crashed.map(|c| t.duration(at.0.saturating_sub(c.0)));
-    // Of what ZooKeeper says about a znode the version is enough here.
-    let brief =
-        outcome.answer.as_ref().map(|(text, _)| responses::response(t, text.split(", ").next().unwrap_or(text)));
-    let answer = match (brief, answered.and_then(after)) {
-        (None, _) => t.t(if crashed.is_some() { Key::CompareAnsweredNot } else { Key::CompareAnsweredYet }),
-        (Some(text), Some(time)) => t.fill(Key::CompareAnsweredYes, &[("answer", &text), ("time", &time)]),
-        (Some(text), None) => text,
-    };
     let refused = outcome.answer.as_ref().is_some_and(|(_, failed)| *failed);
-    let waiting = if outcome.waiting.is_empty() { t.t(Key::CompareWaitingNobody) } else { t.ids(&outcome.waiting) };
+    let answer = match (&outcome.answer, answered.and_then(after)) {
+        (Some((text, _)), Some(time)) => {
+            // Paxos answers with the value that was chosen, which may be another client's.
+            let chosen = text.strip_prefix("chosen: ");
+            let key = if refused {
+                Key::CompareAnsweredNo
+            } else {
+                chosen.map_or(Key::CompareAnsweredYes, |_| Key::CompareAnsweredChosen)
+            };
+            t.fill(key, &[("value", &chosen.unwrap_or_default()), ("time", &time)])
+        }
+        _ => t.t(if crashed.is_some() { Key::CompareAnsweredNot } else { Key::CompareAnsweredYet }),
+    };
+    let waiting = if outcome.waiting.is_empty() { t.t(Key::CompareWaitingNobody) } else { t.servers(&outcome.waiting) };
+
     // Servers that have the same stand together.
-    let mut values: Vec<(String, Vec<ServerId>)> = Vec::new();
+    let mut values: Vec<(Option<String>, Vec<ServerId>)> = Vec::new();
     for (server, value) in &outcome.values {
-        let value = value.clone().unwrap_or_else(|| "–".into());
+        let value = value.clone();
         match values.iter_mut().find(|(v, _)| *v == value) {
             Some((_, servers)) => servers.push(*server),
             None => values.push((value, vec![*server])),
         }
     }
-    let values: Vec<String> = values.iter().map(|(v, s)| format!("{v}: {}", t.ids(s))).collect();
+    let values: Vec<String> = values.iter().map(|(value, servers)| holders(t, value.as_deref(), servers)).collect();
     let (agree, why) = match &outcome.broken {
         Some((rule, _)) => (
             format!("✗ {}", t.t(Key::CompareAgreeNo)),
@@ -436,7 +449,7 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
             <th scope="row">{ protocols::protocol(t, pane.protocol) }</th>
             <td data-field="answer" class={classes!(refused.then_some("bad"))}>{ answer }</td>
             <td data-field="waiting">{ waiting }</td>
-            <td data-field="values" class="mono">{ values.join(" · ") }</td>
+            <td data-field="values">{ values.join(" ") }</td>
             <td data-field="agree" class={classes!(outcome.broken.is_some().then_some("bad"))} title={why}>{ agree }</td>
             <td data-field="messages">{ pane.cost.map_or_else(|| "–".into(), |cost| cost.messages.to_string()) }</td>
             <td data-field="latency">{ pane.cost.map_or_else(|| "–".into(), |cost| t.duration(micros(cost.latency))) }</td>

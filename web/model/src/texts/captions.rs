@@ -77,6 +77,12 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
             t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::error(t, *e))]),
             t.fill(Key::EventRefusedWhy, &[("line", &brief(line))]),
         ),
+        // The response to a write lists all fields of the znode, which say nothing that a headline needs.
+        TraceEvent::Answered { client: c, line, answer, .. }
+            if line.starts_with("set ") && answer.starts_with("version ") =>
+        {
+            (t.fill(Key::EventWritten, &[("c", c), ("line", &brief(line))]), responses::response(t, answer))
+        }
         TraceEvent::Answered { client: c, line, answer, zxid, .. } => (
             t.fill(Key::EventAnswered, &[("c", c), ("answer", &responses::response(t, answer))]),
             match zxid {
