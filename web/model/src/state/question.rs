@@ -55,6 +55,7 @@ pub enum Verdict {
 /// The answer to a question, after the passage that has shown it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
+    pub question: String,
     pub verdict: Verdict,
     pub answer: String,
     pub because: String,
@@ -76,7 +77,7 @@ pub fn current_answer(state: &State) -> Option<Answer> {
         Some(_) => Verdict::Wrong,
     };
     let answer = asked.choices.get(asked.answer).map(|choice| t.own(choice)).unwrap_or_default();
-    Some(Answer { verdict, answer, because: t.own(&asked.because) })
+    Some(Answer { question: t.own(&asked.question), verdict, answer, because: t.own(&asked.because) })
 }
 
 /// A challenge as it stands.
