@@ -83,7 +83,7 @@ pub static CHAPTERS: [Chapter; 8] = [
         main: section(
             "majority",
             "one-write one-election one-recovery one-after-the-other leader-crash majority-in-order quorum-lost \
-             leader-in-minority four-tolerate-one",
+             leader-in-minority four-tolerate-one what-reads-guarantee",
         ),
         cover: "leader-in-minority",
         optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
