@@ -24,7 +24,7 @@ test('a path goes on after a reload, and Back retraces it', async () => {
   const note = await lab.text('note');
   await page.reload();
   await lab.press('Next lesson');
-  await shows(lab, lesson('leader-crash').title.en);
+  await shows(lab, lesson('one-write').title.en);
 
   await page.goBack();
   await lab.button('Next lesson').waitFor();
@@ -32,7 +32,7 @@ test('a path goes on after a reload, and Back retraces it', async () => {
   await page.goBack();
   await page.locator('[data-scenario="a-majority"] [data-testid="done"]').waitFor();
   await page.goBack();
-  await page.locator('[data-path="10-minutes"]', { hasText: '1 of 4' }).waitFor();
+  await page.locator('[data-path="10-minutes"]', { hasText: '1 of 6' }).waitFor();
   await page.goBack();
   await page.getByTestId('welcome').waitFor();
 });

@@ -13,17 +13,23 @@ const file = (name) => new URL(`../../static/scenarios/${name}.json`, import.met
 const golden = readFileSync(new URL('../../core/tests/golden/scenarios.txt', import.meta.url), 'utf8');
 const digests = new Map(golden.trim().split('\n').map((line) => line.split(/\s+/)));
 
-test('every scenario file is in the list of the page, and has a native digest', async () => {
+test('every scenario file is listed or found by its title, and has a native digest', async () => {
   const files = readdirSync(new URL('../../static/scenarios/', import.meta.url)).filter((name) => name.endsWith('.json'));
   const lab = await fresh(on, { hash: '#/?paused' });
   await lab.press('Course');
   const listed = [];
-  for (const chapter of await lab.page.locator('[data-chapter]').evaluateAll((all) => all.map((one) => one.dataset.chapter))) {
-    await lab.go(`#/course/${chapter}`);
-    for (const more of await lab.page.locator('.course-more').all()) await more.dispatchEvent('click');
+  const chapters = await lab.page.locator('[data-chapter]').evaluateAll((all) => all.map((one) => one.dataset.chapter));
+  for (const part of [...chapters, 'more']) {
+    await lab.go(`#/course/${part}`);
     listed.push(...await lab.page.locator('[data-scenario]').evaluateAll((all) => all.map((one) => one.dataset.scenario)));
   }
-  assert.deepEqual([...listed].sort(), files.map((name) => name.replace('.json', '')).sort());
+  const names = files.map((name) => name.replace('.json', ''));
+  for (const name of names.filter((one) => !listed.includes(one))) {
+    await lab.go(`#/course?q=${encodeURIComponent(JSON.parse(readFileSync(file(name), 'utf8')).title.en)}`);
+    await lab.page.locator(`[data-scenario="${name}"]`).waitFor();
+    listed.push(name);
+  }
+  assert.deepEqual([...listed].sort(), names.sort());
   assert.deepEqual([...digests.keys()].sort(), [...listed].sort());
 });
 

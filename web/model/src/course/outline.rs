@@ -19,24 +19,17 @@ const fn section(name: &'static str, lessons: &'static str) -> Section {
     Section { name, lessons }
 }
 
-/// A chapter. Each lesson is in exactly one.
+/// A chapter. No lesson is in two of them.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Chapter {
     pub main: Section,
     /// The lesson whose picture stands for the chapter.
     pub cover: &'static str,
-    /// Lessons that no later main lesson relies on.
-    optional: &'static str,
 }
 
 impl Chapter {
-    pub fn optional(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.optional.split_whitespace()
-    }
-
-    /// The main lessons, then the optional ones.
     pub fn lessons(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.main.lessons().chain(self.optional())
+        self.main.lessons()
     }
 }
 
@@ -49,7 +42,7 @@ pub struct Path {
 
 impl Path {
     pub fn named(name: &str) -> Option<&'static Path> {
-        PATHS.iter().find(|path| path.name == name)
+        PATHS.iter().chain([&BEYOND]).find(|path| path.name == name)
     }
 
     pub fn lessons(&self) -> impl Iterator<Item = &'static str> + use<> {
@@ -57,7 +50,7 @@ impl Path {
     }
 }
 
-/// The main lessons of all chapters.
+/// The lessons of all chapters.
 pub fn main_lessons() -> impl Iterator<Item = &'static str> {
     CHAPTERS.iter().flat_map(|chapter| chapter.main.lessons())
 }
@@ -66,19 +59,24 @@ pub fn chapter_of(lesson: &str) -> Option<&'static Chapter> {
     CHAPTERS.iter().find(|chapter| chapter.lessons().any(|name| name == lesson))
 }
 
-/// The next lesson on a path, or else in the course. An optional lesson leads to the next optional one of its chapter.
+/// The lessons of the course, then those beyond it, and at last those that Explore and the comparison lead to.
+pub fn all_lessons() -> impl Iterator<Item = &'static str> {
+    main_lessons().chain(BEYOND.lessons()).chain(ELSEWHERE.lessons())
+}
+
+/// The next lesson on a path, or else in the course.
 pub fn after(lesson: &str, path: Option<&Path>) -> Option<&'static str> {
     let next = |names: &mut dyn Iterator<Item = &'static str>| names.skip_while(|name| *name != lesson).nth(1);
     match path {
         Some(path) => next(&mut path.lessons()),
-        None => next(&mut main_lessons()).or_else(|| next(&mut chapter_of(lesson)?.optional())),
+        None => next(&mut main_lessons()).or_else(|| next(&mut BEYOND.lessons())),
     }
 }
 
 const PROLOGUE: Section = section("prologue", "one-server two-copies a-majority");
 
 pub static CHAPTERS: [Chapter; 8] = [
-    Chapter { main: PROLOGUE, cover: "two-copies", optional: "" },
+    Chapter { main: PROLOGUE, cover: "two-copies" },
     Chapter {
         main: section(
             "majority",
@@ -86,7 +84,6 @@ pub static CHAPTERS: [Chapter; 8] = [
              leader-in-minority four-tolerate-one what-reads-guarantee",
         ),
         cover: "leader-in-minority",
-        optional: "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
     },
     Chapter {
         main: section(
@@ -95,23 +92,18 @@ pub static CHAPTERS: [Chapter; 8] = [
              recovery-and-broadcast",
         ),
         cover: "diff-or-snapshot",
-        optional: "zxid-64-bits epoch-beats-zxid epoch-skipped old-leader-snapshot away-and-back zookeeper-4643 \
-                   zookeeper-4643-fixed zookeeper-4646 zookeeper-4646-fixed zookeeper-4882 zookeeper-4882-fixed",
     },
     Chapter {
         main: section("data", "znode-kinds session-expiry session-moves one-shot-watch access-lists"),
         cover: "one-shot-watch",
-        optional: "persistent-watch containers-and-ttl memory-model",
     },
     Chapter {
         main: section("uses", "config-push unique-ids membership exclusive-lock lock-herd lock-queue master-election"),
         cover: "lock-queue",
-        optional: "shared-lock queue barriers collectors paused-lock-holder",
     },
     Chapter {
         main: section("operation", "observers reads-scale snapshot-and-replay rolling-restart members-change"),
         cover: "snapshot-and-replay",
-        optional: "preallocated-log stop-with-damaged-logs",
     },
     Chapter {
         main: section(
@@ -120,10 +112,6 @@ pub static CHAPTERS: [Chapter; 8] = [
              duelling-proposers raft-election raft-replication",
         ),
         cover: "2pc-blocks",
-        optional: "2pc-decision-in-the-log 2pc-peers-finish 3pc-does-not-block paxos-free duelling-back-off \
-                   duelling-leader zab-and-paxos paper-zab-discovery zookeeper-elects-history raft-equal-timeouts \
-                   raft-short-timeouts raft-long-timeouts raft-leader-in-minority raft-log-repair raft-earlier-term \
-                   raft-counts-earlier-term crash-zookeeper crash-paper-zab crash-raft crash-paxos crash-2pc crash-3pc",
     },
     Chapter {
         main: section(
@@ -133,7 +121,6 @@ pub static CHAPTERS: [Chapter; 8] = [
              puzzle-lose-a-write exercise-elect-server-1 puzzle-split-3pc puzzle-stop-all-writes",
         ),
         cover: "exercise-two-leaders",
-        optional: "split-brain-challenge",
     },
 ];
 
@@ -143,20 +130,12 @@ pub static PATHS: [Path; 3] = [
         name: "90-minutes",
         sections: &[
             PROLOGUE,
-            section(
-                "majority",
-                "one-after-the-other leader-crash majority-in-order quorum-lost leader-in-minority four-tolerate-one \
-                 exercise-leader-steps-down exercise-two-leaders",
-            ),
-            section(
-                "recovery",
-                "epoch-bump zxid-beats-id committed-survives only-one-had-it old-leader-truncated \
-                 diff-or-snapshot recovery-and-broadcast exercise-unknown-result",
-            ),
-            section("data", "znode-kinds session-expiry session-moves one-shot-watch"),
-            section("uses", "exclusive-lock lock-herd lock-queue master-election"),
-            section("operation", "observers reads-scale snapshot-and-replay rolling-restart"),
-            section("protocols", "2pc-commit-and-abort 2pc-blocks paxos-learners raft-election"),
+            section("majority", "one-write one-election one-recovery leader-crash leader-in-minority"),
+            section("recovery", "committed-survives old-leader-truncated"),
+            section("data", "znode-kinds session-expiry"),
+            section("uses", "lock-queue"),
+            // They come last, because a presenter's remote can't solve them.
+            section("puzzles", "exercise-leader-steps-down exercise-unknown-result"),
         ],
     },
     Path {
@@ -185,6 +164,36 @@ pub static PATHS: [Path; 3] = [
     },
 ];
 
+/// Variations and special cases. No lesson of the course relies on them.
+pub static BEYOND: Path = Path {
+    name: "more",
+    sections: &[
+        section("majority", "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower"),
+        section("recovery", "epoch-beats-zxid epoch-skipped old-leader-snapshot"),
+        section("data", "persistent-watch containers-and-ttl memory-model"),
+        section("uses", "shared-lock queue barriers paused-lock-holder"),
+        section("commit", "2pc-decision-in-the-log 2pc-peers-finish 3pc-does-not-block"),
+        section(
+            "paxos-and-zab",
+            "paxos-free duelling-back-off duelling-leader zab-and-paxos paper-zab-discovery zookeeper-elects-history",
+        ),
+        section(
+            "raft",
+            "raft-equal-timeouts raft-short-timeouts raft-long-timeouts raft-leader-in-minority raft-log-repair \
+             raft-earlier-term raft-counts-earlier-term",
+        ),
+        section("puzzles", "split-brain-challenge"),
+    ],
+};
+
+/// Only the study text, the comparison, Explore or the search lead to these.
+const ELSEWHERE: Section = section(
+    "elsewhere",
+    "zxid-64-bits away-and-back preallocated-log collectors crash-zookeeper crash-paper-zab crash-raft crash-paxos \
+     crash-2pc crash-3pc zookeeper-4643 zookeeper-4643-fixed zookeeper-4646 zookeeper-4646-fixed zookeeper-4882 \
+     zookeeper-4882-fixed stop-with-damaged-logs",
+);
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -193,8 +202,9 @@ mod tests {
     use std::iter::successors;
 
     #[test]
-    fn every_scenario_is_in_one_chapter() {
-        let mut listed: Vec<&str> = CHAPTERS.iter().flat_map(Chapter::lessons).collect();
+    fn every_scenario_is_listed_once_and_the_course_is_short() {
+        assert!(main_lessons().count() <= 60 && PATHS[1].lessons().count() <= 15);
+        let mut listed: Vec<&str> = all_lessons().collect();
         let mut all: Vec<&str> = scenarios::names().collect();
         listed.sort_unstable();
         all.sort_unstable();
@@ -211,14 +221,14 @@ mod tests {
         for path in &PATHS {
             let visited = successors(path.lessons().next(), |name| after(name, Some(path)));
             assert!(visited.eq(path.lessons()), "{}", path.name);
-            assert_eq!(path.lessons().find(|name| chapter_of(name).is_none()), None);
+            assert_eq!(path.lessons().find(|name| scenarios::find(name).is_none()), None);
         }
     }
 
     #[test]
     fn every_section_has_a_heading() {
         let texts = Texts::load(Lang::En);
-        let of_paths = PATHS.iter().flat_map(|path| path.sections);
+        let of_paths = PATHS.iter().chain([&BEYOND]).flat_map(|path| path.sections);
         for Section { name, .. } in CHAPTERS.iter().map(|chapter| &chapter.main).chain(of_paths) {
             assert!(texts.has(&format!("course.part.{name}")), "{name}");
         }

@@ -1,6 +1,6 @@
 //! Search in all that lessons say, and in other names for their topics. It always covers both languages.
 
-use crate::course::outline::{CHAPTERS, Chapter};
+use crate::course::outline::{CHAPTERS, Chapter, all_lessons};
 use crate::lessons::scenarios;
 use std::cmp::Reverse;
 use zebu_core::scenario::{Run, Text};
@@ -36,7 +36,7 @@ const WEIGHTS: [u32; 4] = [6, 6, 2, 1];
 
 impl Index {
     pub fn read() -> Index {
-        let names = CHAPTERS.iter().flat_map(Chapter::lessons);
+        let names = all_lessons();
         Index(names.filter_map(|name| Some((name, fields(&scenarios::find(name)?)))).collect())
     }
 

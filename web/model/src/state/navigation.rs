@@ -179,7 +179,11 @@ impl State {
         let (lesson, path) = (self.place_in_course()?, self.path());
         match outline::after(lesson, path) {
             Some(next) => scenarios::are_complete().then_some(Onward::Lesson(next)),
-            None => path.map(Page::Path).or(outline::chapter_of(lesson).map(Page::Chapter)).map(Onward::Course),
+            None => path
+                .map(Page::Path)
+                .or(outline::chapter_of(lesson).map(Page::Chapter))
+                .or(Some(Page::Overview))
+                .map(Onward::Course),
         }
     }
 }

@@ -60,7 +60,7 @@ fn texts_of(lesson: Run) -> Vec<Text> {
 
 #[test]
 fn a_main_lesson_explains_each_term_before_any_lesson_uses_it() {
-    let names = CHAPTERS.iter().flat_map(|chapter| chapter.lessons());
+    let names = crate::course::outline::all_lessons();
     let lessons: Vec<_> = names.map(|name| (name, texts_of(scenarios::find(name).unwrap()))).collect();
 
     let mut faults = Vec::new();

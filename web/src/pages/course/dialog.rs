@@ -8,7 +8,7 @@ use crate::widgets::dialog::Frame;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
-use zebu_lab_model::course::outline::Path;
+use zebu_lab_model::course::outline::{BEYOND, Path};
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::explore::questions;
 use zebu_lab_model::lessons::catalog::Catalog;
@@ -38,13 +38,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
     let Lab { texts, send } = &use_lab();
     let current = current.as_deref();
     let progress = use_state(progress::load);
-    let shows_optional = use_state(|| match page {
-        Page::Chapter(chapter) => chapter.optional().any(|name| Some(name) == current),
-        Page::Overview | Page::Search | Page::Path(_) => false,
-    });
 
-    let toggle = shows_optional.clone();
-    let toggle = Callback::from(move |_| toggle.set(!*toggle));
     let cleared = progress.setter();
     let forget = send.reform(move |_| {
         progress::forget();
@@ -60,7 +54,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
         let content = match (&found, page) {
             (Some((lessons, questions)), _) => pages::results(cards, lessons, questions),
             (None, Page::Overview | Page::Search) => pages::overview(cards, *path),
-            (None, Page::Chapter(chapter)) => pages::chapter(cards, chapter, *shows_optional, toggle),
+            (None, Page::Chapter(chapter)) => pages::chapter(cards, chapter),
             (None, Page::Path(path)) => pages::path(cards, path),
         };
         html! {
@@ -108,6 +102,7 @@ fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
     let onchange = move |event: Event| browser::files::read_text(&event, &open);
     html! {
         <div class="course-tools">
+            <button type="button" class="btn" data-path={BEYOND.name} onclick={cards.go(Route::course(Page::Path(&BEYOND)))}>{ cards.title(BEYOND.name) }</button>
             <a class="btn" href={Route::Compare.to_string()} title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
             <a class="btn" href={Route::Editor.to_string()}>{ texts.t(Key::CourseWrite) }</a>
             <label class="btn open-file">

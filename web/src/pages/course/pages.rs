@@ -28,25 +28,9 @@ fn continue_course(cards: &Cards<'_>) -> Html {
     start.unwrap_or_else(|| html! { <p class="is-done">{ cards.texts.t(Key::CourseComplete) }</p> })
 }
 
-/// `toggle` shows or hides the optional lessons.
-pub(super) fn chapter(
-    cards: &Cards<'_>,
-    chapter: &Chapter,
-    shows_optional: bool,
-    toggle: Callback<MouseEvent>,
-) -> Html {
-    let (main, optional) = (cards.catalog.entries(chapter.main.lessons()), cards.catalog.entries(chapter.optional()));
-    html! {
-        <>
-            { introduction(cards, chapter.main.name, &main, None) }
-            { cards.lessons(&main, None) }
-            if !optional.is_empty() {
-                <button type="button" class="btn course-more" aria-expanded={shows_optional.to_string()}
-                    onclick={toggle}>{ cards.texts.fill(Key::CourseOptional, &[("count", &optional.len())]) }</button>
-                if shows_optional { { cards.lessons(&optional, None) } }
-            }
-        </>
-    }
+pub(super) fn chapter(cards: &Cards<'_>, chapter: &Chapter) -> Html {
+    let lessons = cards.catalog.entries(chapter.lessons());
+    html! { <>{ introduction(cards, chapter.main.name, &lessons, None) }{ cards.lessons(&lessons, None) }</> }
 }
 
 pub(super) fn path(cards: &Cards<'_>, path: &Path) -> Html {

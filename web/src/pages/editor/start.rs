@@ -5,7 +5,7 @@ use crate::browser;
 use crate::widgets::options;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
-use zebu_lab_model::course::outline::{CHAPTERS, Chapter};
+use zebu_lab_model::course::outline::{CHAPTERS, Chapter, all_lessons};
 use zebu_lab_model::editor::draft::{Draft, words};
 use zebu_lab_model::editor::edit::Edit;
 use zebu_lab_model::lessons::scenarios;
@@ -60,7 +60,7 @@ fn record(Controls { texts, send, .. }: &Controls) -> Html {
 }
 
 fn copy(Controls { texts, send, .. }: &Controls) -> Html {
-    let names = CHAPTERS.iter().flat_map(Chapter::lessons);
+    let names = all_lessons();
     let lessons = names.filter_map(scenarios::find).filter(|lesson| lesson.challenge().is_none());
     let entries = lessons.map(|lesson| (lesson.name().into(), words(lesson.title(), texts.lang).into())).collect();
 
