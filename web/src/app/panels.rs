@@ -1,7 +1,6 @@
 //! The panels around the picture: what of the state each of them shows.
 
 use super::App;
-use crate::browser;
 use crate::pages::lab::faults::links::Links;
 use crate::pages::lab::faults::{Faults, timed};
 use crate::pages::lab::panels::checks::Checks;
@@ -15,7 +14,6 @@ use crate::pages::lab::panels::protocols::model;
 use crate::pages::lab::stage::legend::Legend;
 use crate::pages::lab::timeline::time_travel::{self, TimeMenu};
 use crate::pages::live;
-use crate::widgets::picture::Picture;
 use crate::widgets::{Button, icons};
 use yew::prelude::*;
 use zebu_core::config::MemberKind;

@@ -55,10 +55,6 @@ pub fn crown() -> Html {
     icon("M2 14 .8 6 5 9l3-5 3 5 4.2-3L14 14z", true)
 }
 
-pub fn search() -> Html {
-    icon("M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0M10.5 10.5 14 14", false)
-}
-
 pub fn close() -> Html {
     icon("M3.5 3.5l9 9M12.5 3.5l-9 9", false)
 }
@@ -80,11 +76,6 @@ pub fn theme() -> Html {
             <path d="M8 2a6 6 0 0 1 0 12z" fill="currentColor"/>
         </svg>
     }
-}
-
-/// Stage mode: a frame.
-pub fn frame() -> Html {
-    icon("M2 5.5V2h3.5M10.5 2H14v3.5M14 10.5V14h-3.5M5.5 14H2v-3.5", false)
 }
 
 /// Out of the classroom mode.

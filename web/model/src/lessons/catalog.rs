@@ -1,6 +1,6 @@
 //! What the course says about each lesson without playing it.
 
-use crate::course::outline::{CHAPTERS, Chapter, all_lessons};
+use crate::course::outline::all_lessons;
 use crate::history::playback::pace::seconds_of_lesson;
 use crate::lessons::scenarios;
 use zebu_core::scenario::Text;

@@ -1,6 +1,6 @@
 //! Search in all that lessons say, and in other names for their topics. It always covers both languages.
 
-use crate::course::outline::{CHAPTERS, Chapter, all_lessons};
+use crate::course::outline::all_lessons;
 use crate::lessons::scenarios;
 use std::cmp::Reverse;
 use zebu_core::scenario::{Run, Text};

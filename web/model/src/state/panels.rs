@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn stored_panels_keep_their_order_without_unknown_or_repeated_names() {
-        assert_eq!(OpenPanels::from_text("logs,,<b>,clients,logs").as_text(), "logs,clients");
+        assert_eq!(OpenPanels::from_text("events,,<b>,logs,clients,events").as_text(), "events,clients");
     }
 
     #[test]
