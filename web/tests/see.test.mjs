@@ -1,14 +1,10 @@
 // What the lab shows, and how it teaches.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { painted, tools } from './page.mjs';
+import { assertAccessible } from './accessible.mjs';
+import { painted } from './page.mjs';
 import { ELECTED, fresh, suite } from './suite.mjs';
-
-const axe = readFileSync(createRequire(join(tools, 'package.json')).resolve('axe-core/axe.min.js'), 'utf8');
 
 const on = suite();
 const open = (options) => fresh(on, options);
@@ -447,15 +443,6 @@ test('on a phone the stage, the words and Next are there', async () => {
   const wide = await lab.page.evaluate(() => document.documentElement.scrollWidth);
   assert.ok(wide <= 391, `${wide} px wide`);
 });
-
-async function assertAccessible(lab) {
-  await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
-  await lab.page.evaluate(axe);
-  const found = await lab.page.evaluate(() => window.axe.run(document, { resultTypes: ['violations'] }));
-  const serious = found.violations.filter((v) => ['serious', 'critical'].includes(v.impact));
-  const told = serious.map((v) => `${v.id}: ${v.nodes.slice(0, 4).map((n) => `${n.target} ${n.any[0]?.message ?? ''}`).join(' | ')}`);
-  assert.deepEqual(told, []);
-}
 
 test('axe finds nothing serious: the first screen, and free mode with its panels', async () => {
   const lab = await open({ hash: '' });

@@ -2,7 +2,7 @@
 
 use crate::action::{Action, Highlight, View};
 use crate::state::{Mode, State};
-use crate::texts::{Key, Texts, capital};
+use crate::texts::{Key, capital};
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::{ClientId, Command};
@@ -310,7 +310,9 @@ mod tests {
             command(&mut state, Command::Kill { server: ServerId(5) });
             assert_eq!(state.situation(), Situation::Electing);
 
-            assert!(within(&mut state, 5.0, |state| matches!(state.situation(), Situation::NewLeader(_))), "{delay}");
+            let is_led = |state: &State| matches!(state.situation(), Situation::NewLeader(_));
+            assert!(!within(&mut state, 3.0, is_led), "{delay}: the votes must stay long enough to be read");
+            assert!(within(&mut state, 9.0, is_led), "{delay}");
             let before = value(&state).unwrap().to_owned();
             assert!(within(&mut state, 4.0, |state| value(state) != Some(&before)), "{delay}");
             assert!(state.welcome().unwrap().offers_ways);
@@ -321,12 +323,12 @@ mod tests {
     fn writes_resume_after_a_partition_and_after_a_lost_quorum() {
         let mut state = first_screen();
         state.reduce(Action::Partition("1,5 | 2,3,4".into()));
-        assert!(within(&mut state, 12.0, |state| value(state) == Some("24")));
+        assert!(within(&mut state, 15.0, |state| value(state) == Some("24")));
 
         command(&mut state, Command::Kill { server: ServerId(2) });
         assert!(!within(&mut state, 120.0, |state| state.situation() != Situation::NoQuorum));
         command(&mut state, Command::HealAll);
-        assert!(within(&mut state, 15.0, |state| value(state) == Some("26")));
+        assert!(within(&mut state, 25.0, |state| value(state) == Some("26")));
     }
 
     #[test]

@@ -34,7 +34,8 @@ impl<'a> Canvas<'a> {
         Some(way)
     }
 
-    pub(super) fn followed_message(&mut self) -> Option<Group> {
+    /// Also returns whether its text has found room.
+    pub(super) fn followed_message(&mut self) -> Option<(Group, bool)> {
         let (message, progress) = self.message()?;
         let (from, to) = self.layout.ends(message.from, message.to)?;
         let (meaning, size) = (Meaning::of(message), self.layout.size);
@@ -44,7 +45,7 @@ impl<'a> Canvas<'a> {
         let end = rest.unwrap_or(from.towards(to, ARRIVED[0]));
         let share = if let Progress::Travelling(share) = progress { share * share * (3.0 - 2.0 * share) } else { 1.0 };
         let at = from.towards(to, WAITING[0]).towards(end, share);
-        Some(pill(message.id, at, rest.map(|_| &*label), size).class(self.colour(meaning)))
+        Some((pill(message.id, at, rest.map(|_| &*label), size).class(self.colour(meaning)), rest.is_some()))
     }
 
     pub(super) fn other_messages(&mut self) -> Group {

@@ -43,10 +43,19 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 
     // What is drawn first has the first choice of the free room.
     let (clients, servers) = (canvas.clients(), canvas.servers());
-    let (comparison, meter) = (canvas.comparison(), canvas.meter());
-    let (message, links) = (canvas.followed_message(), canvas.links());
+    let comparison = canvas.comparison();
+    // The meter should keep its place from one message to the next, but never take the only place of a message.
+    let free = canvas.taken.clone();
+    let (mut meter, mut message) = (canvas.meter(), canvas.followed_message());
+    if message.as_ref().is_some_and(|(_, has_label)| !has_label) {
+        canvas.taken = free;
+        message = canvas.followed_message();
+        meter = canvas.meter();
+    }
+
+    let links = canvas.links();
     let mut messages = canvas.other_messages();
-    messages.groups.extend(message.map(Into::into));
+    messages.groups.extend(message.map(|(pill, _)| pill.into()));
 
     let layers = [links, clients, servers].into_iter().chain(meter).chain([messages]).chain(comparison);
     layers.chain([canvas.rule_list()]).chain(canvas.trail()).for_each(|layer| root.add(layer));

@@ -32,6 +32,8 @@ pub(super) struct Following {
     shown: Option<Shown>,
     /// Where the run stood when `shown` was chosen. Anywhere else, it is chosen again.
     position: Option<Position>,
+    /// The reaction at this moment has ended a passage, so playback stops when it has been read.
+    pauses_at: Option<u64>,
     score: Score,
 }
 
@@ -217,7 +219,8 @@ impl State {
     /// Lets the event happen.
     fn react(&mut self, answer: Option<Answer>) {
         let Some(shown) = self.time.following.shown.take() else { return };
-        self.timeline.step();
+        let ends_passage = self.timeline.step().is_some_and(|happened| happened.moved.starts_step);
+        self.time.following.pauses_at = (ends_passage && self.player.is_playing()).then(|| self.timeline.moment());
         self.present(Shown { progress: Progress::Done, answer, ..shown });
     }
 
@@ -262,7 +265,9 @@ impl State {
         };
 
         let goes_on = is_read && self.player.is_playing();
-        if goes_on {
+        if goes_on && self.time.following.pauses_at.take() == Some(self.timeline.moment()) {
+            self.stop_following();
+        } else if goes_on {
             self.next_reaction();
         }
         goes_on
