@@ -2,12 +2,13 @@
 //! of the trace must be that of the golden file, which the browser's build is compared with too. `UPDATE_GOLDEN=1`
 //! writes that file again.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use zebu_core::compare::AnyWorld;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Extras, Player, Scenario, Step, StepAction, Text};
+use zebu_core::scenario::{Extras, Player, Progress, Run, Scenario, Step, StepAction, Text};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::{PublishedBug, World, WorldSpec};
 
@@ -16,10 +17,14 @@ fn folder(below: &str) -> PathBuf {
 }
 
 fn scenarios() -> Vec<Scenario> {
-    lessons().into_iter().map(|(scenario, _)| scenario).collect()
+    files().into_iter().map(|(scenario, _)| scenario).collect()
 }
 
-fn lessons() -> Vec<(Scenario, Extras)> {
+pub fn lessons() -> Vec<Run> {
+    files().into_iter().map(|(_, run)| run).collect()
+}
+
+fn files() -> Vec<(Scenario, Run)> {
     let mut files: Vec<PathBuf> =
         fs::read_dir(folder("../static/scenarios")).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
@@ -27,6 +32,7 @@ fn lessons() -> Vec<(Scenario, Extras)> {
         let mut json: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
         let bug = json.as_object_mut().unwrap().remove("bug");
         let bug = bug.map(|name| PublishedBug::named(name.as_str().unwrap()).unwrap());
+        let clients_stay = json.as_object_mut().unwrap().remove("clients_stay") == Some(true.into());
         let scenario: Scenario =
             serde_json::from_value(json).unwrap_or_else(|e| panic!("{} is not a scenario: {e}", path.display()));
         assert_eq!(
@@ -34,14 +40,16 @@ fn lessons() -> Vec<(Scenario, Extras)> {
             path.file_stem().and_then(|s| s.to_str()),
             "a file has its scenario's name"
         );
-        (scenario, Extras::with_bug(bug))
+        let run =
+            Run::from(scenario.clone()).with_setup(|setup| setup.with_bug(bug).with_staying_clients(clients_stay));
+        (scenario, run)
     };
     files.iter().filter(|p| p.extension().is_some_and(|e| e == "json")).map(read).collect()
 }
 
 /// Runs to the end and returns the digest of the trace.
-fn play(scenario: &Scenario, extras: &Extras) -> Result<u64, String> {
-    let mut player = Player::with_extras(scenario.clone(), extras.clone());
+fn play(scenario: &Run) -> Result<u64, String> {
+    let mut player = Player::of(scenario.clone());
     player.run_to_end().map_err(|e| {
         let tail: Vec<String> = player.trace().iter().rev().take(40).map(ToString::to_string).collect();
         let tail = tail.into_iter().rev().collect::<Vec<_>>().join("\n");
@@ -49,7 +57,7 @@ fn play(scenario: &Scenario, extras: &Extras) -> Result<u64, String> {
         format!("{e}\n{tail}\n{}{}", player.world().summary(), broken.unwrap_or_default())
     })?;
     match player.world().violated() {
-        Some((rule, why)) if !scenario.breaks_a_rule() => Err(format!("{}: {rule}: {why}", scenario.name)),
+        Some((rule, why)) if !scenario.breaks_a_rule() => Err(format!("{}: {rule}: {why}", scenario.name())),
         _ => Ok(player.trace_digest()),
     }
 }
@@ -60,11 +68,11 @@ fn every_scenario_meets_its_expectations() {
     assert!(scenarios.len() >= 8, "only {} scenarios", scenarios.len());
     let mut lines = String::new();
     let mut failed = Vec::new();
-    for (scenario, extras) in &scenarios {
-        match (play(scenario, extras), play(scenario, extras)) {
+    for scenario in &scenarios {
+        match (play(scenario), play(scenario)) {
             (Ok(once), Ok(again)) => {
-                assert_eq!(once, again, "{} does not repeat itself", scenario.name);
-                lines.push_str(&format!("{} {once:016x}\n", scenario.name));
+                assert_eq!(once, again, "{} does not repeat itself", scenario.name());
+                lines.push_str(&format!("{} {once:016x}\n", scenario.name()));
             }
             (Err(why), _) | (_, Err(why)) => failed.push(why),
         }
@@ -81,10 +89,10 @@ fn every_scenario_meets_its_expectations() {
 /// leader, or break a rule by surprise.
 #[test]
 fn no_lesson_stalls_with_other_seeds() {
-    for (scenario, extras) in lessons().into_iter().filter(|(scenario, _)| scenario.world.protocol.is_zookeeper()) {
+    for scenario in lessons().into_iter().filter(|run| run.setup().spec().protocol.is_zookeeper()) {
         for seed in 101..=150 {
-            let world = WorldSpec { seed, init_limit: 300, ..scenario.world.clone() };
-            let mut player = Player::with_extras(Scenario { world, ..scenario.clone() }, extras.clone());
+            let world = WorldSpec { seed, init_limit: 300, ..scenario.setup().spec().clone() };
+            let mut player = Player::of(scenario.clone().with_setup(|setup| setup.with_spec(world)));
             let Err(error) = player.run_to_end() else { continue };
 
             let AnyWorld::ZooKeeper(world) = player.world() else { continue };
@@ -92,6 +100,26 @@ fn no_lesson_stalls_with_other_seeds() {
             assert!(scenario.breaks_a_rule() || world.checks().first().is_none(), "seed {seed}: {error}");
         }
     }
+}
+
+#[test]
+fn no_client_crosses_a_partition() {
+    let mut crossings = Vec::new();
+
+    for lesson in lessons() {
+        let (mut player, mut homes) = (Player::of(lesson), BTreeMap::new());
+        while player.advance().unwrap() != Progress::Finished {
+            let view = player.world().view();
+            let is_cut = |from, to| view.links.iter().any(|link| link.cut && (link.from, link.to) == (from, to));
+
+            for (client, server) in view.clients.iter().filter(|c| c.connected).filter_map(|c| Some((c.id, c.server?)))
+            {
+                let left = homes.insert(client, server).filter(|left| is_cut(*left, server) && is_cut(server, *left));
+                crossings.extend(left.map(|left| format!("{}: {client} from {left} to {server}", player.run().name())));
+            }
+        }
+    }
+    assert_eq!(crossings, [""; 0]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::outline;
 use zebu_core::sim::deployment::DeploymentError;
+use zebu_core::sim::initial_state::InitialStateError;
 
 /// The most characters of a file that a message repeats.
 const MAX_QUOTE_LENGTH: usize = 120;
@@ -45,6 +46,8 @@ pub enum Mistake {
     NoPassage,
     /// The deployment can't be simulated.
     Deployment(DeploymentError),
+    /// A run can't begin with this content on its disks.
+    InitialState(InitialStateError),
     /// The deployment decides this setting of the world.
     Overridden,
     /// The file passes only with earlier rules than those of this edition.
@@ -136,6 +139,7 @@ impl Mistake {
             Mistake::Answer(0) => say("no-choices", ""),
             Mistake::Answer(choices) => say("answer", &(choices - 1).to_string()),
             Mistake::Deployment(error) => say("deployment", &quote(&error.to_string())),
+            Mistake::InitialState(error) => say("initial-state", &quote(&error.to_string())),
             Mistake::Overridden => say("overridden", ""),
             Mistake::EarlierRules(edition) => say("earlier-rules", &edition.to_string()),
             Mistake::NoPassage => say("no-passage", ""),

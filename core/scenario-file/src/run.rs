@@ -21,7 +21,11 @@ struct RunInFile {
     #[serde(skip_serializing_if = "Option::is_none")]
     challenge: Option<Challenge>,
     steps: Vec<StepInFile>,
-    // `setup` reads these three.
+    // `setup` reads the rest.
+    #[serde(skip_serializing, rename = "clients_stay")]
+    _clients_stay: Option<IgnoredAny>,
+    #[serde(skip_serializing, rename = "initial_state")]
+    _initial_state: Option<IgnoredAny>,
     #[serde(skip_serializing, rename = "deployment")]
     _deployment: Option<IgnoredAny>,
     #[serde(skip_serializing, rename = "bug")]
@@ -77,6 +81,8 @@ pub fn write(run: &Run) -> Value {
         steps: run.steps().iter().cloned().map(step).collect(),
         world: None,
         _deployment: None,
+        _initial_state: None,
+        _clients_stay: None,
         _bug: None,
         _edition: None,
     });

@@ -6,9 +6,10 @@ use serde_json::{Value, json};
 use zebu_core::edition::Edition;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_core::sim::initial_state::InitialStateError;
 use zebu_core::sim::{PublishedBug, WorldSpec};
 
-/// Adds the fields `deployment`, `bug` and `edition` of `json` to `spec`. Mistakes get their line from `text`.
+/// Adds the fields `deployment`, `initial_state`, `clients_stay`, `bug` and `edition` of `json` to `spec`. Mistakes get their line from `text`.
 ///
 /// # Errors
 /// The first mistake in them.
@@ -17,15 +18,36 @@ pub fn read(spec: WorldSpec, json: &Value, text: &str) -> Result<Setup, Problem>
     let edition = edition.ok_or_else(|| Problem::at(text, "/edition", Mistake::Range(1, Edition::CURRENT.number())))?;
     let setup = Setup::new(spec).in_edition(edition).with_bug(read_bug(&json["bug"], text)?);
 
-    let Some(written) = json.get("deployment") else { return Ok(setup) };
-    let deployed = setup.with_deployment(read_deployment(written, text)?);
-    deployed.map_err(|error| Problem::at(text, "/deployment", Mistake::Deployment(error)))
+    let clients_stay = json.get("clients_stay").map(|written| read_part(written, "/clients_stay", text)).transpose()?;
+    let setup = setup.with_staying_clients(clients_stay.unwrap_or(false));
+
+    let setup = match json.get("deployment") {
+        Some(written) => setup
+            .with_deployment(read_deployment(written, text)?)
+            .map_err(|error| Problem::at(text, "/deployment", Mistake::Deployment(error)))?,
+        None => setup,
+    };
+
+    let Some(written) = json.get("initial_state") else { return Ok(setup) };
+    setup.with_initial_state(read_part(written, "/initial_state", text)?).map_err(|error| {
+        let path = match error {
+            InitialStateError::Field(server, field, _) => format!("/initial_state/{}/{}", server.0 - 1, field.name()),
+            _ => "/initial_state".into(),
+        };
+        Problem::at(text, &path, Mistake::InitialState(error))
+    })
 }
 
 /// The reverse of [`read`], for a JSON object.
 pub fn write(setup: &Setup, json: &mut Value) {
     if let Some(deployment) = setup.deployment() {
         json["deployment"] = preset_of(deployment).map_or_else(|| to_json(deployment), |preset| preset.name().into());
+    }
+    if let Some(state) = setup.initial_state() {
+        json["initial_state"] = to_json(state);
+    }
+    if setup.clients_stay() {
+        json["clients_stay"] = true.into();
     }
     if let Some(bug) = setup.bug() {
         json["bug"] = bug.name().into();

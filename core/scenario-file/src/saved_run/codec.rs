@@ -52,7 +52,11 @@ struct Written {
     geometry: Option<String>,
     #[serde(rename = "p", default, skip_serializing_if = "Vec::is_empty")]
     moved: Vec<(i64, u64, u64)>,
-    // `setup` reads these three.
+    // `setup` reads the rest.
+    #[serde(skip_serializing, rename = "clients_stay")]
+    _clients_stay: Option<IgnoredAny>,
+    #[serde(skip_serializing, rename = "initial_state")]
+    _initial_state: Option<IgnoredAny>,
     #[serde(skip_serializing, rename = "deployment")]
     _deployment: Option<IgnoredAny>,
     #[serde(skip_serializing, rename = "bug")]

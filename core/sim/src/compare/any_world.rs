@@ -12,6 +12,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 
 /// ZooKeeper's world, or that of a compared protocol, depending on the options. A clone is a checkpoint.
@@ -60,6 +61,12 @@ impl AnyWorld {
             AnyWorld::ZooKeeper(world) => Some(world),
             AnyWorld::Compared(_) => None,
         }
+    }
+
+    /// Draws all later latencies, syncs and timeouts from another seed. For tests of what else can follow from a moment.
+    #[doc(hidden)]
+    pub fn reseed(&mut self, seed: u64) {
+        either!(self, w => w.reseed(&Rng::new(seed)));
     }
 
     /// The options of this world.

@@ -2,6 +2,7 @@
 
 use crate::compare::machine::{CheckedState, Input, Machine, MachineView, Output};
 use crate::compare::{paper_zab, paxos, raft, three_phase, two_phase};
+use crate::sim::initial_state::{InitialServer, InitialState};
 use crate::sim::spec::Protocol;
 use serde::Serialize;
 use zebu_protocol::id::ServerId;
@@ -40,6 +41,18 @@ impl Machines {
             Protocol::PaperZab => Machines::Zab(paper_zab::PaperZab::new(id, all)),
             Protocol::Raft { timeout_ms, broken } => Machines::Raft(raft::Raft::new(id, all, timeout_ms, broken)),
         })
+    }
+
+    /// Puts a server's part of a state on its disk.
+    pub fn begin_with(&mut self, protocol: Protocol, state: &InitialState, own: &InitialServer) {
+        match self {
+            Machines::Paxos(paxos) => paxos.begin_with(state.promised(protocol, own), own),
+            Machines::Raft(raft) => {
+                raft.begin_with(state.epoch(protocol, own), state.log_of(protocol, own), own.times_out_first);
+            }
+            // No state is valid for these.
+            Machines::TwoPhase(_) | Machines::ThreePhase(_) | Machines::Zab(_) => {}
+        }
     }
 
     fn get(&self) -> &dyn Machine {

@@ -6,6 +6,7 @@
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, PaxosMsg as Msg, RequestId, Write};
+use crate::sim::initial_state::InitialServer;
 use crate::sim::spec::Retry;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
 use crate::sim::view::{DisplayState, LogCell};
@@ -28,6 +29,9 @@ const BACK_OFF: u64 = 60;
 struct Disk {
     /// The last number that a proposer has used.
     number: u64,
+    /// The number of its next attempt, if that is given.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    given: Option<u64>,
     /// The number that an acceptor has promised.
     promised: u64,
     /// The values that an acceptor has accepted. Only the last one counts.
@@ -84,6 +88,11 @@ impl Paxos {
         }
     }
 
+    pub fn begin_with(&mut self, promised: u32, own: &InitialServer) {
+        let accepted = own.accepted.iter().map(|(number, value)| (u64::from(*number), value.clone())).collect();
+        self.disk = Disk { number: 0, given: own.number.map(u64::from), promised: promised.into(), accepted };
+    }
+
     fn proposes(&self) -> bool {
         self.proposers.contains(&self.id)
     }
@@ -97,7 +106,8 @@ impl Paxos {
         let step = self.proposers.len() as u64;
         let rank = self.proposers.iter().position(|p| *p == self.id).unwrap_or(0) as u64 + 1;
         let above = self.seen.max(self.disk.number);
-        self.disk.number = if above < rank { rank } else { above + 1 + (rank + step - (above + 1) % step) % step };
+        let next = if above < rank { rank } else { above + 1 + (rank + step - (above + 1) % step) % step };
+        self.disk.number = self.disk.given.take().unwrap_or(next);
         // Numbers are reserved on disk in advance, so none is used twice, and the proposer needn't wait for the disk.
         self.attempt = Some(Attempt::default());
         self.attempts += 1;

@@ -5,6 +5,7 @@ use crate::compare::machine::{Answer, Input, Output, Timer};
 use crate::compare::machines::Machines;
 use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::sim::command::ClientId;
+use crate::sim::initial_state::InitialState;
 use crate::sim::spec::{Protocol, StartMode};
 use crate::sim::trace::{LossReason, TraceEvent, TraceRecord};
 use crate::sim::view::{Place, TranscriptEntry};
@@ -135,6 +136,23 @@ impl World {
             records: Vec::new(),
             spec,
         })
+    }
+
+    /// Puts a state on the disks. To be called before the first event.
+    pub(crate) fn begin_with(&mut self, state: &InitialState) {
+        for (process, (_, server)) in self.processes.iter_mut().zip(state.servers()) {
+            if let Some((_, value)) = &server.accepted {
+                self.invariants.on_request(&Write { path: String::new(), data: value.clone() });
+            }
+
+            process.machine.begin_with(self.spec.protocol, state, server);
+            self.invariants.check(process.id, &process.machine.checked_state());
+        }
+    }
+
+    pub(super) fn reseed(&mut self, root: &Rng) {
+        self.rng = root.fork(2);
+        self.processes.iter_mut().for_each(|process| process.rng = root.fork(1000 + process.id.0.unsigned_abs()));
     }
 
     /// The options of this world.

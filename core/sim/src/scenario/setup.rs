@@ -2,6 +2,7 @@
 
 use crate::compare::AnyWorld;
 use crate::sim::deployment::{Deployment, DeploymentError};
+use crate::sim::initial_state::{InitialState, InitialStateError};
 use crate::sim::{PublishedBug, World, WorldSpec};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -13,6 +14,9 @@ pub struct Setup {
     spec: WorldSpec,
     /// It is valid.
     deployment: Option<Arc<Deployment>>,
+    /// It was valid for the options when it was set.
+    initial_state: Option<Arc<InitialState>>,
+    clients_stay: bool,
     bug: Option<PublishedBug>,
     edition: Edition,
 }
@@ -31,6 +35,19 @@ impl Setup {
         deployment.validate()?;
         let spec = self.spec.clone();
         Ok(Setup { deployment: Some(Arc::new(deployment)), ..self }.with_spec(spec))
+    }
+
+    /// The same with this content on the disks.
+    ///
+    /// # Errors
+    /// Like [`InitialState::validate`]. A deployment can't have one.
+    pub fn with_initial_state(self, state: InitialState) -> Result<Setup, InitialStateError> {
+        if self.deployment.is_some() {
+            return Err(InitialStateError::Unsupported);
+        }
+
+        state.validate(&self.spec)?;
+        Ok(Setup { initial_state: Some(Arc::new(state)), ..self })
     }
 
     /// The same with other options, as far as its deployment doesn't decide them.
@@ -58,6 +75,12 @@ impl Setup {
         Setup { bug, ..self }
     }
 
+    /// The same with clients that stay on their side of a partition, or that reach every server.
+    #[must_use]
+    pub fn with_staying_clients(self, clients_stay: bool) -> Setup {
+        Setup { clients_stay, ..self }
+    }
+
     /// The same with the rules of another edition.
     #[must_use]
     pub fn in_edition(self, edition: Edition) -> Setup {
@@ -74,6 +97,16 @@ impl Setup {
         self.deployment.as_deref()
     }
 
+    /// What the disks contain at first, unless they are empty.
+    pub fn initial_state(&self) -> Option<&InitialState> {
+        self.initial_state.as_deref()
+    }
+
+    /// Whether a client that loses its server tries only those that aren't cut off from that one.
+    pub fn clients_stay(&self) -> bool {
+        self.clients_stay
+    }
+
     /// The bug that all servers have.
     pub fn bug(&self) -> Option<PublishedBug> {
         self.bug
@@ -86,14 +119,27 @@ impl Setup {
 
     /// The world at time 0.
     pub fn world(&self) -> AnyWorld {
+        let mut world = self.world_with_empty_disks();
+        // Other options may have been set after it.
+        match (&mut world, self.initial_state().filter(|state| state.validate(&self.spec).is_ok())) {
+            (AnyWorld::ZooKeeper(world), Some(state)) => world.begin_with(state),
+            (AnyWorld::Compared(world), Some(state)) => world.begin_with(state),
+            (_, None) => {}
+        }
+        world
+    }
+
+    fn world_with_empty_disks(&self) -> AnyWorld {
         let spec = self.spec.clone();
-        let world = match self.deployment() {
+        let mut world = match self.deployment() {
             Some(deployment) => {
                 World::deployed_in(deployment, spec, self.edition).expect("the deployment was validated")
             }
             None if spec.protocol.is_zookeeper() => World::in_edition(spec, self.edition),
             None => return AnyWorld::new(spec),
         };
+        // Links of earlier editions open the same lessons, and keep their runs.
+        world.clients_stay = self.clients_stay && self.edition >= Edition::Fourth;
         AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
     }
 }

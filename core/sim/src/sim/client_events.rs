@@ -3,7 +3,7 @@
 use crate::sim::World;
 use crate::sim::actor::ending_text;
 use crate::sim::command::ClientId;
-use crate::sim::net::{ConnKind, Packet, Payload};
+use crate::sim::net::{ConnKind, Net, Packet, Payload};
 use crate::sim::process::Process;
 use crate::sim::trace::{SessionChange, TraceEvent};
 use crate::sim::view::Place;
@@ -88,7 +88,7 @@ impl World {
     pub(super) fn client_lost(&mut self, id: ClientId, conn: u64) {
         let Some(actor) = self.clients.get_mut(&id).filter(|a| a.conn == Some(conn)) else { return };
         actor.conn = None;
-        actor.home = server_after(&self.processes, actor.home);
+        actor.home = server_after(&self.processes, self.clients_stay.then_some(&self.net), actor.home);
         let mut out = Vec::new();
         actor.client.on_disconnected(&mut out);
         self.client_outputs(id, out);
@@ -157,7 +157,7 @@ impl World {
                 ClientOutput::Reconnect => {
                     self.leave_server(id);
                     if let Some(actor) = self.clients.get_mut(&id) {
-                        actor.home = server_after(&self.processes, actor.home);
+                        actor.home = server_after(&self.processes, self.clients_stay.then_some(&self.net), actor.home);
                     }
                     self.redial_later(id);
                 }
@@ -257,7 +257,9 @@ impl World {
     }
 }
 
-/// The server that a client tries after this one.
-fn server_after(processes: &[Process], server: ServerId) -> ServerId {
-    processes.iter().find(|process| process.id > server).or(processes.first()).map_or(server, |process| process.id)
+/// The server that a client tries after this one. With `sides`, it skips those that are cut off from this one.
+fn server_after(processes: &[Process], sides: Option<&Net>, server: ServerId) -> ServerId {
+    let is_cut = |from, to| sides.is_some_and(|net| net.is_cut(Place::Server(from), Place::Server(to)));
+    let reached = processes.iter().map(|process| process.id).filter(|id| !(is_cut(server, *id) && is_cut(*id, server)));
+    reached.clone().find(|id| *id > server).or(reached.min()).unwrap_or(server)
 }

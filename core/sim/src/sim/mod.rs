@@ -24,6 +24,7 @@ mod election_port;
 mod events;
 mod execute;
 pub mod fault;
+pub mod initial_state;
 mod inspect;
 #[doc(hidden)]
 pub mod label;
@@ -109,6 +110,8 @@ pub struct World {
     sweep: Option<Box<SweepDriver>>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     origin: Option<Arc<(Bytes, Tree)>>,
+    /// Whether clients stay on their side of a partition.
+    pub(crate) clients_stay: bool,
     /// Whether an operator has acted, or will.
     has_operator: bool,
     /// The data directory that a restore of the operator's backup makes.
@@ -182,6 +185,7 @@ impl World {
             model: None,
             sweep: None,
             origin: None,
+            clients_stay: false,
             has_operator: false,
             backup: None,
             deployed: None,
@@ -195,6 +199,11 @@ impl World {
         };
         world.begin_sweep();
         world
+    }
+
+    pub(crate) fn reseed(&mut self, root: &Rng) {
+        (self.net.rng, self.rng) = (root.fork(2), root.fork(3));
+        self.processes.iter_mut().for_each(|process| process.rng = root.fork(1000 + process.id.0.unsigned_abs()));
     }
 
     /// Whether it is a seed of a sweep that hasn't ended.

@@ -57,6 +57,9 @@ pub(super) struct Raft {
     commit: usize,
     /// The current election timeout, milliseconds.
     timeout: u64,
+    /// So many of its next election timeouts are shorter than those of the others.
+    #[serde(skip)]
+    short_timeouts: u8,
     /// Requests of this server's clients that wait for a leader, and those that wait for a commit.
     pending: Vec<(RequestId, Write)>,
     own_requests: BTreeSet<RequestId>,
@@ -74,9 +77,21 @@ impl Raft {
             leader: None,
             commit: 0,
             timeout: 0,
+            short_timeouts: 0,
             pending: Vec::new(),
             own_requests: BTreeSet::new(),
         }
+    }
+
+    /// Each entry of `log` writes its name. No client waits for it.
+    pub fn begin_with(&mut self, term: u32, log: Vec<(Zxid, String)>, times_out_first: bool) {
+        let entry = |(at, data)| {
+            let write = Write { path: "/x".into(), data };
+            Entry { at, write, origin: ServerId::NONE, request_id: RequestId(0) }
+        };
+
+        self.disk = Disk { term: Epoch(term.into()), voted_for: None, log: log.into_iter().map(entry).collect() };
+        self.short_timeouts = if times_out_first { 2 } else { 0 };
     }
 
     fn majority(&self) -> usize {
@@ -95,6 +110,10 @@ impl Raft {
     /// The election timeout begins again, with a new random length.
     fn wait_for_leader(&mut self, out: &mut Output<'_>) {
         self.timeout = self.timeouts.draw(out.rng);
+        if let Some(left) = self.short_timeouts.checked_sub(1) {
+            // Two of them and a round of votes end before any other.
+            (self.timeout, self.short_timeouts) = (u64::from(self.timeouts.min / 3).max(1), left);
+        }
         out.timer(Timer::Election, self.timeout);
     }
 

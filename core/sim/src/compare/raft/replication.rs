@@ -180,7 +180,9 @@ impl Raft {
         self.apply(count, out);
         let done: Vec<(ServerId, RequestId, Zxid)> =
             self.committed().iter().skip(first).map(|e| (e.origin, e.request_id, e.at)).collect();
-        for (origin, request_id, at) in done.into_iter().filter(|(origin, ..)| *origin != self.id) {
+        for (origin, request_id, at) in
+            done.into_iter().filter(|(origin, ..)| ![self.id, ServerId::NONE].contains(origin))
+        {
             out.send(origin, ModelMessage::Raft(RaftMsg::Done(request_id, at)));
         }
     }

@@ -153,7 +153,7 @@ pub(crate) struct Net {
     pub links: BTreeMap<(ServerId, ServerId), LinkState>,
     next_conn: u64,
     next_packet: u64,
-    rng: Rng,
+    pub rng: Rng,
     /// Only for unsteady links. Without one, no random number is drawn from it.
     chance: Rng,
     latency: Span,

@@ -1,0 +1,41 @@
+//! Puts a state on the disks of ZooKeeper's servers. Each entry creates a znode with its name.
+
+use super::{InitialServer, InitialState};
+use crate::sim::World;
+use crate::sim::disk::Media;
+use crate::sim::spec::Protocol;
+use alloc::format;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::id::{Epoch, SessionId, Zxid};
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
+
+impl World {
+    /// To be called before the first event. No entry counts as committed until a leader commits it.
+    pub(crate) fn begin_with(&mut self, state: &InitialState) {
+        let disks: Vec<Media> = state.servers.iter().take(self.processes.len()).map(|own| media(state, own)).collect();
+        self.checks.inherit(Zxid::ZERO, &[], &disks);
+
+        for (process, media) in self.processes.iter_mut().zip(disks) {
+            process.disk.media = media;
+        }
+    }
+}
+
+fn media(state: &InitialState, server: &InitialServer) -> Media {
+    let protocol = Protocol::ZooKeeper;
+    let mut media = Media::default();
+
+    media.current = Epoch(state.epoch(protocol, server).into());
+    media.accepted = Epoch(state.promised(protocol, server).into()).max(media.current);
+    media.entries.extend(state.log_of(protocol, server).iter().map(|(zxid, name)| (*zxid, creation(*zxid, name))));
+    media
+}
+
+/// It can be applied after any other entries.
+fn creation(zxid: Zxid, name: &str) -> Bytes {
+    let (path, acl) = (format!("/{name}"), Acl::open());
+    let body = TxnBody::Create { v2: false, path, data: None, acl, ephemeral: false, parent_cversion: -1 };
+    Txn { header: TxnHeader { session: SessionId(0), cxid: 0, zxid, time_ms: 0 }, body, digest: None }.encode()
+}
