@@ -10,6 +10,7 @@ mod old_names;
 mod operator;
 mod origin;
 mod protocol_comparison;
+mod questions;
 mod recipes;
 mod reconfig;
 mod regressions;
