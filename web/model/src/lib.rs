@@ -10,6 +10,7 @@ pub mod compare;
 pub mod course;
 pub mod drawing;
 pub mod editor;
+pub mod exam;
 pub mod explore;
 pub mod film;
 pub mod follow;

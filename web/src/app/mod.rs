@@ -16,6 +16,7 @@ use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch, appearance};
+use crate::pages::exam::Exam;
 use crate::pages::lab::branch_diff::BranchDiff;
 use crate::pages::lab::caption::Caption;
 use crate::pages::lab::puzzle::band::band;
@@ -359,6 +360,7 @@ impl App {
                 let bug = s.timeline().world().simulation().and_then(|world| world.bug());
                 html! { <Setup spec={s.spec().clone()} {bug}/> }
             }
+            Some(Dialog::Exam) => html! { <Exam form={s.navigation.exam.clone()}/> },
             Some(Dialog::Course(page)) => self.course(page),
         }
     }

@@ -57,7 +57,7 @@ impl App {
         }
 
         self.address.follow(&self.state);
-        if !self.state.shows_course() {
+        if !self.state.is_covered() {
             self.origin = None;
         }
 

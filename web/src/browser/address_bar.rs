@@ -27,13 +27,13 @@ impl AddressBar {
     /// Takes the current address to stand for this state.
     pub fn new(state: &State) -> AddressBar {
         let (hash, position) = (browser::hash(), state.position());
-        let covered = (!state.shows_course()).then(|| hash.clone());
+        let covered = (!state.is_covered()).then(|| hash.clone());
         AddressBar { hash, screen: state.screen(), is_arriving: position.is_none(), position, covered, busy_until: 0.0 }
     }
 
     /// What to do for an address that the browser has gone to.
     pub fn action(&self, state: &State, hash: String) -> Action {
-        if state.shows_course() && self.covered.as_ref() == Some(&hash) {
+        if state.is_covered() && self.covered.as_ref() == Some(&hash) {
             return Action::Open(None);
         }
         Action::Route(if hash.is_empty() { embed::parse(&browser::search()).route(hash) } else { hash })
@@ -79,7 +79,7 @@ impl AddressBar {
         }
 
         self.hash = browser::hash();
-        if !matches!(Route::parse(hash), Ok(Route::Course(..))) {
+        if !matches!(Route::parse(hash), Ok(Route::Course(..) | Route::Exam(_))) {
             self.covered = Some(self.hash.clone());
         }
     }

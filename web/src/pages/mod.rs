@@ -3,6 +3,7 @@
 pub mod compare;
 pub mod course;
 pub mod editor;
+pub mod exam;
 pub mod explore;
 pub mod handout;
 pub mod lab;

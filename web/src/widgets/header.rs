@@ -36,7 +36,7 @@ pub struct Props {
 
 #[component]
 pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
-    let Lab { texts: t, send } = use_lab();
+    let t = use_lab().texts;
     let open = |dialog| Action::Open(Some(dialog));
     let class = |own: &[Section]| if own.contains(section) { "head-entry is-current" } else { "head-entry" };
     // The entry of the current section must not throw its run away.
@@ -101,6 +101,7 @@ fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
         <>
             <Button label={t.t(Key::ShareShare)} action={open(Dialog::Share)} disabled={has_real_data || section == Section::Comparison}/>
             <Button label={t.t(Key::HeadSetup)} action={open(Dialog::Setup)} disabled={has_real_data}/>
+            <Button label={t.t(Key::ExamTitle)} action={open(Dialog::Exam)}/>
             <Button class="head-classroom" label={t.t(Key::HeadStage)} action={Action::StageMode} pressed={is_classroom}
                     title={format!("{} (s)", t.t(Key::HeadStage))}/>
             <Button label={t.t(Key::LessonsSearch)} action={open(Dialog::Course(Page::Search))}/>
@@ -128,6 +129,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
     let show = dialog.setter();
     let send = use_callback((), move |action, ()| match action {
         Action::Open(Some(Dialog::Course(page))) => browser::handover::open_course(page),
+        Action::Open(Some(Dialog::Exam)) => browser::go(&Route::Exam(Default::default())),
         Action::Open(Some(Dialog::Share)) => page.emit(action),
         Action::Open(dialog) => show.set(dialog),
         Action::Language(_) | Action::StageMode => page.emit(action),
@@ -139,7 +141,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
     let dialog = match *dialog {
         Some(Dialog::Help) => html! { <Help/> },
         Some(Dialog::Setup) => html! { <Setup spec={new_world()}/> },
-        Some(Dialog::Course(_) | Dialog::Share | Dialog::Branches) | None => html! {},
+        Some(Dialog::Course(_) | Dialog::Exam | Dialog::Share | Dialog::Branches) | None => html! {},
     };
     let close = send.clone();
     let onkeydown = move |event: KeyboardEvent| {

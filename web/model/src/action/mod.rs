@@ -28,6 +28,8 @@ pub enum Dialog {
     Help,
     Course(Page),
     Setup,
+    /// An exam's situation.
+    Exam,
     /// This run as a link, a file, a picture.
     Share,
     /// Two branches of the run compared.
@@ -79,6 +81,9 @@ pub enum Action {
     /// The student's decision in a server's place.
     Decide(crate::follow::decision::Choice),
     Exercise(crate::course::exercise::Exercise),
+    Exam(crate::exam::form::Change),
+    /// Open the exam's situation in free mode.
+    TryExam,
     /// To a moment.
     Seek(u64),
     /// To a place of the timeline, 0 to 1.

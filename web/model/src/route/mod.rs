@@ -2,6 +2,7 @@
 
 pub mod deployments;
 pub mod embed;
+mod exam;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -10,6 +11,7 @@ pub use run::{FURTHEST, RunAddress, Settings, Source, TIMEOUT};
 
 use crate::course::outline::Path;
 use crate::course::page::Page;
+use crate::exam::form::Form;
 use deployments::LinkError;
 use std::fmt;
 use zebu_core::explore::Experiment;
@@ -22,6 +24,8 @@ pub enum Route {
     Run(Box<RunAddress>),
     /// A page of the course, with the text in its search field.
     Course(Page, String),
+    /// An exam's situation, as it was typed.
+    Exam(Form),
     Live,
     /// A run or a file that is too large for a link.
     Unsaved,
@@ -58,6 +62,7 @@ impl Route {
             ("live", "") => Route::Live,
             ("unsaved", "") => Route::Unsaved,
             ("edit", "") => Route::Editor,
+            ("exam", protocol) => Route::Exam(exam::read(protocol, query.unwrap_or_default())),
             ("compare", "") => Route::Compare,
             ("handout", rest) => Route::Handout(rest.split('/').next().unwrap_or_default().into()),
             ("explore", parts) => Route::Explore(deployments::read_all(parts).map_err(RouteError::Explore)?),
@@ -95,7 +100,7 @@ impl Route {
     /// Whether it can't be shown before all scenarios are loaded.
     pub fn needs_scenarios(&self) -> bool {
         match self {
-            Route::Welcome | Route::Live | Route::Explore(_) => false,
+            Route::Welcome | Route::Exam(_) | Route::Live | Route::Explore(_) => false,
             Route::Run(run) => match &run.source {
                 Source::Free(_) => false,
                 Source::Lesson(name, _) => name != env!("ZEBU_FIRST_LESSON"),
@@ -121,6 +126,7 @@ impl fmt::Display for Route {
                 f.write_str(format!("#/course/{}", page.name()).trim_end_matches('/'))?;
                 if search.is_empty() { Ok(()) } else { write!(f, "?q={}", percent_encoded(search)) }
             }
+            Route::Exam(form) => f.write_str(&exam::write(form)),
             Route::Live => f.write_str("#/live"),
             Route::Unsaved => f.write_str("#/unsaved"),
             Route::Editor => f.write_str("#/edit"),

@@ -23,7 +23,9 @@ pub fn short(run: &SavedRun) -> Option<RunAddress> {
         let step = (1..=FURTHEST).contains(&run.moment).then_some(run.moment);
         return Some(RunAddress { step, ..RunAddress::new(Source::Experiment(experiment, edition)) });
     }
-    if !branch.commands.is_empty() || run.setup.deployment().is_some() || run.setup.bug().is_some() {
+    let setup = &run.setup;
+    let has_extras = setup.deployment().is_some() || setup.bug().is_some() || setup.initial_state().is_some();
+    if !branch.commands.is_empty() || has_extras {
         return None;
     }
 

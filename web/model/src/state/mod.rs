@@ -4,6 +4,9 @@
 mod caption_tests;
 pub mod command_input;
 mod error_texts;
+mod exam;
+#[cfg(test)]
+mod exam_tests;
 mod experiment;
 #[cfg(test)]
 mod experiment_tests;

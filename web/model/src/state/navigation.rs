@@ -3,6 +3,7 @@
 use crate::action::{Action, Dialog};
 use crate::course::outline::{self, Path};
 use crate::course::page::Page;
+use crate::exam::form::Form;
 use crate::history::driver::ScenarioOutcome;
 use crate::lessons::scenarios;
 use crate::route::{Route, RunAddress, Settings, Source};
@@ -12,11 +13,12 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::WorldSpec;
 use zebu_scenario_file::saved_run::{Places, SavedRun};
 
-/// Where the student is in the course.
+/// Where the student is in the course, and what was typed in the dialogs that have an address.
 #[derive(Default)]
 pub struct Navigation {
     pub(super) path: Option<&'static Path>,
     pub query: String,
+    pub exam: Form,
 }
 
 /// What gets its own entry in the browser's history.
@@ -24,6 +26,7 @@ pub struct Navigation {
 pub enum Screen {
     Welcome,
     Course(Page),
+    Exam,
     Live,
     Run { lesson: Option<String>, spec: Box<WorldSpec> },
 }
@@ -39,6 +42,7 @@ pub struct Position {
     asks: bool,
     following: (bool, Option<ServerId>),
     query: String,
+    exam: Option<Form>,
 }
 
 /// Where the end of a lesson leads.
@@ -49,13 +53,15 @@ pub enum Onward {
 }
 
 impl State {
-    pub fn shows_course(&self) -> bool {
-        matches!(self.dialog, Some(Dialog::Course(_)))
+    /// Whether a dialog with an address of its own covers the run.
+    pub fn is_covered(&self) -> bool {
+        matches!(self.dialog, Some(Dialog::Course(_) | Dialog::Exam))
     }
 
     pub fn screen(&self) -> Screen {
         match self.dialog {
             Some(Dialog::Course(page)) => Screen::Course(page),
+            Some(Dialog::Exam) => Screen::Exam,
             _ if self.welcome().is_some() => Screen::Welcome,
             _ if self.has_real_data() => Screen::Live,
             _ => {
@@ -76,6 +82,7 @@ impl State {
             asks: self.question().is_some(),
             following: (self.is_following(), self.view_options.you),
             query: self.navigation.query.clone(),
+            exam: (self.dialog == Some(Dialog::Exam)).then(|| self.navigation.exam.clone()),
         })
     }
 
@@ -84,6 +91,7 @@ impl State {
         let route = match self.screen() {
             Screen::Welcome => Route::Welcome,
             Screen::Live => Route::Live,
+            Screen::Exam => Route::Exam(self.navigation.exam.clone()),
             Screen::Course(page) => Route::Course(page, self.navigation.query.clone()),
             Screen::Run { .. } => self.address_of_run().map_or(Route::Unsaved, Route::from),
         };

@@ -25,6 +25,10 @@ impl State {
                 (self.dialog, self.notice, self.navigation.query) = (Some(Dialog::Course(page)), None, search);
                 return;
             }
+            Ok(Route::Exam(form)) => {
+                (self.dialog, self.notice, self.navigation.exam) = (Some(Dialog::Exam), None, form);
+                return;
+            }
             Ok(Route::Run(address)) => return self.open_address(*address),
 
             Ok(Route::Welcome) if self.is_embedded => self.open(),

@@ -34,7 +34,7 @@ impl State {
 
         match action {
             // Nothing is missed behind the course.
-            Action::Frame(..) if self.shows_course() && self.goal().is_none() => return false,
+            Action::Frame(..) if self.is_covered() && self.goal().is_none() => return false,
             Action::Frame(dt, limit) => return self.narrated_frame(dt, limit),
             Action::Live(action) => return self.reduce_live(action),
             Action::Time(TimeAction::Hover(Some(_))) if self.timeline.is_large() => return false,
@@ -63,6 +63,8 @@ impl State {
                 self.begin_exercise(exercise);
                 self.lead_in();
             }
+            Action::Exam(change) => self.navigation.exam.change(change),
+            Action::TryExam => self.begin_exam(),
             Action::Lasso => self.toggle_lasso(),
             Action::Time(action) => self.time(action),
             Action::Seek(moment) => self.pause_at(moment),
@@ -124,7 +126,7 @@ impl State {
     /// Takes the actions that have another meaning in this mode. Returns whether the page has to be drawn.
     fn reduce_in_mode(&mut self, action: &Action) -> Option<bool> {
         match (&self.mode, action) {
-            (Mode::Welcome(_), Action::Frame(dt, limit)) if !self.shows_course() => {
+            (Mode::Welcome(_), Action::Frame(dt, limit)) if !self.is_covered() => {
                 return Some(self.welcome_frame(*dt, *limit));
             }
             (Mode::Welcome(_), Action::Leave) => self.leave_welcome(),
@@ -225,8 +227,11 @@ impl State {
             return self.lead_in();
         }
 
-        let planned = planned_faults(self.timeline.commands());
+        let (planned, started) = (planned_faults(self.timeline.commands()), self.started_at_first());
         self.begin(self.setup.clone(), self.lesson());
+        if self.scenario().is_none() && self.setup.initial_state().is_some() {
+            self.start_with_disks(&started);
+        }
         if self.scenario().is_none() && self.deployment().is_some() {
             self.plan(planned);
         }
@@ -258,7 +263,7 @@ impl State {
         if dialog == Some(Dialog::Share) {
             self.pause();
         }
-        if self.shows_course() || matches!(dialog, Some(Dialog::Course(_))) {
+        if self.is_covered() || matches!(dialog, Some(Dialog::Course(_))) {
             (self.notice, self.navigation.query) = (None, String::new());
         }
         self.dialog = dialog;

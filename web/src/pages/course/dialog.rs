@@ -7,7 +7,7 @@ use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::dialog::Frame;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_lab_model::action::Action;
+use zebu_lab_model::action::{Action, Dialog};
 use zebu_lab_model::course::outline::{BEYOND, Path};
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::explore::questions;
@@ -104,6 +104,7 @@ fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
         <div class="course-tools">
             <button type="button" class="btn" data-path={BEYOND.name} onclick={cards.go(Route::course(Page::Path(&BEYOND)))}>{ cards.title(BEYOND.name) }</button>
             <a class="btn" href={Route::Compare.to_string()} title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
+            <button type="button" class="btn" onclick={cards.send.reform(|_| Action::Open(Some(Dialog::Exam)))}>{ texts.t(Key::ExamTitle) }</button>
             <a class="btn" href={Route::Editor.to_string()}>{ texts.t(Key::CourseWrite) }</a>
             <label class="btn open-file">
                 { texts.t(Key::CourseOpenFile) }<input type="file" accept=".json,application/json" {onchange}/>

@@ -1,19 +1,20 @@
-//! The editor's first screen: three ways to begin, and the drafts.
+//! The editor's first screen: four ways to begin, and the drafts.
 
 use super::controls::Controls;
 use crate::browser;
 use crate::widgets::options;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
-use zebu_lab_model::course::outline::{CHAPTERS, Chapter, all_lessons};
+use zebu_lab_model::course::outline::all_lessons;
 use zebu_lab_model::editor::draft::{Draft, words};
 use zebu_lab_model::editor::edit::Edit;
 use zebu_lab_model::lessons::scenarios;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::settings::SERVERS;
 use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
-/// The three ways to begin a draft.
+/// The four ways to begin a draft.
 pub fn ways(controls: &Controls) -> Html {
     let way = |key: Key, form: Html| {
         html! {
@@ -24,9 +25,12 @@ pub fn ways(controls: &Controls) -> Html {
             </section>
         }
     };
+    let exam = html! { <a class="btn" href={Route::Exam(Default::default()).to_string()}>{ controls.texts.t(Key::EditorExamGo) }</a> };
+
     html! {
         <div class="editor-ways">
             { way(Key::EditorRecord, record(controls)) }
+            { way(Key::EditorExam, exam) }
             { way(Key::EditorCopy, copy(controls)) }
             { way(Key::EditorFile, open_file(controls)) }
         </div>

@@ -1,0 +1,133 @@
+//! What was typed. It stays as it is, right or wrong, also in the address.
+
+use super::examples;
+use std::collections::{BTreeMap, BTreeSet};
+use zebu_core::id::ServerId;
+use zebu_core::sim::initial_state::StateField;
+use zebu_core::sim::spec::{Protocol, Retry};
+
+pub const PROTOCOLS: [Protocol; 3] = [Protocol::ZooKeeper, Protocol::RAFT, paxos(2)];
+pub const MAX_PROPOSERS: u32 = 3;
+
+pub const fn paxos(proposers: u32) -> Protocol {
+    Protocol::Paxos { proposers, retry: Retry::BackOff }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Form {
+    pub protocol: Protocol,
+    pub servers: u32,
+    /// Also the texts of fields that this protocol or this number of servers hides.
+    pub typed: BTreeMap<(ServerId, Field), String>,
+    /// Those that have crashed, and stay down.
+    pub stopped: BTreeSet<ServerId>,
+    /// The answer, or else the mistakes, were asked for.
+    pub is_asked: bool,
+    /// The part of a link that belongs to no field.
+    pub unread: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Field {
+    Disk(StateField),
+    /// What a proposer wants to have chosen.
+    Value,
+}
+
+/// What a teacher does with the form.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Change {
+    Protocol(Protocol),
+    Servers(u32),
+    Type(ServerId, Field, String),
+    ToggleStopped(ServerId),
+    Example,
+    Ask,
+}
+
+impl Field {
+    pub const ALL: [Field; 6] = [
+        Field::Disk(StateField::Log),
+        Field::Disk(StateField::Epoch),
+        Field::Disk(StateField::Promised),
+        Field::Disk(StateField::Accepted),
+        Field::Disk(StateField::Number),
+        Field::Value,
+    ];
+
+    /// Its name in addresses and in the keys of texts.
+    pub fn name(self) -> &'static str {
+        match self {
+            Field::Disk(field) => field.name(),
+            Field::Value => "value",
+        }
+    }
+}
+
+impl Default for Form {
+    fn default() -> Form {
+        let (typed, stopped) = Default::default();
+        Form { protocol: Protocol::ZooKeeper, servers: 3, typed, stopped, is_asked: false, unread: None }
+    }
+}
+
+impl Form {
+    pub fn ids(&self) -> impl Iterator<Item = ServerId> + use<> {
+        (1..=self.servers.into()).map(ServerId)
+    }
+
+    /// `None` unless the protocol is Paxos.
+    pub fn proposers(&self) -> Option<u32> {
+        if let Protocol::Paxos { proposers, .. } = self.protocol { Some(proposers) } else { None }
+    }
+
+    pub fn fields(&self, server: ServerId) -> Vec<Field> {
+        let own = StateField::of(self.protocol, server);
+        own.iter().copied().map(Field::Disk).chain(own.contains(&StateField::Number).then_some(Field::Value)).collect()
+    }
+
+    pub fn text(&self, server: ServerId, field: Field) -> &str {
+        self.typed.get(&(server, field)).map_or("", String::as_str)
+    }
+
+    /// Whether an example would replace nothing.
+    pub fn is_blank(&self) -> bool {
+        !self.typed.keys().any(|(server, field)| self.fields(*server).contains(field))
+    }
+
+    pub fn change(&mut self, change: Change) {
+        (self.is_asked, self.unread) = (change == Change::Ask, None);
+
+        match change {
+            Change::Protocol(protocol) => self.choose_protocol(protocol),
+            Change::Servers(servers) => self.servers = servers,
+            Change::Type(server, field, text) if text.is_empty() => _ = self.typed.remove(&(server, field)),
+            Change::Type(server, field, text) => _ = self.typed.insert((server, field), text),
+            Change::ToggleStopped(server) if self.stopped.contains(&server) => _ = self.stopped.remove(&server),
+            Change::ToggleStopped(server) => _ = self.stopped.insert(server),
+            Change::Example => examples::fill(self),
+            Change::Ask => {}
+        }
+        self.keep_acceptors();
+    }
+
+    /// Acceptors come after the proposers. Their texts move with them.
+    fn choose_protocol(&mut self, protocol: Protocol) {
+        let before = self.proposers();
+        self.protocol = protocol;
+        let Some((before, now)) = before.zip(self.proposers()) else { return };
+
+        let shift = i64::from(now) - i64::from(before);
+        let moved = |((server, field), text): ((ServerId, Field), String)| {
+            let is_of_acceptor = matches!(field, Field::Disk(StateField::Promised | StateField::Accepted));
+            ((if is_of_acceptor { ServerId(server.0 + shift) } else { server }, field), text)
+        };
+        self.typed = std::mem::take(&mut self.typed).into_iter().map(moved).collect();
+        self.servers = (self.servers + now - before).min(crate::settings::SERVERS.1);
+    }
+
+    /// With fewer than three, Paxos has nothing to show.
+    pub(crate) fn keep_acceptors(&mut self) {
+        self.servers = self.servers.max(self.proposers().unwrap_or(0) + crate::settings::SERVERS.0);
+    }
+}

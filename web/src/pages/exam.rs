@@ -1,0 +1,188 @@
+//! The dialog in which a teacher enters an exam's situation, with the answer beside it.
+
+use crate::browser;
+use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::dialog::Frame;
+use crate::widgets::forms::{on_submit, value_at};
+use crate::widgets::{Button, Dispatch, options};
+use std::collections::BTreeMap;
+use yew::prelude::*;
+use zebu_core::id::ServerId;
+use zebu_lab_model::action::Action;
+use zebu_lab_model::exam::answer::Answer;
+use zebu_lab_model::exam::form::{Change, Field, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
+use zebu_lab_model::exam::situation::Mistakes;
+use zebu_lab_model::pictures::colours::epoch_class;
+use zebu_lab_model::settings::SERVERS;
+use zebu_lab_model::texts::protocols::{protocol, protocol_key};
+use zebu_lab_model::texts::{Key, Texts};
+
+#[derive(Properties, PartialEq)]
+pub struct Props {
+    pub form: Form,
+}
+
+#[component]
+pub fn Exam(Props { form }: &Props) -> Html {
+    let Lab { texts, send } = &use_lab();
+    let t = &*Texts::about(texts.lang, form.protocol);
+
+    let result = use_memo(form.clone(), |form| form.is_asked.then(|| form.read().map(|situation| situation.answer())));
+    use_effect_with(form.is_asked, |is_asked| {
+        if *is_asked {
+            browser::give_focus(".exam [aria-invalid=true], .exam-answer");
+        }
+    });
+
+    let (answer, mistakes) = match &*result {
+        Some(Ok(answer)) => (Some(answer), None),
+        Some(Err(mistakes)) => (None, Some(mistakes)),
+        None => (None, None),
+    };
+    let fields = Fields { t, send, form, mistakes, defaults: form.defaults() };
+    let ids: Vec<ServerId> = form.ids().collect();
+
+    html! {
+        <Frame class="exam" title={t.t(Key::ExamTitle)}>
+            <form onsubmit={on_submit(send, || [Action::Exam(Change::Ask)])}>
+                if let Some(part) = &form.unread {
+                    <p class="exam-mistake" role="alert">{ t.fill(Key::ExamWrongLink, &[("value", part)]) }</p>
+                }
+                { fields.choices() }
+                <p class="quiet">{ t.t(Key::ExamHint) }</p>
+                { for ids.chunk_by(|one, next| form.fields(*one) == form.fields(*next)).map(|ids| fields.table(ids)) }
+                <button type="submit" class="btn primary">{ t.t(Key::ExamQuestion) }</button>
+            </form>
+            if let Some(answer) = answer { { answer_card(t, send, answer) } }
+        </Frame>
+    }
+}
+
+struct Fields<'a> {
+    t: &'a Texts,
+    send: &'a Dispatch,
+    form: &'a Form,
+    mistakes: Option<&'a Mistakes>,
+    defaults: BTreeMap<(ServerId, Field), String>,
+}
+
+impl Fields<'_> {
+    fn choices(&self) -> Html {
+        let (t, form) = (self.t, self.form);
+        let names = PROTOCOLS.map(|known| (protocol_key(known).into(), protocol(t, known)));
+        let choose = self.send.reform(|event: Event| {
+            let chosen = PROTOCOLS.into_iter().find(|known| protocol_key(*known) == value_at(&event));
+            Action::Exam(Change::Protocol(chosen.unwrap_or_default()))
+        });
+        let fewest = SERVERS.0 + form.proposers().unwrap_or(0);
+
+        html! {
+            <div class="exam-choices">
+                <label>{ t.t(Key::ProtocolName) }
+                    <select onchange={choose}>{ options(names.into(), protocol_key(form.protocol)) }</select>
+                </label>
+                { self.count(Key::ExamServers, (fewest, SERVERS.1), form.servers, Change::Servers) }
+                if let Some(proposers) = form.proposers() {
+                    { self.count(Key::ExamProposers, (1, MAX_PROPOSERS), proposers, |n| Change::Protocol(paxos(n))) }
+                }
+                if form.is_blank() { <Button label={t.t(Key::ExamExample)} action={Action::Exam(Change::Example)}/> }
+            </div>
+        }
+    }
+
+    fn count(&self, label: Key, (low, high): (u32, u32), chosen: u32, change: fn(u32) -> Change) -> Html {
+        let onchange =
+            self.send.reform(move |event: Event| Action::Exam(change(value_at(&event).parse().unwrap_or(low))));
+        let counts = (low..=high).map(|count| (count.to_string(), count.to_string())).collect();
+        html! { <label>{ self.t.t(label) }<select {onchange}>{ options(counts, &chosen.to_string()) }</select></label> }
+    }
+
+    /// These servers have the same fields.
+    fn table(&self, ids: &[ServerId]) -> Html {
+        let fields = ids.first().map(|id| self.form.fields(*id)).unwrap_or_default();
+        let role = if fields.contains(&Field::Value) { Key::ExamProposer } else { Key::ExamServer };
+
+        html! {
+            <table>
+                <thead><tr>
+                    <th>{ self.t.t(role) }</th>
+                    { for fields.iter().map(|field| html! { <th data-field={field.name()}>{ self.name(*field) }</th> }) }
+                    <th>{ self.t.t(Key::ExamStopped) }</th>
+                </tr></thead>
+                { for ids.iter().map(|id| self.rows(*id, &fields)) }
+            </table>
+        }
+    }
+
+    fn rows(&self, id: ServerId, fields: &[Field]) -> Html {
+        let message = |field: Field| self.mistakes?.message(self.t, id, field);
+        let label = |name: String| self.t.fill(Key::ExamFieldOf, &[("name", &name), ("id", &id)]);
+        let described = |field: Field| format!("exam-{}-{id}", field.name());
+
+        let input = |field: Field| {
+            let oninput =
+                self.send.reform(move |event: InputEvent| Action::Exam(Change::Type(id, field, value_at(&event))));
+            let is_wrong = message(field).is_some();
+            html! {
+                <td><input type="text" value={self.form.text(id, field).to_owned()} {oninput} aria-label={label(self.name(field))}
+                    placeholder={self.defaults.get(&(id, field)).cloned()} autocomplete="off" spellcheck="false"
+                    aria-invalid={is_wrong.to_string()} aria-describedby={is_wrong.then(|| described(field))}/></td>
+            }
+        };
+        let mistake = |field: &Field| {
+            let (text, width) = (message(*field)?, (fields.len() + 1).to_string());
+            Some(
+                html! { <tr><td></td><td class="exam-mistake" id={described(*field)} colspan={width}>{ text }</td></tr> },
+            )
+        };
+
+        html! {
+            <tbody key={id.0}>
+                <tr>
+                    <th scope="row">{ id.0 }</th>
+                    { for fields.iter().copied().map(input) }
+                    <td><input type="checkbox" checked={self.form.stopped.contains(&id)} aria-label={label(self.t.t(Key::ExamStopped))}
+                        onchange={self.send.reform(move |_| Action::Exam(Change::ToggleStopped(id)))}/></td>
+                </tr>
+                { for fields.iter().filter_map(mistake) }
+            </tbody>
+        }
+    }
+
+    fn name(&self, field: Field) -> String {
+        self.t.named(&format!("exam.field.{}", field.name()))
+    }
+}
+
+fn answer_card(t: &Texts, send: &Dispatch, answer: &Answer) -> Html {
+    let outcomes = answer.outcomes.iter().map(|outcome| {
+        let (own, shown) = (answer.clone(), outcome.clone());
+        let lesson = Callback::from(move |()| own.lesson(&shown));
+        let (watch, edit) = (lesson.clone(), lesson);
+
+        html! {
+            <li>
+                <span>{ answer.sentence(t, outcome) }</span>
+                <button type="button" class="btn" onclick={send.reform(move |_| Action::OpenFile(watch.emit(())))}>{ t.t(Key::ExamWatch) }</button>
+                <button type="button" class="btn ghost" onclick={move |_| browser::handover::open_editor_with(edit.emit(()))}>{ t.t(Key::ExamEdit) }</button>
+            </li>
+        }
+    });
+
+    let fates = answer.fates().into_iter().map(|(fate, entries)| {
+        let entries = entries
+            .iter()
+            .map(|entry| html! { <><b class={epoch_class(entry.epoch())}>{ entry.to_string() }</b>{ " " }</> });
+        html! { <><dt>{ t.t(fate) }</dt><dd data-fate={fate.name().rsplit('.').next()}>{ for entries }</dd></> }
+    });
+
+    html! {
+        <section class="exam-answer" tabindex="-1" aria-label={t.t(Key::LessonAnswer)}>
+            if let Some(warning) = answer.situation.warning(t) { <p class="exam-warning">{ warning }</p> }
+            <h3>{ answer.headline(t) }</h3>
+            <ul>{ for outcomes }</ul>
+            <dl>{ for fates }</dl>
+            <Button label={t.t(Key::ExamTry)} action={Action::TryExam}/>
+        </section>
+    }
+}
