@@ -83,9 +83,12 @@ test('in free mode, a student takes the place of a server after a fault', async 
   assert.match(await toDecision(lab), /You vote for server 1/);
 });
 
-test('a remote goes through the whole path of 10 minutes', async () => {
-  const lab = await fresh(on, { hash: '#/s/one-server?path=10-minutes', reducedMotion: 'reduce', viewport: { width: 1280, height: 720 } });
+test('from the first screen, a remote goes through the whole path of 10 minutes', async () => {
+  const lab = await fresh(on, { hash: '', reducedMotion: 'reduce', viewport: { width: 1280, height: 720 } });
+  await lab.page.locator('.way-on').first().click();
   await lab.key('s');
+  await painted(lab.page);
+  assert.equal(await lab.page.locator('.stage-box .drawing').evaluate((svg) => svg.viewBox.baseVal.width), 1280);
 
   const lessons = new Set();
   for (let presses = 0; presses < 200 && !lab.page.url().includes('#/course'); presses += 1) {

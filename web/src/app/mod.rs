@@ -218,7 +218,8 @@ impl Component for App {
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 // Its buttons come before the many of the picture, for the keyboard.
-                { s.welcome().map(|_| self.footer(None)) }
+                // An `if` keeps its place in the list, so `main` stays the element whose size is watched.
+                if s.welcome().is_some() { { self.footer(None) } }
                 <main class="centre">
                     { self.live().view() }
                     if s.welcome().is_some() {
@@ -237,7 +238,7 @@ impl Component for App {
                         if s.lasso { { self.lasso() } }
                     </div>
                 </main>
-                { s.welcome().is_none().then(|| self.footer(scenario)) }
+                if s.welcome().is_none() { { self.footer(scenario) } }
                 if s.has_panels() { { self.panel_buttons() } }
                 { kept(self.parts.show(Part::Drawer, || self.drawer())) }
                 <StageText rows={stage_text::rows(&s.view, s.mirror())} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
