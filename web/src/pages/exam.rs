@@ -180,6 +180,7 @@ fn answer_card(t: &Texts, send: &Dispatch, answer: &Answer) -> Html {
         <section class="exam-answer" tabindex="-1" aria-label={t.t(Key::LessonAnswer)}>
             if let Some(warning) = answer.situation.warning(t) { <p class="exam-warning">{ warning }</p> }
             <h3>{ answer.headline(t) }</h3>
+            if let Some(assumption) = answer.situation.assumption(t) { <p class="quiet">{ assumption }</p> }
             <ul>{ for outcomes }</ul>
             <dl>{ for fates }</dl>
             <Button label={t.t(Key::ExamTry)} action={Action::TryExam}/>

@@ -8,6 +8,8 @@ use zebu_core::sim::initial_state::{MAX_ENTRIES, StateMistake};
 pub enum Mistake {
     /// This part is not in the field's notation.
     Unreadable(String),
+    /// This part is a bare number among ids.
+    Mixed(String),
     State(StateMistake),
 }
 
@@ -17,10 +19,15 @@ const MAX_QUOTE_LENGTH: usize = 20;
 /// The epoch of each entry. A word is the epoch of one entry, or the id of an entry, like `2:3`, `(2,3)` or
 /// `0x200000003`. An id stands for the entries before it too, which count within the epoch or within the log.
 pub(super) fn log(text: &str, counts_within_epoch: bool) -> Result<Vec<u32>, Mistake> {
-    let mut log: Vec<u32> = Vec::new();
+    let (mut log, words) = (Vec::<u32>::new(), words(text));
+    let has_ids = words.iter().any(|word| matches!(entry(word), Some((_, Some(_)))));
 
-    for word in words(text) {
+    for word in words {
         let (epoch, last) = entry(&word).ok_or_else(|| unreadable(&word))?;
+        if has_ids && last.is_none() {
+            return Err(Mistake::Mixed(word.chars().take(MAX_QUOTE_LENGTH).collect()));
+        }
+
         let counted = log.iter().filter(|own| !counts_within_epoch || **own == epoch).count();
 
         let added = last.map_or(1, |last| (last as usize).saturating_sub(counted));
@@ -87,11 +94,13 @@ fn words(text: &str) -> Vec<String> {
             }
             ',' if is_in_pair => plain.push(':'),
             ' ' if is_in_pair => {}
-            ',' | '、' | ';' | '|' | '[' | ']' | '"' | '\u{feff}' => plain.push(' '),
+            ',' | '、' | '|' | '[' | ']' | '"' | '\u{feff}' => plain.push(' '),
             other => plain.push(other),
         }
     }
-    plain.split_whitespace().filter(|word| !["-", "–", "—"].contains(word)).map(String::from).collect()
+    // A semicolon within a word is a mistyped colon.
+    let words = plain.split_whitespace().map(|word| word.trim_end_matches(';'));
+    words.filter(|word| !["", "-", "–", "—"].contains(word)).map(String::from).collect()
 }
 
 /// Chinese keyboards write signs and digits in full width.

@@ -104,6 +104,7 @@ impl Mistakes {
                 Field::Disk(StateField::Accepted) => say(Key::ExamWrongProposal, part),
                 Field::Disk(_) | Field::Value => say(Key::ExamWrongNumber, part),
             },
+            Mistake::Mixed(part) => say(Key::ExamWrongMixed, part),
             Mistake::State(StateMistake::TooLong) => say(Key::ExamWrongLength, &MAX_ENTRIES),
             Mistake::State(StateMistake::OutOfRange) => say(Key::ExamWrongRange, &MAX_NUMBER),
             Mistake::State(StateMistake::Decreases) => texts.t(Key::ExamWrongOrder),
@@ -135,6 +136,17 @@ impl Situation {
 
     pub fn is_paxos(&self) -> bool {
         !self.values.is_empty()
+    }
+
+    /// Names the running servers whose blank field stands for a later epoch than their logs show. That can decide.
+    pub fn assumption(&self, texts: &Texts) -> Option<String> {
+        let is_assumed = |(id, own): &(ServerId, &InitialServer)| {
+            let is_later = self.state.epoch(Protocol::ZooKeeper, own) > own.log.last().copied().unwrap_or(1);
+            self.spec.protocol.is_zookeeper() && own.epoch.is_none() && is_later && self.running.contains(id)
+        };
+
+        let servers: Vec<ServerId> = self.state.servers().filter(is_assumed).map(|(id, _)| id).collect();
+        (!servers.is_empty()).then(|| texts.fill(Key::ExamAssumed, &[("servers", &texts.servers(&servers).trim())]))
     }
 
     /// Why the protocol can't reach this state, if there is a sign of that.

@@ -145,6 +145,14 @@ fn logs_are_read_as_books_and_servers_write_them() {
     assert_eq!(notation::log("1:4000000000", true), Err(Mistake::State(StateMistake::TooLong)));
     assert_eq!(notation::log("1:2 1:1", true), Err(Mistake::State(StateMistake::Decreases)));
     assert_eq!(notation::log("1 x:1", true), Err(Mistake::Unreadable("x:1".into())));
+    assert_eq!(notation::log("1:1; 1;2 2:1", true), Err(Mistake::Unreadable("1;2".into())));
+    assert_eq!(notation::log("1:1 1 2 2:1", true), Err(Mistake::Mixed("1".into())));
+}
+
+#[test]
+fn an_assumed_epoch_is_named() {
+    let form = with_logs(Protocol::ZooKeeper, &["1:3".into(), "1:2 2:1".into(), "1:2".into()]);
+    assert!(form.read().unwrap().assumption(&texts(&form)).unwrap().contains("For server 3,"));
 }
 
 #[test]
