@@ -51,7 +51,11 @@ impl Exercise {
     /// The run, and the student's server in each of its passages. `None` would be a mistake here, which a test shows.
     pub fn script(self) -> Option<(Run, Vec<ServerId>)> {
         // Five servers need more ACKs and more comparisons.
-        let servers = if self.seed.is_multiple_of(2) && self.subject != Subject::Recovery { 5 } else { 3 };
+        let servers = match self.subject {
+            Subject::Write if self.seed.is_multiple_of(2) => 5,
+            Subject::Election if self.seed % 4 != 1 => 5,
+            Subject::Write | Subject::Election | Subject::Recovery => 3,
+        };
         let mut script = Script { servers, rng: Rng::new(self.seed), steps: Vec::new(), places: Vec::new(), value: 0 };
         let (title, about) = match self.subject {
             Subject::Write => (Key::ExerciseWrite, Key::ExerciseWriteAbout),
@@ -98,20 +102,23 @@ impl Script {
             self.press("kill", json!(followers[1]));
         }
 
+        // One after the other, so the picture shows no disk with the write whose ACK is still on its way.
+        for (place, to) in (0..).zip(&followers) {
+            self.press("delay", json!({ "from": leader, "to": to, "ms": place * 40 }));
+        }
         self.passage(leader, Key::ExerciseWriteLeader, Script::confirmed_write);
         // The other followers get the proposal later, so the student's ACK counts.
-        self.passage(followers[0], Key::ExerciseWriteFollower, |script| {
-            for to in &followers[1..] {
-                script.press("delay", json!({ "from": leader, "to": to, "ms": 5 }));
-            }
-            script.confirmed_write();
-        });
+        self.passage(followers[0], Key::ExerciseWriteFollower, Script::confirmed_write);
     }
 
-    /// Some servers miss writes. Then all start at once, and the student is one that doesn't win.
+    /// Some servers miss writes. Then all start at once, and the student is one that has all writes but doesn't win.
     fn election(&mut self) {
         let leader = self.servers / 2 + 1;
         let mut others = self.begin(leader);
+        // A server hears a worse vote only from one with a larger number. The others hear its vote first, and adopt it.
+        let larger = others.iter().position(|server| *server > leader).unwrap_or(0);
+        others.swap(0, larger);
+
         let behind: Vec<u64> = others.drain(..self.servers as usize / 2).collect();
         for server in &behind {
             self.press("kill", json!(server));
@@ -122,8 +129,16 @@ impl Script {
 
         others.push(leader);
         let winner = others.iter().copied().max().unwrap_or(leader);
-        let losers: Vec<u64> = (1..=self.servers).filter(|server| *server != winner).collect();
-        let you = self.rng.pick(&losers).copied().unwrap_or(1);
+        others.retain(|server| *server != winner);
+        let you = others.iter().copied().min().unwrap_or(1);
+
+        // The worse votes come first, so the student both keeps and adopts one. A server that is behind would also relay
+        // the best vote, so that reaches it late too.
+        for from in others.iter().chain([&winner]) {
+            for to in behind.iter().chain([&you]).filter(|to| *to != from) {
+                self.press("delay", json!({ "from": from, "to": to, "ms": if *from == you { 0 } else { 30 } }));
+            }
+        }
         self.passage(you, Key::ExerciseElectionOver, |script| {
             script.press("restart", json!("all"));
             script.until(json!({ "state": { "at": you, "is": "following" } }));

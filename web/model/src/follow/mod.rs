@@ -46,6 +46,8 @@ pub struct Focus<'a> {
     pub shown: Option<(&'a Followed, Progress)>,
     /// The server whose place the student has taken.
     pub you: Option<ServerId>,
+    /// The rules that an exercise begins with.
+    pub first_topic: Option<Topic>,
 }
 
 impl Followed {
@@ -82,6 +84,6 @@ impl Focus<'_> {
     /// Whose rules are listed. Before the first reaction, that depends on how far the servers are.
     pub fn topic(&self, protocol: Protocol, view: &WorldView) -> Topic {
         let own = self.shown.and_then(|(followed, _)| followed.reaction.change.topic());
-        Topic::of_protocol(protocol).or(own).unwrap_or_else(|| Topic::of_view(view))
+        Topic::of_protocol(protocol).or(own).or(self.first_topic).unwrap_or_else(|| Topic::of_view(view))
     }
 }

@@ -33,7 +33,9 @@ impl Wording<'_> {
             (Cause::Other, Change::StartsElection(servers)) => {
                 capital(&t.fill(Key::FollowCauseNoLeader, &[("servers", &t.servers(servers)), ("n", &servers.len())]))
             }
-            (Cause::Other, _) => t.fill(Key::FollowCauseNoBetterVote, &[("s", &name(reaction.place))]),
+            (Cause::Other, Change::Elects(_)) => t.fill(Key::FollowCauseNoBetterVote, &[("s", &name(reaction.place))]),
+            (Cause::Other, Change::PlansSync { .. }) => t.fill(Key::FollowCauseOwnLog, &[("s", &name(reaction.place))]),
+            (Cause::Other, _) => t.fill(Key::FollowCauseTime, &[("s", &name(reaction.place))]),
         };
 
         let change = own.map_or_else(|| self.change(&reaction.change, reaction.place), |own| own.text);

@@ -73,8 +73,9 @@ mod tests {
         let catalog = Catalog::read();
         // In a class of 90 minutes, half of the time is for discussion and exercises.
         for (name, range) in [("10-minutes", 8..=12), ("90-minutes", 35..=50)] {
-            let minutes = minutes(&catalog.entries(Path::named(name).unwrap().lessons()));
-            assert!(range.contains(&minutes), "{name} takes {minutes} minutes");
+            let entries = catalog.entries(Path::named(name).unwrap().lessons());
+            let each: Vec<_> = entries.iter().map(|entry| (entry.name, entry.minutes)).collect();
+            assert!(range.contains(&minutes(&entries)), "{name}: {each:?}");
         }
     }
 

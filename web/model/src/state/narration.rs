@@ -212,7 +212,11 @@ mod tests {
 
         let played = state.timeline.history().entries().iter().filter(|entry| entry.event > start);
         let decisive = played.map(|entry| entry.importance).max().filter(|most| *most >= Importance::Step);
-        assert!(watched.most_important >= decisive, "{name}: the decisive event has no caption");
+        // A followed message has a caption of its own.
+        assert!(
+            state.is_following() || watched.most_important >= decisive,
+            "{name}: the decisive event has no caption"
+        );
         for caption in &watched.captions {
             assert!(!foreign_words(state.texts.field).iter().any(|word| caption.contains(word)), "{name}: {caption}");
         }

@@ -13,7 +13,7 @@ use crate::pictures::colours::{candidate_class, epoch_class};
 use crate::pictures::timer_arc;
 use crate::texts::states::state_word;
 use crate::texts::{Key, protocols};
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{DisplayState, LogCell, Place, ServerView};
 
 const MAX_ENTRIES: usize = 3;
@@ -223,6 +223,16 @@ impl Canvas<'_> {
         );
 
         let (mut left, gap) = (area.left + size * 2.75, size * 0.2);
+        // A snapshot from the leader takes the place of the log up to there.
+        let snapshot = if server.log.is_empty() { server.logged } else { server.snapshot };
+        if snapshot > Zxid::ZERO && server.log.len() < 2 && server.protocol.is_none() {
+            let content = format!("… {snapshot}");
+            let width = text::width(&content, size) + size * 0.6;
+            let place = Area::around(point(left + width / 2.0, area.middle().y), width, size * 1.45);
+            disk.add(parts::entry("snapshot", place, size, EntryState::InSnapshot, &content).class("e0"));
+            left += width + gap;
+        }
+
         for (cell, content, width) in self.entries(server, area.right - left - gap, gap) {
             let is_waiting = !cell.synced && server.protocol.is_none();
             let middle = point(left + width / 2.0, area.middle().y - if is_waiting { size * 0.85 } else { 0.0 });

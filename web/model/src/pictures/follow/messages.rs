@@ -103,7 +103,8 @@ impl<'a> Canvas<'a> {
     /// The first free place at these shares of the way, or else beside the way.
     fn rest(&mut self, (from, to): (Point, Point), shares: &[f64], label: &str, size: f64) -> Option<Point> {
         let (width, height) = frame(label, size);
-        let aside = [(0.0, 0.0), (0.0, -1.1), (0.0, 1.1), (-2.0, 0.0), (2.0, 0.0), (0.0, -2.9), (0.0, 2.9)];
+        let aside =
+            [(0.0, 0.0), (0.0, -1.1), (0.0, 1.1), (-2.0, 0.0), (2.0, 0.0), (0.0, -2.9), (0.0, 2.9), (0.0, -3.8)];
         let places = aside
             .into_iter()
             .flat_map(|(x, y)| shares.iter().map(move |share| from.towards(to, *share).moved(x * height, y * height)));

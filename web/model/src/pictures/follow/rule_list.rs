@@ -14,13 +14,12 @@ const MARGIN: f64 = 0.65;
 const MAX_LINES: usize = 3;
 
 impl Canvas<'_> {
-    /// The rules that decide now. They are marked when the message has arrived.
+    /// The rules that decide now. They are marked when the message has had its effect.
     fn deciding(&self) -> Vec<usize> {
         let Some((followed, progress)) = self.followed() else { return Vec::new() };
         let (change, sequel) = (Some(&followed.reaction.change), followed.reaction.sequel.as_ref());
         let changes = match progress {
-            Progress::Travelling(_) => [None, None],
-            Progress::Asking => [change, None],
+            Progress::Travelling(_) | Progress::Asking => [None, None],
             Progress::Done => [change, sequel],
         };
         let is_listed = |change: &&crate::follow::reaction::Change| change.is_of(self.topic);
@@ -77,12 +76,9 @@ impl Canvas<'_> {
         list
     }
 
-    /// The rule that the student has to apply is hidden until the answer.
     fn rule(&self, number: usize, area: Area, decides: bool) -> Group {
         let size = self.layout.rule_size;
-        let is_hidden = decides && self.followed().is_some_and(|(_, progress)| progress == Progress::Asking);
-        let lines =
-            if is_hidden { vec![self.scene.texts.t(crate::texts::Key::TurnWhichRule)] } else { self.lines(number) };
+        let lines = self.lines(number);
 
         let mut rule = Group::new(number, "follow-rule").class_if(decides, "decides");
         rule.rect(if decides { "follow-changed" } else { "touch-area" }, area, size * 0.4);

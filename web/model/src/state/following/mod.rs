@@ -8,7 +8,9 @@ pub mod your_turn;
 use super::State;
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, View};
+use crate::course::exercise::Subject;
 use crate::follow::reaction::{Change, Reaction};
+use crate::follow::rules::Topic;
 use crate::follow::wording::Wording;
 use crate::follow::{Focus, Followed, Progress};
 use crate::history::playback::pace::reading;
@@ -73,7 +75,10 @@ impl State {
 
     pub(super) fn focus(&self) -> Focus<'_> {
         let shown = self.time.following.shown.as_ref().filter(|shown| !shown.shows_consequences());
-        Focus { shown: shown.map(|shown| (&shown.followed, shown.progress)), you: self.you() }
+        let is_recovery = self.exercise().is_some_and(|exercise| exercise.subject == Subject::Recovery);
+
+        let shown = shown.map(|shown| (&shown.followed, shown.progress));
+        Focus { shown, you: self.you(), first_topic: is_recovery.then_some(Topic::Recovery) }
     }
 
     fn progress(&self) -> Option<Progress> {
@@ -109,6 +114,11 @@ impl State {
             _ if !self.is_following() => return false,
             Action::NextScenarioStep if is_free || self.is_within_passage() => {
                 self.pause();
+                self.next_reaction();
+            }
+            // The reaction that has ended the last passage has been read.
+            Action::Play | Action::Toggle if self.passage().is_some_and(|passage| passage.next.is_some()) => {
+                self.play();
                 self.next_reaction();
             }
             Action::PreviousScenarioStep => return self.previous_reaction() || is_free,

@@ -190,7 +190,6 @@ fn a_wrong_choice_without_a_broken_rule_gets_a_reason_and_the_run_goes_on() {
     let mut state = State::at("#/s/one-election?you=3");
     assert_eq!(next_decision(&mut state), Some(Choice::AdoptVote));
     assert_eq!(state.view.servers[2].vote.unwrap().leader, ServerId(3));
-    assert!(!check::words(&state.scene().draw(View::OneMessage)).contains("Adopt a better vote"));
 
     state.act(Action::Decide(Choice::KeepVote));
     assert!(matches!(state.turn().unwrap().state, TurnState::Wrong(_)));
@@ -256,4 +255,40 @@ fn links_keep_the_exercise_the_view_and_the_place() {
     for wrong in ["#/turn/nothing", "#/turn/one-write?seed=x", "#/?you=12", "#/?you=x"] {
         assert!(State::at(wrong).notice.is_some(), "{wrong}");
     }
+}
+
+#[test]
+fn an_election_asks_to_keep_a_vote_and_to_adopt_one() {
+    for seed in 1..=20 {
+        let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Election, seed }));
+        let mut asked = Vec::new();
+        while let Some(right) = next_decision(&mut state) {
+            asked.push(right);
+            state.act(Action::Decide(right));
+        }
+        assert!(asked.contains(&Choice::KeepVote) && asked.contains(&Choice::AdoptVote), "{seed}: {asked:?}");
+    }
+}
+
+#[test]
+fn with_five_servers_a_commit_after_two_acks_loses_the_write() {
+    for seed in (2..=20).step_by(2) {
+        let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Write, seed }));
+        for choice in [Choice::Wait, Choice::Commit] {
+            assert_eq!(next_decision(&mut state), Some(Choice::Wait));
+            state.act(Action::Decide(choice));
+        }
+        (0..2).for_each(|_| next(&mut state));
+        assert!(said(&state).contains("is lost"), "{seed}: {}", said(&state));
+    }
+}
+
+#[test]
+fn a_snapshot_is_announced_without_an_election_and_shown_on_the_disk() {
+    let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Recovery, seed: 42 }));
+    assert_eq!(next_decision(&mut state), Some(Choice::Sync(zebu_core::protocol_event::SyncKind::Snap)));
+    assert!(!said(&state).contains("vote"), "{}", said(&state));
+
+    state.finish_passage();
+    assert!(check::words(&state.scene().draw(View::OneMessage)).contains("… 2:2"));
 }
